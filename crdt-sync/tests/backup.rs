@@ -271,6 +271,40 @@ fn a_store_that_was_put_back_in_place_is_told_of() {
     assert!(was == id && commits > 0, "{commits} commits of {was}");
 }
 
+/// A snapshot of a volume brings back the store and its marker, with their inodes. The replica kept its id and used the dot of
+/// "since" again, so one of two acknowledged edits was lost everywhere.
+#[test]
+fn a_volume_that_is_put_back_while_the_computer_runs_loses_no_edit_that_a_peer_has() {
+    for restarts in 0..3 {
+        let folder = tempfile::tempdir().unwrap();
+        let files = ["store", "store.marker"].map(|name| folder.path().join(name));
+        let (node, knows_more) = (open(&files[0]), open(&folder.path().join("near")));
+        let knows_less = open(&folder.path().join("far"));
+        add(&node, "before");
+        meet(&node, &knows_less);
+        node.close().wait().unwrap();
+        let snapshot = std::fs::read(&files[0]).unwrap();
+        // The next opening replaces the marker. This name keeps the file itself.
+        let marker = folder.path().join("marker of the snapshot");
+        std::fs::hard_link(&files[1], &marker).unwrap();
+
+        let node = open(&files[0]);
+        add(&node, "since");
+        meet(&node, &knows_more);
+        node.close().wait().unwrap();
+        std::fs::write(&files[0], snapshot).unwrap();
+        std::fs::rename(marker, &files[1]).unwrap();
+
+        (0..restarts).for_each(|_| open(&files[0]).close().wait().unwrap());
+        let node = open(&files[0]);
+        add(&node, "offline");
+        meet(&node, &knows_less);
+        add(&node, "after");
+        meet(&node, &knows_more);
+        assert_eq!(names(&knows_more), ["before", "since", "offline", "after"].map(str::to_owned).into());
+    }
+}
+
 /// It opened as a new replica, with nothing in it.
 #[test]
 fn an_empty_or_missing_file_beside_a_marker_is_an_error_that_says_what_to_do() {

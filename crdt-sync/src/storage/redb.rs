@@ -10,6 +10,7 @@ mod fault;
 mod key;
 mod look;
 mod marker;
+mod memo;
 mod rescue;
 mod runs;
 mod seal;
@@ -33,6 +34,7 @@ use self::backup::Unnamed;
 use self::fault::in_store;
 use self::key::{Key, key};
 use self::marker::Marker;
+use self::memo::{Memo, Written};
 use self::tables::{LOG, LOG_INDEX, Tables};
 use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFault};
 
@@ -47,15 +49,23 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 ///
 /// **Copied and restored files.** A second file, `NAME.marker`, reveals whether the store was copied or replaced by an
 /// older one. The replica then takes a fresh id, so that it never reuses the identifiers of edits that peers already
-/// have. [`Event::RolledBack`](crate::Event::RolledBack) reports missing commits. After a restart of the computer, the
-/// replica takes a fresh id as well, because somebody may have restored an image of the whole disk; see
+/// have. [`Event::RolledBack`](crate::Event::RolledBack) reports missing commits.
+///
+/// **Snapshots of volumes and machines** bring both files back together. So the store also notes each commit in the
+/// computer's memory (on Linux, in `/dev/shm`), and a volume that was put back is found out in the same way. That note is
+/// missing after a restart of the computer, in a new container, and on other systems. Then the replica writes under a
+/// fresh id until a peer has confirmed that no edit is missing; see
 /// [`Replica::take_former_id`](crate::Replica::take_former_id).
 ///
-/// **A known limit.** If a volume is put back to an older snapshot while the computer keeps running, both files come back
-/// together, and nothing shows it. *Delete the marker file before you open such a store*: the replica then takes a fresh id,
-/// and no edit is lost. Otherwise it reuses the identifiers of edits that the snapshot lacks, until a peer shows it one of
-/// them. Of two edits with the same identifier, all replicas keep one.
-/// [`Event::IdentityLost`](crate::Event::IdentityLost) and [`Event::Equivocation`](crate::Event::Equivocation) tell of it.
+/// **What nobody can notice in time.** A replica reuses the identifiers of edits that a snapshot lacks
+///
+/// - if the peer that confirms has not heard of these edits either;
+/// - if a virtual machine is put back with its memory, and the store was open or the wall clock is still behind;
+/// - if another computer made these edits, and the volume is put back to the very state in which this computer left it.
+///
+/// Of two edits with the same identifier, all replicas keep one, and [`Event::IdentityLost`](crate::Event::IdentityLost) or
+/// [`Event::Equivocation`](crate::Event::Equivocation) reports it. To rule that out, delete the marker file before you open
+/// a store that you have put back.
 ///
 /// To delete a store, call [`delete`](Self::delete), or remove both files.
 pub struct RedbStorage {
@@ -63,6 +73,7 @@ pub struct RedbStorage {
     /// None only while it is dropped.
     database: Option<Database>,
     marker: Marker,
+    memo: Option<Memo>,
     commits: u64,
     poisoned: bool,
 }
@@ -98,7 +109,14 @@ impl RedbStorage {
 
     fn with_database(path: &Path, database: Database, marker: Marker) -> Result<Self, StorageFault> {
         let commits = look::commits(&database.begin_read()?)?.unwrap_or(0);
-        Ok(Self { path: path.to_owned(), database: Some(database), marker, commits, poisoned: false })
+        Ok(Self {
+            path: path.to_owned(),
+            database: Some(database),
+            marker,
+            memo: Memo::of(path),
+            commits,
+            poisoned: false,
+        })
     }
 
     fn database(&self) -> &Database {
@@ -117,7 +135,24 @@ impl RedbStorage {
         write.commit()?;
         self.commits = commits;
         self.marker.committed(commits)?;
+        if let (Some(memo), Some([_, marker])) = (&self.memo, self.marker.numbers()) {
+            memo.write(Written { marker, commits });
+        }
         Ok(())
+    }
+
+    /// Adds what the computer remembers of the store to what its files say.
+    fn held_against_memo(&self, loaded: Loaded) -> Loaded {
+        let Some(numbers) = self.marker.numbers() else { return loaded };
+        match self.memo.as_ref().and_then(Memo::read) {
+            Some(last) if last.commits > self.commits => {
+                let commits_missing = loaded.commits_missing.max(last.commits - self.commits);
+                Loaded { marker: None, commits_missing, ..loaded }
+            }
+            // A kill may fall between a commit and its memo.
+            Some(last) if numbers.contains(&last.marker) && self.commits - last.commits <= 1 => loaded,
+            _ => Loaded { restarted: true, ..loaded },
+        }
     }
 
     fn read_records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageFault> {
@@ -177,7 +212,7 @@ impl Storage for RedbStorage {
     fn load(&mut self) -> Result<Loaded, StorageError> {
         in_store(&self.path, || match self.poisoned {
             true => Err(StorageFault::Poisoned),
-            false => look::load(&self.database().begin_read()?, &self.marker),
+            false => Ok(self.held_against_memo(look::load(&self.database().begin_read()?, &self.marker)?)),
         })
     }
 

@@ -8,6 +8,7 @@ use redb::{DatabaseError, ReadOnlyDatabase};
 use super::RedbStorage;
 use super::fault::in_store;
 use super::marker::{Marker, sync_folder_of};
+use super::memo::Memo;
 use crate::StorageError;
 use crate::storage::StorageFault;
 
@@ -24,6 +25,9 @@ impl RedbStorage {
                 Err(DatabaseError::DatabaseAlreadyOpen) => return Err(StorageFault::InUse),
                 held => held,
             };
+            if let Some(memo) = Memo::of(path) {
+                memo.forget();
+            }
             // The marker first: alone it would stand for a store that is missing.
             match fs::remove_file(Marker::path_of(path)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),

@@ -6,9 +6,8 @@
 //!
 //! Three things tell a copy. The inode; the moment at which the file was made, as a file system gives the inode of a file
 //! that is gone to the next one; and the moment of its last change, which is that of its last line unless somebody else
-//! wrote it. An image of a disk, or a virtual machine that was put back, brings all three along. Mostly the machine starts
-//! anew for it: the marker tells that as well, and the replica asks its peers. A volume that is put back under a machine that
-//! runs, or one that is put back with its memory, is not told.
+//! wrote it. An image of a disk, or a virtual machine that was put back, brings all three along. The memo tells of those
+//! (`memo.rs`).
 //!
 //! It is written anew and flushed before a commit that changes the marker; if a crash falls between the two, the one
 //! before still fits. The count of commits is overwritten after each commit, without a flush: after a power failure it
@@ -100,6 +99,11 @@ impl Marker {
     pub(super) fn number(&self, commits: u64, inside: Option<u64>) -> Option<u64> {
         let (_, lines) = self.file.as_ref().filter(|(_, lines)| self.is_original && lines.commits <= commits)?;
         Some(if inside == Some(lines.before) { lines.before } else { lines.number })
+    }
+
+    /// The marker of the opening before the last one, and that of the last one.
+    pub(super) fn numbers(&self) -> Option<[u64; 2]> {
+        self.file.as_ref().map(|(_, lines)| [lines.before, lines.number])
     }
 
     /// How many commits the store had when this was last written.
