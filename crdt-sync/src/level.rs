@@ -28,6 +28,7 @@ impl Guarantees {
         Self { read_your_writes: true, monotonic_reads: true, monotonic_writes: true, writes_follow_reads: true };
 
     /// Those that are in one or the other.
+    #[inline]
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -150,6 +151,7 @@ impl Level {
     }
 
     /// Both: the result promises what either of them does.
+    #[inline]
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -230,6 +232,7 @@ pub struct Achieved {
 
 impl Achieved {
     /// Whether it is at least what this level asks for.
+    #[inline]
     #[must_use]
     pub fn meets(&self, level: &Level) -> bool {
         self.guarantees.include(level.guarantees)

@@ -97,7 +97,9 @@ impl Session {
         replica: &mut Replica<S>,
         f: impl FnOnce(&Causal<S>) -> R,
     ) -> Result<(R, Ticket), SessionError> {
-        Self::check(&self.needs_to_read(), replica)?;
+        if !self.token.is_within(replica.received()) {
+            Self::check(&self.needs_to_read(), replica)?;
+        }
         Ok(self.read_anyway(replica, f))
     }
 
@@ -109,13 +111,17 @@ impl Session {
         f: impl FnOnce(&Causal<S>) -> R,
     ) -> (R, Ticket) {
         let answer = f(replica.state());
-        let newest = replica.newest();
-        // Mostly nothing has come since the last read, and to make a token costs more than the rest of this.
-        if newest != *self.token.reads() {
-            let reads = with_missing(newest, self.token.reads(), replica.received());
+        self.note_read(&replica.newest(), replica.received());
+        (answer, replica.shown_with())
+    }
+
+    /// The client has read all that a replica has received.
+    pub(crate) fn note_read(&mut self, newest: &DotSet, received: &DotSet) {
+        // Mostly nothing has come since the last read, and to make a token costs more than the rest of a read.
+        if newest != self.token.reads() {
+            let reads = with_missing(newest.clone(), self.token.reads(), received);
             self.token = Token::of(self.token.scope(), &reads, self.token.writes());
         }
-        (answer, replica.shown_with())
     }
 
     /// Edits the data. Wait until the ticket is [durable](crate::Event::Durable) before you confirm the edit to the client.
@@ -185,6 +191,7 @@ impl Session {
     }
 
     /// This level, and what the client may rely on when it reads.
+    #[inline]
     pub(crate) fn level_to_read(&self, level: &Level) -> Level {
         let Guarantees { read_your_writes, monotonic_reads, .. } = self.guarantees;
         level.and(Level::of(Guarantees { read_your_writes, monotonic_reads, ..Guarantees::NONE }))

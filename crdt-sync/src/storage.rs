@@ -104,7 +104,10 @@ impl Batch {
     /// Whether the batch changes nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        *self == Self::default()
+        let Self { put, remove, seen, received, frontier, log_put, log_drop, stage, retired, slot, meta } = self;
+        let has_rows = !put.is_empty() || !remove.is_empty() || !log_put.is_empty() || !log_drop.is_empty();
+        let has_dots = !seen.is_empty() || !received.is_empty() || !retired.is_empty() || frontier.is_some();
+        !has_rows && !has_dots && stage.is_none() && slot.is_none() && meta.is_none()
     }
 
     /// The dots of all entries in `put`.

@@ -98,6 +98,16 @@ impl<S: Data> Drop for Locked<'_, S> {
     }
 }
 
+struct LockedReplica<'c, S: Data>(Locked<'c, S>);
+
+impl<S: Data> Deref for LockedReplica<'_, S> {
+    type Target = Replica<S>;
+
+    fn deref(&self) -> &Replica<S> {
+        &self.0.replica
+    }
+}
+
 /// A number that no other thread has while this one runs; never 0.
 fn this_thread() -> usize {
     thread_local!(static HERE: u8 = const { 0 });
@@ -447,6 +457,11 @@ impl<S: Data> Core<S> {
     /// Looks at the replica. A closure that panics here has changed nothing.
     pub(super) fn read<R>(&self, f: impl FnOnce(&Replica<S>) -> R) -> R {
         f(&self.lock().replica)
+    }
+
+    /// Locks the replica for reading, unless the node is closed.
+    pub(super) fn while_open(&self) -> Option<impl Deref<Target = Replica<S>>> {
+        Some(self.lock()).filter(|machine| !machine.closed).map(LockedReplica)
     }
 
     /// A timestamp above all that this node has issued or followed.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::future::Future;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
@@ -10,25 +10,47 @@ use std::thread::{self, Thread};
 /// A result that takes time: what was asked for was given a time, and it is here by then. `.await` it, or call
 /// [`wait`](Self::wait). If you drop it instead, nothing waits any longer, and an edit may have been made or not.
 #[must_use = "nothing is known before this was awaited or waited for"]
-pub struct Later<'a, T>(Pin<Box<dyn Future<Output = T> + Send + 'a>>);
+pub struct Later<'a, T>(Progress<'a, T>);
+
+enum Progress<'a, T> {
+    /// The result was there at once. `None` after it was taken.
+    Ready(Option<T>),
+    Waiting(Pin<Box<dyn Future<Output = T> + Send + 'a>>),
+}
+
+/// A result is only ever moved out, so it is never pinned.
+impl<T> Unpin for Later<'_, T> {}
 
 impl<'a, T> Later<'a, T> {
     pub(super) fn new(result: impl Future<Output = T> + Send + 'a) -> Self {
-        Self(Box::pin(result))
+        Self(Progress::Waiting(Box::pin(result)))
+    }
+
+    pub(super) fn ready(result: T) -> Self {
+        Self(Progress::Ready(Some(result)))
     }
 
     /// Blocks the thread until the result is there.
+    #[inline]
     pub fn wait(self) -> T {
-        let mut result = pin!(self.0);
-        let waker = Waker::from(Arc::new(Unpark(thread::current())));
-        let mut context = Context::from_waker(&waker);
-        loop {
-            if let Poll::Ready(result) = result.as_mut().poll(&mut context) {
-                return result;
-            }
-            // It may wake for no reason, and looks again.
-            thread::park();
+        match self.0 {
+            Progress::Ready(result) => result.expect(TAKEN),
+            Progress::Waiting(mut result) => block_on(result.as_mut()),
         }
+    }
+}
+
+const TAKEN: &str = "a future is not asked again after it has returned its result";
+
+fn block_on<T>(mut result: Pin<&mut (dyn Future<Output = T> + Send + '_)>) -> T {
+    let waker = Waker::from(Arc::new(Unpark(thread::current())));
+    let mut context = Context::from_waker(&waker);
+    loop {
+        if let Poll::Ready(result) = result.as_mut().poll(&mut context) {
+            return result;
+        }
+        // It may wake for no reason, and looks again.
+        thread::park();
     }
 }
 
@@ -44,7 +66,10 @@ impl<T> Future for Later<'_, T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
-        self.0.as_mut().poll(context)
+        match &mut self.0 {
+            Progress::Ready(result) => Poll::Ready(result.take().expect(TAKEN)),
+            Progress::Waiting(result) => result.as_mut().poll(context),
+        }
     }
 }
 

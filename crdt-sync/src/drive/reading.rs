@@ -143,8 +143,9 @@ impl<S: Data> Node<S> {
     /// Reads the data once it is as good as this level asks for. The [`Answer`] says what the read got, and nothing that
     /// it shows can be taken back by a crash of this node.
     ///
-    /// The closure is called once. If the level can't be reached within this time, the error has the
-    /// [`best`](ReadError::best) answer that there was. After that time, only this node's own disk is waited for.
+    /// The closure is called once: within this call if there is nothing to wait for, else later. If the level can't be
+    /// reached within this time, the error has the [`best`](ReadError::best) answer that there was.
+    /// After that time, only this node's own disk is waited for.
     ///
     /// [`Level`] has the cost of each level. For a client that reads and edits more than once, use a
     /// [`session`](Self::session).
@@ -223,11 +224,30 @@ pub(super) fn read<'a, S: Data, R: Send + 'a>(
     core: &Arc<Core<S>>,
     level: Level,
     within: Duration,
-    session: Option<&'a mut Session>,
+    mut session: Option<&'a mut Session>,
     f: impl FnOnce(&S) -> R + Send + 'a,
 ) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
-    let (core, by) = (Arc::clone(core), core.now().steady + within);
     let level = session.as_ref().map_or(level, |session| session.level_to_read(&level));
+    // Most reads have nothing to wait for. They need no future, no deadline and no turn of the machine.
+    if let Some(replica) = core.while_open()
+        && let Some(newest) = replica.newest_if_durable()
+        && replica.check_level(&level).is_ok()
+    {
+        // Only the age depends on the time, and there is none without voters.
+        let now = if replica.config().voters.is_some() { core.now() } else { Now::default() };
+        let achieved = replica.achieved(session.as_ref().map(|session| session.seen()), now);
+        if achieved.meets(&level) {
+            if let Some(session) = &mut session {
+                session.note_read(newest, replica.received());
+            }
+            let read = Ok(Answer { value: f(replica.state()), achieved });
+            drop(replica);
+            #[cfg(feature = "metrics")]
+            super::meter::count_read(&level, &read);
+            return Later::ready(read);
+        }
+    }
+    let (core, by) = (Arc::clone(core), core.now().steady + within);
     let reader = Reader { level, by, session, heard: Vec::new(), missed: None };
     Later::new(async move {
         let read = reader.read(&core, f).await;

@@ -153,6 +153,14 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
+    /// The same as [`newest`](Self::newest), if everything here may be shown without a wait for the disk.
+    #[cfg(feature = "drive")]
+    pub(crate) fn newest_if_durable(&self) -> Option<&DotSet> {
+        let is_closed = self.open.is_none() && self.moved.tops.is_empty();
+        let is_durable = !self.has_disk() || self.shown_with() <= self.disk.durable;
+        (is_closed && is_durable && !self.disk.failed).then_some(&self.frontier)
+    }
+
     /// A token for somebody who has read everything that is here. Hand it out once the ticket is
     /// [durable](crate::Event::Durable): a crash must not take back what the token says.
     ///

@@ -198,3 +198,14 @@ fn calls_at_a_node_without_a_disk_end_in_time() {
     assert!(matches!(unknown, Err(AckError::Unknown { .. })), "{unknown:?}");
     assert_eq!(node.read_at(Level::eventual(), SOON, |set| set.len()).wait().unwrap().value, 1);
 }
+
+#[test]
+fn a_read_that_has_nothing_to_wait_for_still_goes_into_the_token() {
+    let (here, there) = (super::node(), super::node());
+    here.edit(|set| set.insert("seen")).wait().unwrap();
+    let mut session = here.session(None).unwrap();
+    assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 1);
+    let mut session = there.session(Some(session.token().wait().unwrap())).unwrap();
+    let read = session.read(Level::eventual(), SOON, |set| set.len()).wait();
+    assert!(matches!(read, Err(ReadError::NotYet { .. })), "{read:?}");
+}
