@@ -210,6 +210,9 @@ pub struct Timing {
     /// The shortest interval between two edits by which this replica shortens tokens; see
     /// [`fold`](crate::Replica::fold). Default: 1 s.
     pub fold_every_min: Duration,
+    /// How long the store of a `drive::Node` may stay silent while it has something to write. After that, calls that take
+    /// a time no longer wait for it. Default: 10 s.
+    pub store_stalled_after: Duration,
 }
 
 impl Default for Timing {
@@ -230,6 +233,7 @@ impl Default for Timing {
             dormant_after: Duration::from_secs(24 * 3600),
             ask_again: Duration::from_millis(250),
             fold_every_min: Duration::from_secs(1),
+            store_stalled_after: Duration::from_secs(10),
         }
     }
 }

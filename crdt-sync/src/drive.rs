@@ -129,6 +129,9 @@ pub enum NodeError {
     /// The store failed while the node ran. Close the node and open it again. Edits that were not durable yet may be
     /// kept or lost.
     StoreFailed(String),
+    /// The store has written nothing for [`store_stalled_after`](crate::Timing::store_stalled_after), so the call has stopped
+    /// waiting for it. An edit or a commit of that call may still take effect. The node recovers when the store does.
+    StoreStalled,
     /// The node is closed.
     Closed,
 }
@@ -141,6 +144,7 @@ impl fmt::Display for NodeError {
             Self::Open { store: Some(store), error } => write!(f, "{}: {error}", store.display()),
             Self::Open { store: None, error } => error.fmt(f),
             Self::StoreFailed(reason) => write!(f, "the store failed and has to be opened again: {reason}"),
+            Self::StoreStalled => write!(f, "the store does not answer: its disk hangs or is overloaded"),
             Self::Closed => write!(f, "the node is closed"),
         }
     }

@@ -56,6 +56,8 @@ struct Machine<S: Data> {
     opening: Vec<Event>,
     /// The newest batch that the disk was given.
     given: Ticket,
+    /// When the disk counts as stalled, unless it answers before.
+    stalls_at: Option<Steady>,
     /// Somebody waits for the record that is open: it is closed as soon as the disk is idle.
     urged: bool,
     closed: bool,
@@ -119,6 +121,8 @@ fn this_thread() -> usize {
 pub(super) struct Durable {
     pub(super) ticket: Ticket,
     pub(super) failed: Option<String>,
+    /// It has had work for a long time, and has said nothing.
+    pub(super) is_stalled: bool,
 }
 
 /// What other replicas durably have of what was written here, as far as heard: of each replica in the roster, which is
@@ -192,6 +196,7 @@ impl<S: Data> Core<S> {
                 calls: Calls::default(),
                 opening: Vec::new(),
                 given: Ticket(0),
+                stalls_at: None,
                 urged: false,
                 closed: false,
                 #[cfg(feature = "foca")]
@@ -205,7 +210,7 @@ impl<S: Data> Core<S> {
             }),
             holder: AtomicUsize::new(0),
             disk: Disk::default(),
-            durable: Arc::new(Watch::new(Durable { ticket, failed: None })),
+            durable: Arc::new(Watch::new(Durable { ticket, ..Durable::default() })),
             have: Arc::default(),
             changes: Watch::default(),
             turns: Watch::default(),
@@ -226,10 +231,25 @@ impl<S: Data> Core<S> {
                 match (stopped, core.upgrade()) {
                     (Some(true), _) | (_, None) => return,
                     (Some(false), _) => {}
-                    (None, Some(core)) => core.input(|machine, now| machine.replica.handle_timeout(now)),
+                    (None, Some(core)) => core.wake(),
                 }
             }
         })
+    }
+
+    fn wake(&self) {
+        self.input(|machine, now| {
+            if machine.stalls_at.take_if(|at| *at <= now.steady).is_some() {
+                self.durable.update(|durable| durable.is_stalled = true);
+            }
+            machine.replica.handle_timeout(now);
+        });
+    }
+
+    /// The disk has work. Its time runs from now, unless it runs already.
+    fn expect_disk(&self, machine: &mut Machine<S>) {
+        let patience = machine.replica.config().timing.store_stalled_after;
+        machine.stalls_at.get_or_insert_with(|| self.now().steady + patience);
     }
 
     pub(super) fn now(&self) -> Now {
@@ -269,6 +289,7 @@ impl<S: Data> Core<S> {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
                 self.disk.push(Task::Commit(Box::new(persist)));
+                self.expect_disk(machine);
             }
             while let Some(fetch) = machine.replica.poll_fetch() {
                 self.disk.push(Task::Fetch(fetch));
@@ -284,7 +305,7 @@ impl<S: Data> Core<S> {
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
-        let due = machine.replica.poll_timeout();
+        let due = machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).min();
         #[cfg(feature = "tracing")]
         {
             let stats = machine.replica.stats();
@@ -324,7 +345,14 @@ impl<S: Data> Core<S> {
         match &event {
             Event::Changed { .. } => self.changes.update(|count| *count += 1),
             Event::Durable(ticket) => {
-                self.durable.update(|durable| durable.ticket = durable.ticket.max(*ticket));
+                self.durable.update(|durable| {
+                    durable.ticket = durable.ticket.max(*ticket);
+                    durable.is_stalled = false;
+                });
+                machine.stalls_at = None;
+                if *ticket < machine.given {
+                    self.expect_disk(machine);
+                }
                 if machine.urged && *ticket >= machine.given {
                     machine.urged = false;
                     machine.replica.flush(self.now());
@@ -437,12 +465,12 @@ impl<S: Data> Core<S> {
         failed.map_or(NodeError::Closed, NodeError::StoreFailed)
     }
 
-    /// Waits until the disk has all up to this ticket.
+    /// Waits until the disk has all up to this ticket, or is stalled.
     pub(super) async fn reach(&self, ticket: Ticket) -> Result<(), NodeError> {
         if self.durable.read(|durable| durable.ticket < ticket) {
             self.urge();
         }
-        self.durable.when(|durable| durable.reached(ticket)).await
+        self.durable.when(|durable| durable.reached_or_stalled(ticket)).await
     }
 
     /// Whether nothing more comes of this node: it was closed, or its store failed.

@@ -308,6 +308,15 @@ impl<R> Pending<R> {
         self.take()
     }
 
+    /// Like `.await`, for a call that must end although the disk hangs.
+    pub(super) async fn unless_stalled(mut self) -> Result<R, NodeError> {
+        if let Some(Ok((_, ticket))) = self.outcome {
+            self.urge();
+            self.durable.when(|durable| durable.reached_or_stalled(ticket)).await?;
+        }
+        self.take()
+    }
+
     fn urge(&mut self) {
         if !std::mem::replace(&mut self.is_urged, true) {
             self.home.urge();
@@ -351,6 +360,10 @@ impl<R: Unpin> Future for Pending<R> {
 }
 
 impl Durable {
+    pub(super) fn reached_or_stalled(&self, ticket: Ticket) -> Option<Result<(), NodeError>> {
+        self.reached(ticket).or_else(|| self.is_stalled.then_some(Err(NodeError::StoreStalled)))
+    }
+
     pub(super) fn reached(&self, ticket: Ticket) -> Option<Result<(), NodeError>> {
         if self.ticket >= ticket {
             return Some(Ok(()));

@@ -145,7 +145,7 @@ impl<S: Data> Node<S> {
     ///
     /// The closure is called once: within this call if there is nothing to wait for, else later. If the level can't be
     /// reached within this time, the error has the [`best`](ReadError::best) answer that there was.
-    /// After that time, only this node's own disk is waited for.
+    /// After that time, the read waits only for this node's own disk, unless that is [stalled](NodeError::StoreStalled).
     ///
     /// [`Level`] has the cost of each level. For a client that reads and edits more than once, use a
     /// [`session`](Self::session).

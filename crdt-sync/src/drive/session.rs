@@ -130,7 +130,7 @@ impl<S: Data> Session<S> {
     /// short enough for a cookie or a URL. The result resolves when everything that the token names is on disk.
     ///
     /// # Errors
-    /// If the node is closed, or its store has failed.
+    /// If the node is closed, or its store has failed or [stalled](NodeError::StoreStalled).
     pub fn token(&mut self) -> Later<'_, Result<Token, NodeError>> {
         Later::new(async move {
             let (core, inner) = (&self.node.core, &mut self.inner);
@@ -155,7 +155,7 @@ pub enum WriteError {
     },
     /// Too many calls wait: [`calls_max`](crate::Limits::calls_max).
     Busy,
-    /// The node refuses the edit, or is closed. If its store has failed, the edit may be kept or lost.
+    /// The node refuses the edit, or is closed. If its store has failed or stalled, the edit may be kept or lost.
     Node(NodeError),
 }
 

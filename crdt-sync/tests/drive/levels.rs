@@ -209,3 +209,29 @@ fn a_read_that_has_nothing_to_wait_for_still_goes_into_the_token() {
     let read = session.read(Level::eventual(), SOON, |set| set.len()).wait();
     assert!(matches!(read, Err(ReadError::NotYet { .. })), "{read:?}");
 }
+
+/// Each of these calls waited for ever, whatever time it was given.
+#[test]
+fn calls_show_nothing_and_end_while_the_disk_hangs_and_work_again_afterwards() {
+    let mut config = config();
+    config.timing.store_stalled_after = Duration::from_secs(1);
+    let node = Node::<Names>::open(MemoryStorage::new(), config).unwrap();
+    let (go_on, hangs) = std::sync::mpsc::channel::<()>();
+    node.with_store(move |_| _ = hangs.recv());
+    let mut session = node.session(None).unwrap();
+
+    let acked = node.edit(|set| set.insert("milk")).acked(Ack::Peers(1), SOON).wait();
+    assert!(matches!(acked, Err(AckError::Node(NodeError::StoreStalled))), "{acked:?}");
+    let read = session.read(Level::eventual(), SOON, |set| set.len()).wait();
+    assert!(matches!(read, Err(ReadError::Node(NodeError::StoreStalled))), "{read:?}");
+    let found = node.until(SOON, |set| set.iter().next().cloned()).wait();
+    assert!(matches!(found, Err(ReadError::Node(NodeError::StoreStalled))), "{found:?}");
+    let edited = session.edit(SOON, |set| set.insert("tea")).wait();
+    assert!(matches!(edited, Err(WriteError::Node(NodeError::StoreStalled))), "{edited:?}");
+    assert!(matches!(session.token().wait(), Err(NodeError::StoreStalled)));
+
+    drop(go_on);
+    node.edit(|set| set.insert("jam")).wait().unwrap();
+    assert!(session.edit(LONG, |set| set.insert("rice")).wait().unwrap());
+    assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 4);
+}
