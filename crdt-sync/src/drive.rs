@@ -41,11 +41,24 @@
 //! | `crdt_sync_links` | gauge | none; links that are up |
 //! | `crdt_sync_health` | gauge | `state`: well, unwell; the nodes of which [`Health::is_well`](crate::Health::is_well) says so |
 //! | `crdt_sync_lag_dots` | gauge | none; edits made here that the slowest peer has not acknowledged |
+//! | `crdt_sync_lag_seconds` | histogram, seconds | none; how far the data may be behind that of the voters. It needs [`keep_fresh`](crate::Config::keep_fresh) |
+//! | `crdt_sync_violations` | counter | `kind`: diverged, equivocation, identity_lost, rolled_back; see [`Violations`](crate::Violations) |
 //!
 //! # Log
 //!
 //! With the feature `tracing`, nodes log connected and refused peers, repairs (with their method and size), refused
-//! frames, waiting records, and changes of the replica id.
+//! frames, waiting records, and changes of the replica id. The time that a call waits is a span at the level `DEBUG`: `read`
+//! with its `level`, `acked` with its `ack`, `edit` of a session, `until` and `commit`. A read that does not wait has none.
+
+/// Makes a [`Later`] of a future. With the feature `tracing`, it runs in a span of this name with these fields.
+macro_rules! later_in_span {
+    ($name:literal, [$($field:ident),*], $future:expr) => {{
+        let future = $future;
+        #[cfg(feature = "tracing")]
+        let future = tracing::Instrument::instrument(future, tracing::debug_span!($name $(, ?$field)*));
+        $crate::drive::Later::new(future)
+    }};
+}
 
 mod acking;
 mod backoff;

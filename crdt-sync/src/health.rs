@@ -4,7 +4,7 @@ use core::time::Duration;
 
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
-use crate::{EditError, Now, Replica};
+use crate::{EditError, Now, Replica, Violations};
 
 /// How well a replica is. [`is_well`](Self::is_well) sums it up for a load balancer.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,6 +20,8 @@ pub struct Health {
     pub unshared: u64,
     /// The number of received records that wait for earlier edits.
     pub parked: usize,
+    /// What has gone wrong since the replica was opened. It has dealt with each case, so it can be well all the same.
+    pub violations: Violations,
 }
 
 /// How far the voters can be reached.
@@ -29,12 +31,14 @@ pub struct VotersHealth {
     /// Whether this replica has a vote itself, on commits, too. One whose store may be an older copy has none until it has
     /// heard from enough others what it may have forgotten.
     pub votes: bool,
-    /// The voters that are linked, and this replica if it votes.
+    /// The voters that are linked, and this replica if it votes. A voter behind a [home](Replica::set_home) counts if it has
+    /// answered lately: set [`keep_fresh`](crate::Config::keep_fresh), so that it is asked.
     pub reached: usize,
     /// How many make a majority.
     pub majority: usize,
-    /// Everything that the voters had so long ago is here; none if one of them was never heard. It only says something
-    /// where [`keep_fresh`](crate::Config::keep_fresh) is set, or somebody reads with a bounded age.
+    /// The lag in time: everything that the voters had so long ago is here. None if one of them was never heard.
+    /// It only says something where
+    /// [`keep_fresh`](crate::Config::keep_fresh) is set, or somebody reads with a bounded age.
     pub age: Option<Duration>,
 }
 
@@ -54,7 +58,7 @@ impl<S: DotStore> Replica<S> {
         let linked: Vec<ReplicaId> = self.linked_replicas().collect();
         let voters = self.config().voters.as_ref().map(|voters| VotersHealth {
             votes: self.knows_order(),
-            reached: self.linked_voters().len() + usize::from(self.votes()),
+            reached: self.linked_voters().len() + self.heard_through_home(voters, now) + usize::from(self.votes()),
             majority: voters.majority(),
             age: self.achieved(None, now).age,
         });
@@ -67,6 +71,7 @@ impl<S: DotStore> Replica<S> {
             voters,
             unshared: unshared.len(),
             parked: self.stats().parked_records,
+            violations: self.stats().violations,
         }
     }
 }

@@ -79,9 +79,22 @@ pub struct Level {
 impl Level {
     /// What is here at the moment. In [`Mode::Causal`](crate::Mode::Causal) it is always a consistent prefix of the
     /// history: no edit is missing that another one was based on.
+    #[doc(alias("weak", "consistent_prefix", "read_uncommitted"))]
     #[must_use]
     pub fn eventual() -> Self {
         Self::default()
+    }
+
+    /// The same as [`eventual`](Self::eventual): every read is one snapshot, because nothing changes while its closure runs.
+    #[must_use]
+    pub fn snapshot() -> Self {
+        Self::eventual()
+    }
+
+    /// The same as [`session`](Self::session).
+    #[must_use]
+    pub fn causal() -> Self {
+        Self::session()
     }
 
     /// These guarantees for one client.

@@ -157,7 +157,7 @@ pub use replica::{Replica, Transmit};
 pub use rights::AskRights;
 pub use roster::Standing;
 pub use session::{Session, SessionError};
-pub use stats::{Stats, Tier, Traffic};
+pub use stats::{Stats, Tier, Traffic, Violations};
 pub use storage::{
     Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Persist, Snapshot, Stage, Storage,
     StorageError, StorageFault, Ticket,

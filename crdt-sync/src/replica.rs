@@ -422,6 +422,6 @@ impl<S: DotStore> Replica<S> {
 
     /// The next event for the application or the driver.
     pub fn poll_event(&mut self) -> Option<Event> {
-        self.events.pop_front()
+        self.events.pop_front().inspect(|event| self.stats.violations.count(event))
     }
 }

@@ -2,7 +2,7 @@
 
 use crdt_core::DotStore;
 
-use crate::{Message, RepairTier};
+use crate::{Event, Message, RepairTier};
 
 /// The part of the protocol that a message belongs to.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -53,6 +53,38 @@ pub struct Traffic {
     pub bytes: u64,
 }
 
+/// How often a replica has reported something that must not happen. Each count should stay 0, so alert on any other.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Violations {
+    /// See [`Event::Diverged`].
+    pub diverged: u64,
+    /// See [`Event::Equivocation`].
+    pub equivocation: u64,
+    /// See [`Event::IdentityLost`].
+    pub identity_lost: u64,
+    /// See [`Event::RolledBack`].
+    pub rolled_back: u64,
+}
+
+impl Violations {
+    /// The sum of all counts.
+    #[must_use]
+    pub fn total(&self) -> u64 {
+        self.diverged + self.equivocation + self.identity_lost + self.rolled_back
+    }
+
+    pub(crate) fn count(&mut self, event: &Event) {
+        match event {
+            Event::Diverged { .. } => self.diverged += 1,
+            Event::Equivocation(_) => self.equivocation += 1,
+            Event::IdentityLost { .. } => self.identity_lost += 1,
+            Event::RolledBack { .. } => self.rolled_back += 1,
+            _ => {}
+        }
+    }
+}
+
 /// Statistics of a replica: counts since it was opened, and its current memory use.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Stats {
@@ -78,6 +110,8 @@ pub struct Stats {
     pub repairs: [u64; 5],
     /// Repairs that were cancelled.
     pub repairs_failed: u64,
+    /// Events that report a broken promise.
+    pub violations: Violations,
     /// Received records that wait for earlier edits at the moment.
     pub parked_records: usize,
     /// The highest value of `parked_records` so far.

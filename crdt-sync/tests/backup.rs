@@ -269,6 +269,7 @@ fn a_store_that_was_put_back_in_place_is_told_of() {
     let told = restored.subscribe().wait(Duration::ZERO);
     let Some(Event::RolledBack { was, commits }) = told else { panic!("{told:?}") };
     assert!(was == id && commits > 0, "{commits} commits of {was}");
+    assert_eq!(restored.health().violations.rolled_back, 1);
 }
 
 /// A snapshot of a volume brings back the store and its marker, with their inodes. The replica kept its id and used the dot of

@@ -8,7 +8,10 @@ use std::time::{Duration, Instant};
 
 use crdt_core::OrSet;
 use crdt_sync::drive::{Node, blocking};
-use crdt_sync::{Ack, Config, Level, MemoryStorage, RepairTier, ScopeId, Tier, Voters};
+use crdt_sync::{
+    Ack, Batch, Config, Level, Loaded, LogRecord, MemoryStorage, Now, RepairTier, Replica, ScopeId, Storage,
+    StorageError, Tier, Voters,
+};
 use metrics::{
     Counter, CounterFn, Gauge, GaugeFn, Histogram, HistogramFn, Key, KeyName, Metadata, Recorder, SharedString, Unit,
     set_global_recorder,
@@ -170,7 +173,20 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     assert!(notes.read("crdt_sync_log_bytes") > 0.0);
     assert_eq!(notes.read("crdt_sync_parked_records"), 0.0);
     assert_eq!(notes.units.lock().unwrap()["crdt_sync_traffic_bytes"], Some(Unit::Bytes));
-    assert_eq!(notes.units.lock().unwrap().len(), 18, "each is described");
+    assert_eq!(notes.units.lock().unwrap().len(), 20, "each is described");
+
+    // The only voter, whose store lacks a commit.
+    let mut config = Config { keep_fresh: Some(Duration::from_secs(1)), ..Config::new(ScopeId::from_bytes([7; 16])) };
+    let (id, mut store) = (crdt_core::ReplicaId::from_u128(1), MemoryStorage::new());
+    config.voters = Some(Voters::new([id]).unwrap());
+    let mut first =
+        Replica::<OrSet<u64>>::open(Loaded::default(), config.clone(), id, [0; 32], Now::default()).unwrap();
+    store.commit(&[first.poll_persist().unwrap().batch]).unwrap();
+    let voter = Node::<OrSet<u64>>::open(LacksACommit(store), config).unwrap();
+    assert_eq!(notes.read("crdt_sync_violations kind=rolled_back"), 1.0);
+    assert_eq!(notes.read("crdt_sync_violations kind=diverged"), 0.0);
+    assert!(notes.read("crdt_sync_lag_seconds") >= 1.0, "it was recorded");
+    drop(voter);
 
     // An edit that nobody hears of is a lag, and nodes that are gone contribute nothing.
     drop((connection, listening));
@@ -181,4 +197,20 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     soon("nothing is left of the levels", || {
         ["lag_dots", "links", "log_bytes", "held_bytes"].iter().all(|of| notes.read(&format!("crdt_sync_{of}")) == 0.0)
     });
+}
+
+struct LacksACommit(MemoryStorage);
+
+impl Storage for LacksACommit {
+    fn load(&mut self) -> Result<Loaded, StorageError> {
+        Ok(Loaded { commits_missing: 1, ..self.0.load()? })
+    }
+
+    fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
+        self.0.commit(batches)
+    }
+
+    fn records(&self, dots: &crdt_core::DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
+        self.0.records(dots, bytes_max)
+    }
 }

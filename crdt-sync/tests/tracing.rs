@@ -30,7 +30,10 @@ impl Subscriber for Ear {
         metadata.target().starts_with("crdt_sync")
     }
 
-    fn new_span(&self, _: &Attributes<'_>) -> Id {
+    fn new_span(&self, span: &Attributes<'_>) -> Id {
+        let mut line = Line(format!("span {} ", span.metadata().name()));
+        span.record(&mut line);
+        self.0.lock().unwrap().push((*span.metadata().level(), line.0));
         Id::from_u64(1)
     }
 
@@ -84,6 +87,13 @@ fn a_subscriber_hears_of_repairs_identities_and_refusals() {
     let bytes: u64 = ended.split("bytes=").nth(1).and_then(|rest| rest.split(' ').next()?.parse().ok()).unwrap();
     assert!(bytes > 20, "{ended}");
     ear.hears(Level::DEBUG, &[&me, "peer connected", &a.id().to_string()]);
+
+    let long = Duration::from_secs(20);
+    a.edit(|set| set.insert(50u64)).acked(crdt_sync::Ack::Peers(1), long).wait().unwrap();
+    ear.hears(Level::DEBUG, &["span acked", "Peers(1)"]);
+    let alone = open(Config::new(scope));
+    alone.read_at(crdt_sync::Level::stable(), Duration::ZERO, |set| set.len()).wait().unwrap_err();
+    ear.hears(Level::DEBUG, &["span read", "stable: true"]);
 
     // One that wants another order is refused at both ends.
     let other = open(Config { mode: Mode::Fifo, ..Config::new(scope) });

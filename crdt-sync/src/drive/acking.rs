@@ -129,7 +129,7 @@ impl<R: Send + Unpin + 'static> Pending<R> {
     pub fn acked(self, ack: Ack, within: Duration) -> Later<'static, Result<(R, Receipt), AckError<R>>> {
         let home = self.home();
         let asked = home.confirm(ack, within);
-        Later::new(async move {
+        later_in_span!("acked", [ack], async move {
             let value = self.unless_stalled().await.map_err(AckError::Node)?;
             let confirmed = match asked {
                 Ok(answering) => receipt(&answering, &*home).await,

@@ -173,7 +173,7 @@ impl<S: Data> Node<S> {
         f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
     ) -> Later<'a, Result<R, CommitError<E>>> {
         let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
-        Later::new(async move { commit(&core, by, Rank::Usual, f).await.map(|(value, _)| value) })
+        later_in_span!("commit", [], async move { commit(&core, by, Rank::Usual, f).await.map(|(value, _)| value) })
     }
 
     /// What became of a commit that was [`Unknown`](CommitError::Unknown): whether it has taken effect. If it has not, it

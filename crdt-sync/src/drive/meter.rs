@@ -9,7 +9,7 @@ use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, d
 use crdt_core::DotStore;
 
 use super::{Answer, CommitError, ReadError};
-use crate::{Achieved, Guarantees, Now, Outcome, Own, RepairTier, Replica, Stats, Steady, Tier};
+use crate::{Achieved, Guarantees, Now, Outcome, Own, RepairTier, Replica, Stats, Steady, Tier, Violations};
 
 /// The lag and the health cost a look at every active replica, so they are looked at no oftener.
 const LAG_EVERY: Duration = Duration::from_millis(250);
@@ -30,6 +30,16 @@ fn outcome_name(tier: RepairTier) -> &'static str {
         RepairTier::LiveSet => "live_set",
         RepairTier::Whole => "whole",
     }
+}
+
+fn by_kind(violations: Violations) -> [(&'static str, u64); 4] {
+    let Violations { diverged, equivocation, identity_lost, rolled_back } = violations;
+    [
+        ("diverged", diverged),
+        ("equivocation", equivocation),
+        ("identity_lost", identity_lost),
+        ("rolled_back", rolled_back),
+    ]
 }
 
 /// A gauge to which this node contributes.
@@ -74,6 +84,7 @@ pub(super) struct Meter {
     records: [Counter; 3],
     dropped: [Counter; 2],
     frames_refused: Counter,
+    violations: [Counter; 4],
     parked: [Level; 2],
     log_bytes: Level,
     held_bytes: Level,
@@ -106,6 +117,8 @@ impl Meter {
             records: ["pushed", "fresh", "repeated"].map(|what| counter!("crdt_sync_records", "what" => what)),
             dropped: ["push", "parked"].map(|what| counter!("crdt_sync_records_dropped", "what" => what)),
             frames_refused: counter!("crdt_sync_frames_refused"),
+            violations: by_kind(Violations::default())
+                .map(|(kind, _)| counter!("crdt_sync_violations", "kind" => kind)),
             parked: [Level::new(gauge!("crdt_sync_parked_records")), Level::new(gauge!("crdt_sync_parked_bytes"))],
             log_bytes: Level::new(gauge!("crdt_sync_log_bytes")),
             held_bytes: Level::new(gauge!("crdt_sync_held_bytes")),
@@ -140,6 +153,10 @@ impl Meter {
         add(push, stats.pushes_dropped, told.pushes_dropped);
         add(parked, stats.parked_dropped, told.parked_dropped);
         add(&self.frames_refused, stats.frames_refused, told.frames_refused);
+        let violations = by_kind(stats.violations).into_iter().zip(by_kind(told.violations));
+        for (counter, ((_, new), (_, old))) in self.violations.iter().zip(violations) {
+            add(counter, new, old);
+        }
         let [records, bytes] = &mut self.parked;
         records.set(stats.parked_records as u64);
         bytes.set(stats.parked_bytes as u64);
@@ -150,7 +167,12 @@ impl Meter {
         if !self.lag_stale {
             self.lag_due = now.steady + LAG_EVERY;
             self.lag.set(super::behind(replica));
-            let is_well = replica.health(now).is_well();
+            let health = replica.health(now);
+            let is_well = health.is_well();
+            // Where nobody asks the voters, the age only says how long ago somebody did.
+            if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
+                histogram!("crdt_sync_lag_seconds").record(age);
+            }
             let [well, unwell] = &mut self.health;
             well.set(u64::from(is_well));
             unwell.set(u64::from(!is_well));
@@ -250,6 +272,8 @@ fn describe() {
         "How old the data of reads with a bounded age may be."
     );
     describe_histogram!("crdt_sync_ask_seconds", Unit::Seconds, "How long reads and edits waited for others.");
+    describe_histogram!("crdt_sync_lag_seconds", Unit::Seconds, "How far the data may be behind that of the voters.");
+    describe_counter!("crdt_sync_violations", Unit::Count, "Events that report a broken promise, by kind.");
     describe_gauge!("crdt_sync_health", Unit::Count, "Nodes that are well, and nodes that are not.");
     describe_gauge!("crdt_sync_parked_records", Unit::Count, "Records that wait for their causes.");
     describe_gauge!("crdt_sync_parked_bytes", Unit::Bytes, "Bytes of those.");

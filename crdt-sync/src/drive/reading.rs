@@ -249,7 +249,7 @@ pub(super) fn read<'a, S: Data, R: Send + 'a>(
     }
     let (core, by) = (Arc::clone(core), core.now().steady + within);
     let reader = Reader { level, by, session, heard: Vec::new(), missed: None };
-    Later::new(async move {
+    later_in_span!("read", [level], async move {
         let read = reader.read(&core, f).await;
         #[cfg(feature = "metrics")]
         super::meter::count_read(&level, &read);

@@ -86,7 +86,7 @@ impl<S: Data> Session<S> {
         f: impl FnOnce(&mut S::Cursor<'_>) -> R + Send + 'a,
     ) -> Later<'a, Result<R, WriteError>> {
         let by = self.node.core.now().steady + within;
-        Later::new(async move {
+        later_in_span!("edit", [], async move {
             let (core, inner) = (&self.node.core, &mut self.inner);
             let waiting = core.ask(|replica, calls, now| {
                 let need = inner.needs_to_edit();
@@ -123,7 +123,7 @@ impl<S: Data> Session<S> {
         let core = Arc::clone(&self.node.core);
         let writes = self.inner.seen().writes();
         let asked = core.acknowledge(|replica, now| replica.acknowledge(writes, ack, now.steady + within, now));
-        Later::new(async move { receipt(&asked?, &*core).await })
+        later_in_span!("acked", [ack], async move { receipt(&asked?, &*core).await })
     }
 
     /// Returns a token with which the client can continue the session at another node. As text it has about 50 characters,

@@ -37,7 +37,7 @@ impl<S: Data> Node<S> {
     ) -> Later<'a, Result<Option<R>, ReadError<()>>> {
         let core = Arc::clone(&self.core);
         let by = core.now().steady + within;
-        Later::new(async move {
+        later_in_span!("until", [], async move {
             let time = core.ask(|replica, calls, now| calls.expect(replica.wake_at(by, now)));
             let time = time.map_err(ReadError::Node)?;
             loop {

@@ -39,7 +39,7 @@ pub(super) struct Asked {
 #[derive(Default)]
 pub(super) struct Age {
     /// All that the voter had at that time is here.
-    covered: Option<Steady>,
+    pub(super) covered: Option<Steady>,
     /// What it had at two later times, and has not arrived. The first of them stays until it has: or an answer that comes
     /// every moment would never be reached.
     awaited: [Option<(Steady, DotSet)>; 2],

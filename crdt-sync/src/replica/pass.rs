@@ -16,6 +16,9 @@ use super::ask::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
 use super::wait::Aim;
 use crate::{Answer, Ask, Call, Message, Now, Outcome, PeerId, Verdict, Voters};
 
+/// A voter that has answered through a home counts as reached for this long.
+const LATELY: Duration = Duration::from_secs(10);
+
 /// A question of a peer that others answer.
 pub(super) struct PassedOn {
     /// The link of whoever asks.
@@ -48,6 +51,16 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn far_voters(&self, voters: &Voters) -> Vec<ReplicaId> {
         let is_near = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
         voters.ids().iter().copied().filter(|voter| !is_near(*voter)).collect()
+    }
+
+    /// How many of those have answered lately, as long as a home is linked.
+    pub(crate) fn heard_through_home(&self, voters: &Voters, now: Now) -> usize {
+        if !self.peers.values().any(|peer| peer.is_home) {
+            return 0;
+        }
+        let lately = LATELY.max(self.config.keep_fresh.unwrap_or_default());
+        let heard = self.far_voters(voters).into_iter().filter_map(|voter| self.calls.ages.get(&voter)?.covered);
+        heard.filter(|at| now.steady - *at <= lately).count()
     }
 
     /// Puts a peer's question to others. If it comes again, answers may have been lost: then all are asked again.

@@ -1,7 +1,7 @@
 //! Disks that are copied, and backups that are brought back.
 
 use crate::{at, earn, met, play, put, settle, tags};
-use crdt_sync::sim::{Marker, Profile, Step};
+use crdt_sync::sim::{Household, Marker, Profile, Step, Topology, World};
 
 #[test]
 fn a_clone_takes_a_fresh_id_before_its_first_edit() {
@@ -64,6 +64,53 @@ fn a_machine_that_is_put_back_from_an_image_gives_its_id_up_and_loses_no_edit() 
     settle(&mut world);
     assert_eq!((at(&world, 1).received().last(id), at(&world, 1).state().balance().value()), (2, 4));
     assert_eq!((world.tally().identities_lost, world.tally().tainted), (0, 0), "no dot was made twice");
+}
+
+/// The image is put back while an edit is on its way to the disk, to the peer, or back.
+#[test]
+fn at_whatever_moment_a_machine_is_put_back_no_edit_is_lost_that_a_peer_has_or_that_is_made_offline() {
+    let mut known = 0;
+    for wait in 0..40 {
+        let mut world = met(Profile { machines_stop: true, ..Profile::calm(2) }, 20);
+        play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0)]);
+        play(&mut world, [Step::Edit(0, put(1)), Step::Wait(wait), Step::Cut(0, 1), Step::Restore(0, Marker::Matches)]);
+        play(&mut world, [Step::Edit(0, put(10)), Step::Edit(0, earn(1)), Step::Wait(100)]);
+        let mut all = tags(&world, 1);
+        known += all.len();
+        all.push(10);
+        settle(&mut world);
+        assert_eq!((tags(&world, 0), tags(&world, 1)), (all.clone(), all), "after {wait} ms");
+        assert_eq!((at(&world, 1).state().balance().value(), world.tally().equivocations), (2, 0));
+    }
+    assert!((1..40).contains(&known), "the peer had the edit in {known} of 40 runs");
+}
+
+/// Replica 1 has an edit that the image of replica 0 lacks, and replica 2 has not heard of it. Replica 0 is put back, edits
+/// offline, and then reaches only one of the two.
+fn put_back_and_cut_off_from(other: usize) -> World<Household> {
+    let mut world = met(Profile { machines_stop: true, topology: Topology::Mesh, ..Profile::calm(3) }, 12);
+    play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(1_000), Step::Backup(0), Step::Cut(0, 2), Step::Cut(1, 2)]);
+    play(&mut world, [Step::Edit(0, put(1)), Step::Wait(100), Step::Restore(0, Marker::Matches)]);
+    play(&mut world, [Step::Edit(0, put(10)), Step::Heal, Step::Cut(0, other), Step::Cut(1, 2), Step::Wait(20_000)]);
+    play(&mut world, [Step::Edit(0, put(11)), Step::Wait(1_000), Step::Heal, Step::Wait(1_300_000)]);
+    world
+}
+
+#[test]
+fn a_machine_that_was_put_back_and_meets_the_peer_that_knows_more_loses_nothing() {
+    let world = put_back_and_cut_off_from(2);
+    assert_eq!([0, 1, 2].map(|node| tags(&world, node)), [[1, 10, 11]; 3]);
+    assert_eq!(world.tally().tainted, 0, "no dot was made twice");
+}
+
+/// Neither of the two can know of the edit that replica 1 has, so its dot is used again.
+#[test]
+fn a_machine_that_was_put_back_and_meets_only_the_peer_that_knows_less_keeps_its_offline_edits_and_the_clash_is_told() {
+    let world = put_back_and_cut_off_from(1);
+    assert!(tags(&world, 0).ends_with(&[10, 11]), "{:?}", tags(&world, 0));
+    assert_eq!([tags(&world, 1), tags(&world, 2)], [tags(&world, 0), tags(&world, 0)]);
+    let violations = [0, 1, 2].map(|node| at(&world, node).stats().violations.total());
+    assert_ne!(violations, [0; 3], "nobody was told");
 }
 
 /// Nothing of the id is new to the copy, and still it is not its own.

@@ -640,6 +640,24 @@ fn health_says_what_is_out_of_reach() {
     assert!(health.edits.is_ok(), "it works on without them");
 }
 
+/// It counted direct links only, so a load balancer took a server out whose quorum reads worked.
+#[test]
+fn health_counts_voters_that_answer_through_a_home() {
+    let (home, page, keep_fresh) = (3, 4, Some(Duration::from_secs(2)));
+    let mut net = Net::with(5, |_, config| Config { voters: voters(3), keep_fresh, ..config });
+    [0, 1, 2, page].into_iter().for_each(|other| net.link(other, home));
+    let link = net.link_to(page, home);
+    net.replicas[page].0.set_home(link);
+    let reached = |net: &Net| net.replicas[page].0.health(net.now()).voters.unwrap().reached;
+    net.pass(3_000);
+    assert_eq!(reached(&net), 3);
+    net.cut(home, 2);
+    net.pass(11_000);
+    assert_eq!(reached(&net), 2);
+    net.cut(page, home);
+    assert_eq!(reached(&net), 0);
+}
+
 #[test]
 fn a_page_reaches_the_voters_through_its_home() {
     // The first three vote. The home does not, and knows of no voters. The page is linked with nobody else.
