@@ -128,6 +128,10 @@ pub enum Fault {
     OpenSlotUnread,
     /// A commit is said to have taken effect when its slot is decided, whatever has it. (`CommitStays`.)
     PassedIsCommitted,
+    /// A store that has lost rows is opened as if it were whole. (`NotDeleted`.)
+    DamageUnnoticed,
+    /// A repair takes its slot before the peer has answered. (`Served`.)
+    SlotBeforeAnswer,
 }
 
 /// The faults that are switched on; none by default.

@@ -247,7 +247,7 @@ impl<S: DotStore> Repairs<S> {
         // Where there may be no slot for a long answer, the question is one that has a short answer.
         let briefly = !has_slot && self.slots_taken() >= view.config.limits.repairs_max;
         let mut exchange = self.with(peer, view, out, |work| Exchange::open(repair, content, briefly, work));
-        exchange.has_slot = has_slot;
+        exchange.has_slot = has_slot || faulty!(view.config, SlotBeforeAnswer) && !briefly;
         self.open.insert(peer, exchange);
     }
 

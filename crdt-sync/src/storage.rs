@@ -110,6 +110,17 @@ impl Batch {
         !has_rows && !has_dots && stage.is_none() && slot.is_none() && meta.is_none()
     }
 
+    /// The first batch of a store that is made from the intact rows of a damaged one. It says of each entry that it is there,
+    /// and nothing of any other dot.
+    #[cfg(any(feature = "redb", feature = "sim"))]
+    pub(crate) fn rescued(put: Vec<(Dot, Vec<u8>)>, meta: Option<Meta>) -> Self {
+        let dots = dots_of(&put);
+        let frontier = dots.runs().filter_map(|(replica, ..)| Dot::new(replica, dots.last(replica))).collect();
+        // No marker fits it, so that its replica takes a fresh id.
+        let meta = meta.map(|meta| Meta { marker: !meta.marker, acked: Vec::new(), stable: DotSet::new(), ..meta });
+        Self { put, seen: dots.clone(), received: dots, frontier: Some(frontier), meta, ..Self::default() }
+    }
+
     /// The dots of all entries in `put`.
     #[must_use]
     pub fn dots(&self) -> DotSet {

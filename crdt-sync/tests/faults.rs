@@ -224,6 +224,8 @@ fn rows() -> Vec<Row> {
         row("I9", Fault::LengthBelieved, Panics),
         row("checks of frames", Fault::CheckUnread, Intact).when(damaging),
         row("oracle", Fault::CheckUnread, Reads).blind(&[Intact, Effect, Peace, Unchanged]).when(damaging),
+        row("damaged stores", Fault::DamageUnnoticed, Check::NotDeleted),
+        row("rude links", Fault::SlotBeforeAnswer, Check::Served),
         row("sessions", Fault::StrictTest, Honest).when(served),
         row("sessions", Fault::TokenReplaced, ReadYourWrites).when(served_slowly),
         row("sessions", Fault::VersionBeforeValue, MonotonicReads).when(served_slowly),

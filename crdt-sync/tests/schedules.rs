@@ -5,10 +5,11 @@
 
 use crdt_core::OrSet;
 use crdt_core::laws::Enrolled;
+use crdt_sync::{Durability, Mode};
 use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, survey};
 
 /// Of these, most are of a struct with something of everything.
-const RUNS: u64 = 20_000;
+const RUNS: u64 = 10_000;
 
 /// A seed from here on is one of a set alone.
 const OF_SETS: u64 = 1 << 63;
@@ -38,6 +39,22 @@ fn no_schedule_breaks_a_promise() {
     }
 }
 
+/// Clients move between three to seven replicas in every schedule.
+fn roaming(profile: &mut Profile) {
+    // The profile has drawn two to five replicas, and whether machines stop, with even odds.
+    profile.replicas += 1 + usize::from(profile.machines_stop);
+    (profile.clients, profile.voters) = (5, profile.voters.max(3));
+    (profile.config.mode, profile.config.durability) = (Mode::Causal, Durability::Strict);
+}
+
+#[test]
+fn sessions_keep_their_promises_while_they_roam() {
+    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS) };
+    let Tally { runs, moves, waits, refusals, disk_waits, .. } = check::<Household>(&plan);
+    eprintln!("{runs} runs: {moves} moves, {waits} waits, {refusals} refusals, {disk_waits} waits for the disk");
+    assert!(runs < 1_000 || moves.min(waits).min(refusals).min(disk_waits) >= runs / 10, "the runs met too little");
+}
+
 #[test]
 fn the_same_schedule_puts_out_the_same_bytes() {
     let plan = Plan::from_environment(0);
@@ -64,7 +81,8 @@ fn a_schedule_for_a_calm_day_meets_no_fault() {
 #[ignore = "tells of all that is wrong, and proves nothing"]
 fn survey_of_all_that_is_broken() {
     let plan = Plan { shrink_for: std::time::Duration::from_secs(5), ..Plan::from_environment(500) };
-    for (check, (count, found)) in survey::<Household>(&plan) {
-        eprintln!("=== {check:?}: {count} of {}\n{found}\n", plan.runs);
+    let roaming = Plan { adjust: roaming, runs: plan.runs / 4, ..plan.clone() };
+    for (check, (count, found)) in survey::<Household>(&plan).into_iter().chain(survey::<Household>(&roaming)) {
+        eprintln!("=== {check:?}: {count} times\n{found}\n");
     }
 }

@@ -8,7 +8,8 @@ use std::collections::VecDeque;
 
 use crdt_core::DotSet;
 
-use crate::{Loaded, LogRecord, MemoryStorage, Persist, Storage, Ticket};
+use super::chance::Chance;
+use crate::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage, Ticket};
 
 /// What lies on a disk: kept as a backup, or copied to another machine.
 #[derive(Clone, Debug, Default)]
@@ -142,6 +143,23 @@ impl Disk {
         self.flushed.clone()
     }
 
+    /// What is left after each row was damaged with even odds; none if no row was. Damage that is noticed leads to a rescue.
+    pub(super) fn damaged(&mut self, chance: &mut Chance, is_noticed: bool) -> Option<Image> {
+        let Loaded { rows, meta, .. } = self.load();
+        let (intact, lost): (Vec<_>, Vec<_>) = rows.into_iter().partition(|_| chance.percent(50));
+        if lost.is_empty() {
+            return None;
+        }
+        let (mut image, batch) = if is_noticed {
+            (Image::default(), Batch::rescued(intact, meta))
+        } else {
+            (self.image(), Batch { remove: lost.into_iter().map(|(dot, _)| dot).collect(), ..Batch::default() })
+        };
+        image.received.union_with(&batch.received);
+        image.store.commit(&[batch]).expect("memory does not fail");
+        Some(image)
+    }
+
     /// Puts an image in place of all that is here.
     pub(super) fn replace(&mut self, image: &Image, marker: Marker) {
         let own = self.flushed.marker;
@@ -166,7 +184,6 @@ impl Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Batch;
     use crdt_core::{Dot, ReplicaId};
 
     fn write(disk: &mut Disk, number: u64) {

@@ -93,7 +93,8 @@ pub(super) struct Oracle<S: Enrolled> {
     /// The number of each identity's writer.
     writers: HashMap<ReplicaId, usize>,
     nodes: Vec<Knowledge<S>>,
-    /// Two memories have written under one id, as the schedule wanted it: what dots name is in doubt from then on.
+    /// Two memories have written under one id, or a rescued store holds parts of edits, as the schedule wanted it: what
+    /// received dots mean is in doubt from then on.
     pub(super) tainted: bool,
     /// A disk went back in time in a way that nothing shows, so dots may be made twice before it is found out.
     pub(super) rewound: bool,
@@ -224,7 +225,7 @@ impl<S: Enrolled> Oracle<S> {
         for dot in dots.iter() {
             let before = self.names.insert(dot, name);
             self.tainted |= self.rewound && before.is_some();
-            self.blind.holds(Check::OneDotOneEdit, before.is_none() || self.tainted, || {
+            self.blind.holds(Check::OneDotOneEdit, before.is_none() || self.has_reused_dots(), || {
                 format!("{dot} named {before:?} and is now given to {name:?}")
             })?;
         }
@@ -472,12 +473,32 @@ impl<S: Enrolled> Oracle<S> {
         })
     }
 
+    /// Whether a dot may name two edits.
+    pub(super) fn has_reused_dots(&self) -> bool {
+        self.tainted && self.rewound
+    }
+
+    /// In the end, everywhere: each entry that counts as removed was removed by an edit.
+    pub(super) fn check_removals(&self, node: usize, state: &Causal<S>) -> Result<(), Violation> {
+        let mut all = Causal::<S>::new();
+        for (id, edit) in self.edits.iter().enumerate() {
+            // The dots of an edit that was lost in a crash may name another one now.
+            if edit.dots.iter().all(|dot| self.names.get(&dot) == Some(&Named::Edit(id))) {
+                all.merge(&edit.delta);
+            }
+        }
+        let deleted = state.seen().difference(&state.live()).intersection(&all.live());
+        self.blind.holds(Check::NotDeleted, deleted.is_empty() || self.has_reused_dots(), || {
+            format!("replica {node} counts {deleted:?} as removed, and no edit has removed them")
+        })
+    }
+
     /// In the end, everywhere: what was acknowledged is there.
     pub(super) fn check_ledger(&self, node: usize, received: &DotSet) -> Result<u64, Violation> {
         let mut count = 0;
         for edit in self.edits.iter().filter(|edit| edit.acknowledged && !edit.excused) {
             count += 1;
-            self.blind.holds(Check::Ledger, edit.dots.is_subset(received) || self.tainted, || {
+            self.blind.holds(Check::Ledger, edit.dots.is_subset(received) || self.has_reused_dots(), || {
                 format!("replica {node} lacks {:?}, which replica {} acknowledged", edit.dots, edit.node)
             })?;
         }

@@ -124,6 +124,14 @@ impl<Op: quickcheck::Arbitrary + fmt::Debug> Schedule<Op> {
             let at = order.below(steps.len() as u64 + 1) as usize;
             steps.insert(at, Step::draw_commit(&mut order));
         }
+        // Most checks end with a rescue, so few schedules have one.
+        let mut rare = Chance::new(seed ^ 0x4a4e_0000_0000_0000);
+        let (at, node) = (rare.between(steps.len() as u64 / 2, steps.len() as u64) as usize, rare.below(8) as usize);
+        match rare.below(100) {
+            0..6 => steps.insert(at, Step::Rot(node, rare.draw())),
+            6..9 => steps.insert(at, Step::Crowd(node, rare.pick(&[10, 2_000]))),
+            _ => {}
+        }
         Self { seed, profile, steps }
     }
 }

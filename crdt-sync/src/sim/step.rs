@@ -45,6 +45,10 @@ pub enum Step<Op> {
     /// A machine is put back to a moment ago, as from a snapshot of all its memory and disks: it edits, tells the others,
     /// is put back, and makes another edit with the same dot before anything passes that would tell it.
     Relapse(usize, Op, Op),
+    /// It stops, some rows of its store are damaged, and it is opened with what could be rescued. The number says which rows.
+    Rot(usize, u64),
+    /// Strangers link with it, introduce themselves, and say nothing more for so many milliseconds.
+    Crowd(usize, u64),
     /// The page of a tab that writes under a borrowed id is gone for good, and time passes.
     Vanish(usize),
     /// Its wall clock jumps by so many milliseconds.

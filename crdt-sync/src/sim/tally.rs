@@ -85,6 +85,10 @@ tally! {
     restores: "old backups restored", 10;
     /// Disks that went back in time in a way that nothing shows.
     rewound: "disks rewound unnoticed", 10;
+    /// Stores that lost rows, and were rescued.
+    rescues: "damaged stores rescued", 3;
+    /// Links that introduced themselves and then stayed silent.
+    silent_links: "links that only opened", 100;
     /// Disks replaced by a copy of another one.
     clones: "cloned disks opened", 40;
     /// Openings that took a fresh id in place of the stored one.

@@ -89,6 +89,10 @@ pub enum Check {
     TokenDurable,
     /// Each call has one answer, and in time.
     OneAnswer,
+    /// Damage is never deletion: a replica counts an entry as removed only if an edit has removed it.
+    NotDeleted,
+    /// Links that only introduce themselves take no repair slot from anybody.
+    Served,
     /// A store that a replica wrote opens again.
     Opens,
     /// No panic, whatever happens.

@@ -1,12 +1,16 @@
 //! Strangers: what they send may be refused or skipped, and must do no harm.
 
+use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
 
 use super::World;
 use crate::sim::chance::Chance;
 use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
-use crate::{LinkKind, with_check};
+use crate::{Config, FrameWriter, LinkKind, Message, Open, Role, with_check};
+
+/// More links than a replica has repair slots.
+const CROWD: u128 = 10;
 
 impl<S: Enrolled> World<S> {
     pub(super) fn harass(&mut self, node: usize, what: Hostile, seed: u64) -> Result<(), Violation> {
@@ -32,6 +36,27 @@ impl<S: Enrolled> World<S> {
             self.leave(node, peer)?;
         }
         Ok(())
+    }
+
+    /// Their ids are the lowest, so the replica opens a repair with each of them. None answers.
+    pub(super) fn crowd(&mut self, node: usize, ms: u64) -> Result<(), Violation> {
+        let slots = |world: &Self| world.replica(node).map(|replica| replica.load().repairs);
+        let Some(before) = slots(self) else { return Ok(()) };
+        let config = Config { role: Role::Tab, ..self.profile.config.clone() };
+        let mut peers = Vec::new();
+        for id in 1..=CROWD {
+            let mut open = Open::new(ReplicaId::from_u128(id), 1, &config);
+            open.schema = S::KIND as u64;
+            let frame = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits).write(&Message::<S>::Open(open));
+            let peer = self.stranger(node, LinkKind::Stream)?;
+            self.hand_over(node, peer, &frame)?;
+            self.tally.silent_links += 1;
+            peers.push(peer);
+        }
+        let after = slots(self).unwrap_or(0);
+        Check::Served.holds(after <= before, || format!("silent links hold {} slots of replica {node}", after - before))?;
+        self.run(ms)?;
+        peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
 
     fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::PeerId, Violation> {

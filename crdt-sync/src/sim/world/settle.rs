@@ -10,6 +10,8 @@ use crate::sim::violation::{Check, Violation};
 const LOOK_EVERY_MS: u64 = 50;
 /// Repairs that began before all were equal are over by then.
 const REST_MS: u64 = 3_000;
+/// A rescued store lacks removals that came with the entries it has. Periodic repairs have found that out by then.
+const RESCUE_MS: u64 = 120_000;
 /// Whoever has proposed a commit asks again by then, and hears what became of it.
 const COMMITS_MS: u64 = 30_000;
 /// What may still go on is given up when nothing is heard for half of this.
@@ -72,16 +74,19 @@ impl<S: Enrolled> World<S> {
         self.until_equal()?;
         self.tally.settle_ms += self.now - start;
         // What was on its way all that time may still bring something: a record, say, of a writer that lost it.
-        self.run(REST_MS)?;
+        self.run(if self.tally.rescues > 0 { RESCUE_MS } else { REST_MS })?;
         self.until_equal()?;
-        self.tally.tainted += u64::from(self.oracle.tainted);
+        self.tally.tainted += u64::from(self.oracle.has_reused_dots());
         self.look_closely()?;
         self.oracle.check_history()?;
         let first = self.nodes[0].replica.as_ref().map(|replica| replica.state().encode()).unwrap_or_default();
         for number in 0..self.nodes.len() {
             let Some(replica) = &self.nodes[number].replica else { continue };
+            if self.tally.rescues > 0 {
+                self.oracle.check_removals(number, replica.state())?;
+            }
             let bytes = replica.state().encode();
-            Check::Converges.holds(bytes == first || self.oracle.tainted, || {
+            Check::Converges.holds(bytes == first || self.oracle.has_reused_dots(), || {
                 format!("replicas 0 and {number} have received the same and hold different bytes")
             })?;
             let (top, own) = (replica.frontier().clone(), self.nodes[0].replica.as_ref().map(|first| first.frontier()));

@@ -5,6 +5,8 @@ use crdt_core::laws::Refused;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::{Happening, World};
+use crate::Fault;
+use crate::sim::chance::Chance;
 use crate::sim::disk::{Image, Marker};
 use crate::sim::step::Step;
 use crate::sim::violation::{Check, Violation};
@@ -51,6 +53,8 @@ impl<S: Enrolled> World<S> {
             }
             Step::Clone(..) => {}
             Step::Relapse(at, one, other) => self.relapse(at % count, one, other)?,
+            Step::Rot(at, seed) => self.rot(at % count, *seed)?,
+            Step::Crowd(at, ms) => self.crowd(at % count, *ms)?,
             Step::Vanish(at) => self.vanish(*at)?,
             Step::JumpClock(at, ms) => {
                 self.tally.clock_jumps += 1;
@@ -145,6 +149,18 @@ impl<S: Enrolled> World<S> {
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
         self.open(node)
+    }
+
+    fn rot(&mut self, node: usize, seed: u64) -> Result<(), Violation> {
+        self.stop(node, 0);
+        let is_noticed = !self.profile.config.faults.has(Fault::DamageUnnoticed);
+        let Some(image) = self.nodes[node].disk.damaged(&mut Chance::new(seed), is_noticed) else {
+            return self.open(node);
+        };
+        self.tally.rescues += 1;
+        // It has parts of records now, without their causes. What still holds is checked in the end.
+        self.oracle.tainted = true;
+        self.replace_disk(node, &image, Marker::Gone)
     }
 
     fn relapse(&mut self, node: usize, one: &StoreOp<S>, other: &StoreOp<S>) -> Result<(), Violation> {

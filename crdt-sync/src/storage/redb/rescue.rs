@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crdt_core::{Dot, DotSet};
+use crdt_core::Dot;
 use redb::{Builder, ConcurrencyMode, Database, ReadTransaction, ReadableDatabase, ReadableTable as _};
 
 use super::RedbStorage;
@@ -16,7 +16,6 @@ use super::look::table;
 use super::marker::Marker;
 use super::seal::unseal;
 use super::tables::{META, ROWS, SMALL, Tables};
-use crate::rows::dots_of;
 use crate::storage::StorageFault;
 use crate::{Batch, Meta, StorageError};
 
@@ -57,7 +56,7 @@ impl RedbStorage {
             let database = Database::create(new.path())?;
             let write = database.begin_write()?;
             let mut tables = Tables::open(&write)?;
-            let batch = batch(entries, meta);
+            let batch = Batch::rescued(entries.into_iter().collect(), meta);
             let count = batch.seen.len() as usize;
             tables.apply(&batch)?;
             tables.seal(1, &write)?;
@@ -74,23 +73,6 @@ impl RedbStorage {
             }
             Ok(Some(Rescued { entries: count, set_aside }))
         })
-    }
-}
-
-/// Says of each entry that it is there, and nothing of any other dot.
-fn batch(rows: BTreeMap<Dot, Vec<u8>>, meta: Option<Meta>) -> Batch {
-    let put: Vec<_> = rows.into_iter().collect();
-    let dots = dots_of(&put);
-    let last = dots.runs().map(|(replica, _, last)| (replica, last)).collect::<BTreeMap<_, _>>();
-    // No marker fits it, so that its replica takes a fresh id.
-    let meta = meta.map(|meta| Meta { marker: !meta.marker, acked: Vec::new(), stable: DotSet::new(), ..meta });
-    Batch {
-        put,
-        seen: dots.clone(),
-        received: dots,
-        frontier: Some(last.into_iter().filter_map(|(replica, last)| Dot::new(replica, last)).collect()),
-        meta,
-        ..Batch::default()
     }
 }
 
