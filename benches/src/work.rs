@@ -6,6 +6,7 @@ pub mod counter;
 pub mod curve;
 pub mod edit;
 pub mod flood;
+pub mod frames;
 pub mod map;
 pub mod memory;
 pub mod merge;
@@ -13,6 +14,7 @@ pub mod nested;
 pub mod reach;
 pub mod register;
 pub mod spread;
+pub mod store;
 pub mod string;
 pub mod sync;
 
@@ -37,6 +39,8 @@ pub fn jobs() -> Vec<Job> {
         string::jobs(),
         counter::jobs(),
         flood::jobs(),
+        frames::jobs(),
+        store::jobs(),
         curve::jobs(),
         sync::jobs(),
         spread::jobs(),
