@@ -5,8 +5,8 @@
 
 use crdt_core::OrSet;
 use crdt_core::laws::Enrolled;
-use crdt_sync::{Durability, Mode};
 use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, survey};
+use crdt_sync::{Durability, Mode};
 
 /// Of these, most are of a struct with something of everything.
 const RUNS: u64 = 10_000;

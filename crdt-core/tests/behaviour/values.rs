@@ -6,8 +6,8 @@ use std::collections::HashSet;
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
 use crdt_core::{
     BoundedCounter, Canonical, Causal, Counter, DecodeErrorKind, Delta, Document, Dot, DotSet, EditError, Element,
-    Fields, Float, GCounter, LwwRegister, Max, Merge, Min, MvRegister, OrSet, ReplicaId, Step, Timestamp, Value,
-    VersionVector, Writer, decode,
+    Fields, Float, GCounter, LwwRegister, Max, Merge, Min, MvRegister, OrSet, PnCounter, ReplicaId, Step, Timestamp,
+    Value, VersionVector, Writer, decode,
 };
 
 const A: ReplicaId = ReplicaId::from_u128(1);
@@ -245,7 +245,12 @@ fn what_an_edit_accepts_reads_back() {
             doc.lww_map("settings").insert(stamp, a.clone(), b.clone());
             doc.map("nested").map(b.clone()).register(c.clone()).write(a.clone());
             doc.map("counts").counter(c.clone()).add(1);
+            doc.grow_map("kept").register(a.clone()).write(c.clone());
+            doc.list("items").push().register(()).write(b.clone());
+            doc.map("notes").text(a.clone()).push("ä\0");
         });
+        let alone = LwwRegister::<Value>::new().write_alone(stamp, id, a.clone());
+        assert_eq!(LwwRegister::decode(&alone.encode()), Ok(alone));
         assert_eq!(Causal::decode(&state.encode()).as_ref(), Ok(&state), "{a:?} {b:?} {c:?}");
         assert_eq!(Delta::decode(&delta.encode()).as_ref(), Ok(&delta), "{a:?} {b:?} {c:?}");
         let mut record = Encoder::new(&ids);
@@ -305,6 +310,15 @@ fn a_counter_that_was_copied_out_of_a_store_counts_on() {
     let delta = alone.increment(me, 1).unwrap();
     assert_eq!((alone.value(), delta.value()), (11, 11));
     assert!(merged.merge(delta) && merged == alone);
+
+    let (mut writer, mut state, mut late) = (Writer::new(me), Causal::<PnCounter>::new(), Causal::<PnCounter>::new());
+    let deltas = [5, 4, 1].map(|amount| state.edit(&mut writer, |n| n.decrement(amount).unwrap()).0);
+    late.merge(&deltas[0]);
+    late.merge(&deltas[2]);
+    let mut alone = PnCounter::clone(&late);
+    assert_eq!(PnCounter::decode(&alone.encode()).as_ref(), Ok(&alone));
+    let delta = alone.increment(me, 1).unwrap();
+    assert_eq!((alone.value(), delta.value()), (-9, -9));
 
     let (mut writer, mut title) = (Writer::resume(me, 7), Causal::<LwwRegister<u8>>::new());
     let _ = title.edit(&mut writer, |title| title.write(Timestamp::new(5, 0), 3));

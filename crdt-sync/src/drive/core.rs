@@ -785,6 +785,19 @@ mod tests {
     }
 
     #[test]
+    fn stamps_follow_a_peer_whose_clock_is_ahead() {
+        let (node, _) = node_with_an_edit();
+        let mut other = Other::up(&node);
+        other.is(&node, 1);
+        let own = crate::Own { replica: ReplicaId::from_u128(1), first: 1, last: 1 };
+        let time = Timestamp::new(node.stamp().ms() + config().limits.skew_ms_max / 2, 0);
+        let payload = crate::Payload::Edit(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+        let record = crate::Record { own, after: DotSet::new(), time, payload, extensions: Vec::new() };
+        other.says(&node, &Message::Push(vec![Arc::new(record)]));
+        assert!(node.stamp() > time);
+    }
+
+    #[test]
     fn a_peer_that_goes_on_under_a_fresh_id_is_one_peer() {
         let (node, received) = node_with_an_edit();
         let mut other = Other::up(&node);

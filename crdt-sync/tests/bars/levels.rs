@@ -24,14 +24,18 @@ struct Cost {
     longest: [usize; 2],
 }
 
+/// Replicas without links. The first ones vote, except for the one that asks.
+fn electing(replicas: usize, voters: usize) -> Group {
+    Group::with(replicas, LinkKind::Stream, 0, 4, |ids| {
+        let others = ids.iter().copied().filter(|id| *id != ids[ASKER]);
+        Config { voters: Some(Voters::new(others.take(voters)).unwrap()), ..Config::new(SCOPE) }
+    })
+}
+
 /// Three voters and one that asks, with a set of so many elements that so many replicas have written, of which the last
 /// edits of three are concurrent.
 fn group(elements: u64, writers: u64) -> Group {
-    let config = |ids: &[ReplicaId]| {
-        let voters = Voters::new(ids[..3].iter().copied()).unwrap();
-        Config { voters: Some(voters), ..Config::new(SCOPE) }
-    };
-    let mut group = Group::with(4, LinkKind::Stream, 0, 4, config);
+    let mut group = electing(4, 3);
     let now = group.now();
     for writer in 0..writers {
         let replica = &mut group.replicas[ASKER];
@@ -139,6 +143,40 @@ fn levels_take_as_many_trips_and_bytes_for_much_data_as_for_little() {
     }
 }
 
+/// What a quorum read and an acknowledgement cost in a star of replicas around `hub`.
+fn in_a_star(replicas: usize, voters: usize, hub: usize) -> [Cost; 2] {
+    let mut group = electing(replicas, voters);
+    for other in (0..replicas).filter(|other| *other != hub) {
+        let [(_, link), _] = group.link(other, hub);
+        group.replicas[other].set_home(link);
+    }
+    (0..replicas).for_each(|at| group.drain(at));
+    group.pass(2_000);
+    group.write(ASKER, "paid".to_owned());
+    group.pass(2_000);
+    group.cost(read_at(Level::quorum()));
+    [group.cost(read_at(Level::quorum())), group.cost(confirm(Ack::Majority))]
+}
+
+#[test]
+fn levels_cost_the_same_for_each_voter_and_nothing_for_other_replicas() {
+    let least = in_a_star(4, 3, ASKER);
+    for (replicas, voters) in [(4, 3), (6, 5), (8, 7), (16, 15), (16, 3), (64, 3)] {
+        let costs = in_a_star(replicas, voters, ASKER);
+        println!("{replicas} replicas, {voters} voters: quorum {} bytes, acked {}", costs[0].bytes, costs[1].bytes);
+        for (cost, least) in costs.iter().zip(least) {
+            assert_eq!((cost.trips, cost.bytes), (1.0, least.bytes / 3 * voters as u64));
+        }
+    }
+}
+
+#[test]
+fn levels_take_two_trips_through_a_home() {
+    let costs = in_a_star(5, 3, 4);
+    println!("through a home: quorum {} bytes, acked {}", costs[0].bytes, costs[1].bytes);
+    assert_eq!(costs.map(|cost| cost.trips), [2.0; 2]);
+}
+
 #[test]
 fn levels_need_tokens_that_fit_a_cookie() {
     let token = |count: u128| {
@@ -223,4 +261,5 @@ fn levels_cost_little_time_here() {
     };
     let (alone, watched) = (merges(0), merges(1_000));
     println!("taking in a record takes {alone:?}, with 1,000 calls that wait for others {watched:?}");
+    assert!(watched <= alone + Duration::from_micros(2));
 }

@@ -106,9 +106,17 @@ async fn carry(load: Load) {
             enter(to, &from, &format!("left {number}")).await.is_some()
         })
         .buffer_unordered(16)
-        .fold(0, async |entered, one| entered + usize::from(one))
-        .await;
-    let (took, other) = (start.elapsed(), honest(to, "127.0.0.2").await);
+        .fold(0, async |entered, one| entered + usize::from(one));
+    let mut other = Duration::ZERO;
+    let meanwhile = async {
+        loop {
+            other = other.max(honest(to, "127.0.0.2").await);
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    };
+    let entered = tokio::select! { entered = entered => entered, never = meanwhile => never };
+    let (took, other) = (start.elapsed(), other.max(honest(to, "127.0.0.2").await));
+    assert!(entered == left && other < SERVED_WITHIN, "{entered} of {left} entered; a newcomer waits {other:?}");
     println!("{left} documents entered and left in {took:?}: {entered} entered; a newcomer waits {other:?}");
     tokio::time::sleep(Duration::from_secs(3)).await;
     let last = measured.now();

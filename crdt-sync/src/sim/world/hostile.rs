@@ -47,14 +47,16 @@ impl<S: Enrolled> World<S> {
         for id in 1..=CROWD {
             let mut open = Open::new(ReplicaId::from_u128(id), 1, &config);
             open.schema = S::KIND as u64;
-            let frame = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits).write(&Message::<S>::Open(open));
+            let frame =
+                FrameWriter::new(LinkKind::Stream, config.scope, &config.limits).write(&Message::<S>::Open(open));
             let peer = self.stranger(node, LinkKind::Stream)?;
             self.hand_over(node, peer, &frame)?;
             self.tally.silent_links += 1;
             peers.push(peer);
         }
         let after = slots(self).unwrap_or(0);
-        Check::Served.holds(after <= before, || format!("silent links hold {} slots of replica {node}", after - before))?;
+        Check::Served
+            .holds(after <= before, || format!("silent links hold {} slots of replica {node}", after - before))?;
         self.run(ms)?;
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
