@@ -33,7 +33,8 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("laws: every short history", short_histories),
             Step::new("laws: long histories", long_histories),
             Step::new("codec", codec),
-            Step::new("schedules", move || schedules(2 * share)),
+            Step::new("schedules", move || schedules("no_schedule", share)),
+            Step::new("schedules: roaming sessions", move || schedules("sessions", share)),
             Step::new("schedules: rare faults", rare_faults),
             Step::new("schedules: the judge of histories", linear),
             Step::new("relay: greedy and roaming clients", relay),
@@ -92,10 +93,10 @@ fn core_tests(filter: &str) -> Command {
 
 /// A million simulated schedules with every fault of disks, links and clocks, or
 /// as many as fit into the time.
-fn schedules(seconds_max: u64) -> Result<Verdict, Failure> {
+fn schedules(test: &str, seconds_max: u64) -> Result<Verdict, Failure> {
     let suite = |runs: u64| {
         let mut command = run::cargo(["test", "--locked", "--release", "-p", "crdt-sync"]);
-        command.args(["--features", "sim", "--test", "schedules"]).env("SIM_RUNS", runs.to_string());
+        command.args(["--features", "sim", "--test", "schedules", "--", test]).env("SIM_RUNS", runs.to_string());
         command
     };
     as_many_as_fit(suite, seconds_max, "schedules")
