@@ -10,6 +10,7 @@
 //! its crates never enter another build.
 
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -155,10 +156,19 @@ pub(crate) fn install(folder: &Path) -> Outcome {
     run::run(&mut install)
 }
 
+/// The optimiser takes minutes, so its last result is used again for the same input, options and tools.
 fn optimise(from: &Path, to: &Path) -> Outcome {
-    let mut command = node(&["node_modules/binaryen/bin/wasm-opt", "-Oz", "--converge"]);
-    command.arg(from).arg("-o").arg(to);
-    run::run(&mut command)
+    const OPTIMISER: [&str; 3] = ["node_modules/binaryen/bin/wasm-opt", "-Oz", "--converge"];
+    let input = std::fs::read(from).map_err(|error| Failure::file(from, &error))?;
+    let tools = run::read(&package().join("package-lock.json"))?;
+    let key = BuildHasherDefault::<DefaultHasher>::default().hash_one((input, tools, OPTIMISER)).to_string();
+    let (result, made_of) = (run::target_dir().join("optimised.wasm"), run::target_dir().join("optimised.key"));
+    if !result.is_file() || !run::read(&made_of).is_ok_and(|before| before == key) {
+        run::write(&made_of, "")?;
+        run::run(node(&OPTIMISER).arg(from).arg("-o").arg(&result))?;
+        run::write(&made_of, &key)?;
+    }
+    copy(&result, to)
 }
 
 fn copy(from: &Path, to: &Path) -> Outcome {

@@ -39,7 +39,7 @@ pub(crate) fn package() -> Result<Verdict, Failure> {
         return Ok(Verdict::Skipped(missing));
     }
     third_party::check()?;
-    run::run(&mut wasm::node(&["test/run.mjs"]))?;
+    run::run(&mut wasm::node(&["test/run.mjs", "node"]))?;
     Ok(Verdict::Passed)
 }
 
