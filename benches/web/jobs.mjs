@@ -203,6 +203,30 @@ export const JOBS = [
     },
   },
   {
+    // Ours is a `ReadonlyMap`, by `{ large: true }`. Yjs has only `toJSON`, which makes a plain object.
+    name: "read/map",
+    work: "one key written in a map of 10 N, then a snapshot of the map; 20 times, each",
+    target: { of: "yjs", times: 0.01 },
+    run(peer, n) {
+      if (!peer.readMap) return undefined;
+      const doc = peer.make();
+      const names = keys(10 * n);
+      peer.inOne(doc, () => names.forEach((key) => peer.setKey(doc, key, 0)));
+      const first = peer.readMap(doc);
+      const changed = names.filter((_, at) => at % (n / 2) === 0);
+      let last;
+      const { each } = timed(changed.length, () => {
+        for (const key of changed) {
+          peer.setKey(doc, key, 1);
+          last = peer.readMap(doc);
+        }
+      });
+      for (const key of changed) assert.deepEqual([first, last].map((map) => map.get?.(key) ?? map[key]), [0, 1]);
+      peer.dispose(doc);
+      return each;
+    },
+  },
+  {
     name: "life",
     work: "a document is made, counted in, encoded and disposed of",
     target: { of: "yjs", times: 0.25 },

@@ -1,7 +1,7 @@
 // crdt-wasm by its default entry: what a page gets that imports it and does nothing else.
 import { createDoc, t } from "../../../crdt-wasm/npm/dist/index.js";
 
-const schema = { likes: t.pnCounter(), tags: t.orSet(), cart: t.map(t.lwwRegister()) };
+const schema = { likes: t.pnCounter(), tags: t.orSet(), cart: t.map(t.lwwRegister(), { large: true }) };
 const documentId = "bench";
 
 const make = () => createDoc({ schema, documentId });
@@ -31,6 +31,7 @@ export const ours = {
     };
   },
   read: (doc) => doc.root.tags.snapshot(),
+  readMap: (doc) => doc.snapshot().cart,
   tags: (doc) => doc.root.tags.size,
   keys: (doc) => doc.root.cart.size,
   counted: (doc) => doc.root.likes.value,

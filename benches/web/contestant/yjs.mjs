@@ -31,6 +31,7 @@ export const yjs = {
     };
   },
   read: (doc) => doc.getMap("tags").toJSON(),
+  readMap: (doc) => doc.getMap("cart").toJSON(),
   tags: (doc) => doc.getMap("tags").size,
   keys: (doc) => doc.getMap("cart").size,
   counted: (doc) => doc.getMap("root").get("likes"),

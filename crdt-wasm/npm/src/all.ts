@@ -24,6 +24,7 @@ export type { LwwMap } from "./fields/lwwmap.js";
 export type { GrowMap, MapField } from "./fields/map.js";
 export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
+export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";
 export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 export type { Link, LinkStatus } from "./link.js";

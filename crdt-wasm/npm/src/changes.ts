@@ -74,7 +74,10 @@ function readObserved(from: Reader): Observed {
 /** All places that exist in the tree on the way to a change, and those above. */
 export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, steps, before, after }: RawChange): Iterable<Base<unknown>> {
   let at = nodes.get(handle);
-  for (let up = at; up; up = up.up) yield up;
+  for (let up = at; up; up = up.up) {
+    up.up?.note(up.name);
+    yield up;
+  }
   for (const { tag, value } of steps) {
     if (at instanceof LwwMap || tag === Step.Element) {
       // What is there now may not be said, or be said of a field of another kind under the same name.
@@ -82,6 +85,7 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
       else at?.note(value, tag === Step.Key ? after.values[0] : after.tag === Seen.Present ? value : undefined);
       return;
     }
+    at?.note(value);
     at = at?.below(value);
     if (!at) return;
     yield at;
@@ -107,11 +111,11 @@ export class Telling {
     if (!hasMap(at.type)) return;
     if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
     if (at instanceof GrowMap) {
-      const keys = at.keys();
+      const keys = at.readKeys();
       this.#known.set(idOf(at), new Set(keys));
       if (hasMap(at.type.item)) for (const key of keys) this.#learn(at.entry(key) as Base<unknown>);
     }
-    if (at instanceof ListField) for (const id of at.ids()) this.#learn(at.entry(id));
+    if (at instanceof ListField) for (const id of at.readIds()) this.#learn(at.entry(id));
   }
 
   tell(raws: readonly RawChange[]): readonly Change[] {

@@ -254,6 +254,7 @@ export class Core {
     for (const at of places.keys()) {
       at.stale();
       if (!local && at instanceof StructField) at.survey();
+      if (!local && at instanceof ListField) at.forgetOrder();
     }
     // Now, as it looks at what is there: an edit that a listener makes may come before this batch is told.
     const changes = this.#telling?.tell(raws) ?? [];

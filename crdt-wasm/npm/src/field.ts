@@ -13,7 +13,7 @@ export interface Field<V> {
   /**
    * The current content as frozen plain data. You get the same object (`===`) until something in it changes, and the parts that
    * did not change stay the same objects. Fast if nothing changed; otherwise it takes time in proportion to what changed and to
-   * the containers around it.
+   * the containers around it. A map with `{ large: true }` is a `ReadonlyMap` instead, and costs only what changed.
    */
   readonly snapshot: () => V;
   /**

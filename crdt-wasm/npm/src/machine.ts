@@ -86,6 +86,7 @@ export class Machine {
   #running = false;
   #polling = false;
   #again = false;
+  #rounds = 0;
   #woken = false;
   /** Tells what frames brought that were taken in and not told yet. */
   #untold: (() => void) | undefined;
@@ -122,9 +123,8 @@ export class Machine {
 
   /** Its number, for a call. */
   get doc(): number {
-    this.check();
     // Whoever looks or edits now comes after what arrived before.
-    if (this.#untold) this.#tell();
+    this.catchUp();
     return this.#rest.doc;
   }
 
@@ -145,6 +145,20 @@ export class Machine {
     const tell = this.#untold;
     this.#untold = undefined;
     tell?.();
+  }
+
+  /**
+   * 0 if the fields know of every change in the document. While listeners run, later changes may be in the document and still wait to
+   * be told. Then this is a number that stays the same until more can have arrived.
+   */
+  get telling(): number {
+    return this.#polling ? this.#rounds : 0;
+  }
+
+  /** Tells what has arrived. Call it before you answer from what was read earlier. @throws as {@link check}. */
+  catchUp(): void {
+    this.check();
+    if (this.#untold) this.#tell();
   }
 
   /** Whether it can be used now. */
@@ -203,12 +217,14 @@ export class Machine {
   poll(): void {
     if (this.#untold) return this.#tell();
     this.#again = true;
+    this.#rounds++;
     if (this.#polling) return;
     this.#polling = true;
     let deadline = -1;
     try {
       while (this.#again && !this.#disposed) {
         this.#again = false;
+        this.#rounds++;
         const from = answerOf(seam.poll(this.doc, steady(), Date.now()));
         deadline = from.float();
         while (!from.done) this.#item(from, this.#outputs as Outputs);

@@ -7,6 +7,7 @@ import type { LwwMap } from "./fields/lwwmap.js";
 import type { GrowMap, MapField } from "./fields/map.js";
 import type { LwwRegister, MvRegister } from "./fields/register.js";
 import type { GrowSet, ValueSet } from "./fields/set.js";
+import type { MapSnapshot } from "./fields/snapshot.js";
 import type { TextField } from "./fields/text.js";
 import type { Value } from "./values.js";
 
@@ -52,6 +53,8 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   /** @internal */
   readonly keys?: KeyName;
   /** @internal */
+  readonly large?: boolean;
+  /** @internal */
   readonly item?: AnyType;
   /** @internal */
   readonly fields?: Schema;
@@ -96,8 +99,17 @@ export interface FieldOptions {
   key?: string;
 }
 
+/** Options of all maps. */
+export interface LargeOptions<L extends boolean> extends FieldOptions {
+  /**
+   * Makes snapshots of this map a `ReadonlyMap` instead of a plain object. Then a snapshot costs only what changed, however many keys
+   * there are. Use it from some thousand keys on. The stored data is the same, so you can switch at any time.
+   */
+  large?: L;
+}
+
 /** Options of maps with a field under each key. */
-export interface MapOptions<K extends KeyName> extends FieldOptions {
+export interface MapOptions<K extends KeyName, L extends boolean> extends LargeOptions<L> {
   /**
    * The type of the keys. Numbers can be integers up to 2^53, as in a Rust map with integer keys, or any other finite number.
    */
@@ -113,9 +125,17 @@ export interface ValueOptions<T extends Value> extends FieldOptions {
   check?: (value: Value) => value is T;
 }
 
+/** It has two forms because TypeScript infers no type argument once you name one, as in `t.lwwMap<string>(…)`. */
+export interface LwwMapType {
+  <T extends Value>(options: ValueOptions<T> & Required<Pick<LargeOptions<true>, "large">>): LwwMapOf<T, true>;
+  <T extends Value>(options?: ValueOptions<T> & LargeOptions<false>): LwwMapOf<T, false>;
+}
+
+type LwwMapOf<T extends Value, L extends boolean> = FieldType<LwwMap<T, L>, MapSnapshot<string, T, L>, Removable>;
+
 function type<F, S, R extends Removable | Fixed>(
   kind: Kind,
-  options: FieldOptions & { check?: (value: Value) => boolean; keys?: KeyName } = {},
+  options: FieldOptions & { check?: (value: Value) => boolean; keys?: KeyName; large?: boolean } = {},
   inside: { item?: AnyType; fields?: Schema } = {},
 ): FieldType<F, S, R> {
   return Object.freeze({ kind, ...options, ...inside });
@@ -225,11 +245,11 @@ export const t = {
    * under it; what others write there at the same time stays. Keys of the other type, which another program may have written, are
    * kept and passed on, but not shown.
    */
-  map: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text">(
+  map: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
     item: T,
-    options?: MapOptions<K>,
+    options?: MapOptions<K, L>,
   ) =>
-    type<MapField<FieldOf<T>, SnapshotOf<T>, KeyOf<K>>, { readonly [key in KeyOf<K>]: SnapshotOf<T> }, Removable>(
+    type<MapField<FieldOf<T>, SnapshotOf<T>, KeyOf<K>, NoInfer<L>>, MapSnapshot<KeyOf<K>, SnapshotOf<T>, NoInfer<L>>, Removable>(
       "map",
       options,
       { item },
@@ -246,15 +266,14 @@ export const t = {
    * A map from which no key can be removed, with a field of any type under each key, such as a {@link t.boundedCounter}. Keys are
    * as in a {@link t.map}.
    */
-  growMap: <T extends AnyType, const K extends KeyName = "text">(item: T, options?: MapOptions<K>) =>
-    type<GrowMap<FieldOf<T>, SnapshotOf<T>, KeyOf<K>>, { readonly [key in KeyOf<K>]: SnapshotOf<T> }, Fixed>("growMap", options, { item }),
+  growMap: <T extends AnyType, const K extends KeyName = "text", const L extends boolean = false>(item: T, options?: MapOptions<K, L>) =>
+    type<GrowMap<FieldOf<T>, SnapshotOf<T>, KeyOf<K>, NoInfer<L>>, MapSnapshot<KeyOf<K>, SnapshotOf<T>, NoInfer<L>>, Fixed>("growMap", options, { item }),
 
   /**
    * A map from strings to values. If a key is written several times at the same time, the value with the later clock wins, and
    * the others are lost. A removal counts as a write.
    */
-  lwwMap: <T extends Value>(options?: ValueOptions<T>) =>
-    type<LwwMap<T>, { readonly [key: string]: T }, Removable>("lwwMap", options),
+  lwwMap: ((options?: FieldOptions) => type("lwwMap", options)) as LwwMapType,
 
   /** A group of fields with fixed names. */
   struct: <S extends Schema>(fields: S, options?: FieldOptions) =>

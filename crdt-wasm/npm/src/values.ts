@@ -137,7 +137,8 @@ function writeObject(value: Exclude<Value & object, null>, to: Writer, depth: nu
 export function byCodePoint(left: string, right: string): number {
   const length = Math.min(left.length, right.length);
   for (let at = 0; at < length; at++) {
-    const [a, b] = [left.charCodeAt(at), right.charCodeAt(at)];
+    const a = left.charCodeAt(at);
+    const b = right.charCodeAt(at);
     // Where both are halves, or neither is, this is the order of the whole characters.
     if (a !== b) return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);
   }

@@ -140,7 +140,10 @@ export abstract class Base<V> implements Field<V> {
 
   /** @internal Something in it is different: snapshots from here up are made anew. */
   touch(): void {
-    for (let at: Base<unknown> | undefined = this as Base<unknown>; at; at = at.up) at.known()?.stale();
+    for (let at: Base<unknown> | undefined = this as Base<unknown>; at; at = at.up) {
+      at.known()?.stale();
+      at.up?.known()?.note(at.name);
+    }
   }
 
   /** @internal It is different. */
@@ -158,12 +161,12 @@ export abstract class Base<V> implements Field<V> {
     this.reading?.listeners?.emit();
   }
 
-  /** @internal The place below, if it is known in this tree. Asked for where something is different there. */
+  /** @internal The place below, if it is known in this tree. */
   below(_key: Value): Base<unknown> | undefined {
     return undefined;
   }
 
-  /** @internal What is under a key or in a set now, after a change: this value, or nothing. */
+  /** @internal A key or an element has changed. Sets and maps of values also get what is there now: this value, or nothing. */
   note(_item: Value, _value?: Value): void {}
 
   /** @internal The place in another tree that is where this one is in its own. */

@@ -1,4 +1,5 @@
 import { Entries } from "./entries.js";
+import { counterOf, Order } from "./order.js";
 import { hex, type Reader, unhex, Writer } from "../bytes.js";
 import { CrdtError } from "../errors.js";
 import { answerOf, seam } from "../wasm.js";
@@ -18,6 +19,8 @@ export const readId = (from: Reader): string => `${hex(from.raw(16))}:${from.flo
  * An index may mean another item after others have edited. Where some time has passed since you looked, use the item's id.
  */
 export class ListField<F, S> extends Entries<readonly S[], S, string> implements Iterable<Item<F>> {
+  #order: Order | undefined;
+
   /** The number of items. */
   get length(): number {
     return this.ask(seam.size);
@@ -25,6 +28,37 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** The ids of the items, in order. */
   ids(): readonly string[] {
+    return this.#ordered().ids.slice();
+  }
+
+  #ordered(): Order {
+    const list = this.settled() as this;
+    return list.#knownOrder() ?? (list.#order = new Order(this.readIds(), this.core.machine.telling));
+  }
+
+  /** The order that was read before, if it is certainly that of the document. With another one, an edit would hit the wrong item. */
+  #knownOrder(): Order | undefined {
+    if (!this.#order) return undefined;
+    // An item that outlived its removal goes when an edit empties it. The length shows that.
+    const { length } = this;
+    const { telling } = this.core.machine;
+    if (this.#order?.ids.length !== length || (telling !== 0 && telling !== this.#order.telling)) this.forgetOrder();
+    return this.#order;
+  }
+
+  /** @internal */
+  forgetOrder(): void {
+    this.#order = undefined;
+  }
+
+  /** @internal */
+  override drop(): void {
+    super.drop();
+    this.forgetOrder();
+  }
+
+  /** @internal */
+  readIds(): string[] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       const ids: string[] = [];
@@ -35,7 +69,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** The item at an index. A negative one counts from the end, as in arrays. */
   at(index: number): Item<F> | undefined {
-    const id = this.ids().at(index);
+    const id = this.#ordered().ids.at(index);
     return id === undefined ? undefined : this.get(id);
   }
 
@@ -64,7 +98,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
    */
   insert(index: number, fill?: (item: Item<F>) => void): Item<F> {
     return this.core.step(() => {
-      const item = this.get(`${this.core.machine.replica}:${this.#arrange(-1, checked(index))}`);
+      const item = this.get(this.#ownId(this.#arrange(-1, checked(index))));
       fill?.(item);
       return item;
     });
@@ -72,19 +106,20 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** Removes an item, given by its index or id, with all that this replica has seen in it. @returns whether it was there. */
   remove(item: number | string): boolean {
-    const ids = this.ids();
-    const index = typeof item === "string" ? ids.indexOf(item) : checked(item);
+    const order = this.#ordered();
+    const index = typeof item === "string" ? order.indexOf(item) : checked(item);
     if (index < 0) return false;
+    const id = order.ids[index] as string;
     return this.core.step(() => {
       const removed = this.#arrange(index, -1) > 0;
-      this.known()?.below(ids[index] as string)?.drop();
+      this.known()?.below(id)?.drop();
       return removed;
     });
   }
 
   /** Moves an item, given by its index or id. Afterwards it is at index `to`. @returns whether anything changed. */
   move(item: number | string, to: number): boolean {
-    const index = typeof item === "string" ? this.ids().indexOf(item) : checked(item);
+    const index = typeof item === "string" ? this.#ordered().indexOf(item) : checked(item);
     return index >= 0 && this.#arrange(index, checked(to)) > 0;
   }
 
@@ -99,10 +134,21 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   #arrange(from: number, to: number): number {
     return this.core.step(() => {
+      const list = this.known() as this | undefined;
+      const order = list && list.#knownOrder();
       const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to));
-      if (answer > 0) this.touch();
+      if (answer === 0) return 0;
+      this.touch();
+      if (order) {
+        const id = from < 0 ? this.#ownId(answer) : order.remove(from);
+        if (to >= 0) order.insert(to, id);
+      }
       return answer;
     });
+  }
+
+  #ownId(counter: number): string {
+    return `${this.core.machine.replica}:${counter}`;
   }
 
   /** @internal */
@@ -110,7 +156,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw new CrdtError("BAD_VALUE", `"${id}" is no id of an item`);
     const to = new Writer(24);
     to.raw(unhex(id.slice(0, 32)));
-    to.float(Number(id.slice(33)));
+    to.float(counterOf(id));
     return to.done();
   }
 

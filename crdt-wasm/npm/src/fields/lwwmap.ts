@@ -1,5 +1,7 @@
 import { Base } from "./base.js";
+import { type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
+import { keysOf } from "./tree.js";
 import { decodeValue, encodeValue, readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
 
@@ -11,7 +13,7 @@ import { answerOf, seam } from "../wasm.js";
  * A removed key leaves a timestamp behind. If an edit should survive a removal that had not seen it, use
  * `t.map(t.lwwRegister())`.
  */
-export class LwwMap<T extends Value> extends Base<{ readonly [key: string]: T }> implements Iterable<[key: string, value: T]> {
+export class LwwMap<T extends Value, L extends boolean = false> extends Base<MapSnapshot<string, T, L>> implements Iterable<[key: string, value: T]> {
   readonly #sorted = new Sorted<string, T>(this);
 
   /** The value under a key; `undefined` if there is none, or if it fails the schema's check. Fast, even in a large map. */
@@ -56,22 +58,21 @@ export class LwwMap<T extends Value> extends Base<{ readonly [key: string]: T }>
 
   /** The number of keys whose values are shown. */
   get size(): number {
-    return this.#all.keys.length;
+    return this.#all.tree.size;
   }
 
   /** The keys, sorted by their UTF-8 bytes: the same order on all replicas. */
   keys(): readonly string[] {
-    return [...this.#all.keys];
+    return keysOf(this.#all.tree);
   }
 
   /** Keys and values, in the order of the keys. */
   [Symbol.iterator](): Iterator<[key: string, value: T]> {
-    const { keys, values } = this.#all;
-    return keys.map((key, at): [string, T] => [key, values[at] as T])[Symbol.iterator]();
+    return new TreeMap(this.#all.tree).entries();
   }
 
   get #all(): Sorted<string, T> {
-    this.core.alive();
+    this.core.machine.catchUp();
     return (this.settled() as this).#sorted;
   }
 
@@ -87,8 +88,8 @@ export class LwwMap<T extends Value> extends Base<{ readonly [key: string]: T }>
   }
 
   /** @internal */
-  override make(): { readonly [key: string]: T } {
-    return this.#sorted.record();
+  override make(): MapSnapshot<string, T, L> {
+    return this.#sorted.snapshot((tree) => snapshotOf<string, T, L>(tree, this.type.large));
   }
 
   /** @internal */

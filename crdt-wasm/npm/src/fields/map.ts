@@ -1,6 +1,7 @@
-import type { Base } from "./base.js";
 import { Entries } from "./entries.js";
+import { type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
+import { keysOf, type Tree } from "./tree.js";
 import { CrdtError } from "../errors.js";
 import { KINDS } from "../schema.js";
 import { encodeValue, readValue, type Value } from "../values.js";
@@ -8,12 +9,14 @@ import { answerOf, seam } from "../wasm.js";
 
 /**
  * A map with a field under each key, from which no key can be removed. Keys are strings, or numbers if the schema says so. `F` is
- * the object that edits an entry, `S` its snapshot.
+ * the object that edits an entry, `S` its snapshot, and `L` the option `large`.
  *
  * A key exists as long as something is stored under it. To create a key, write something under it; there are no empty entries.
  */
-export class GrowMap<F, S, K extends string | number = string> extends Entries<{ readonly [key in K]: S }, S, K> {
+export class GrowMap<F, S, K extends string | number = string, L extends boolean = false> extends Entries<MapSnapshot<K, S, L>, S, K> {
   readonly #sorted = new Sorted<K, S>(this);
+  /** The keys alone: counting them does not read what is under them. */
+  #keys: Sorted<K, K> | undefined;
 
   /**
    * The field under a key. If the key does not exist, the field is empty, and its first edit creates the key.
@@ -30,11 +33,29 @@ export class GrowMap<F, S, K extends string | number = string> extends Entries<{
 
   /** The number of keys. */
   get size(): number {
-    return this.keys().length;
+    return this.#keyTree().size;
   }
 
   /** The keys, sorted: numbers by size and strings by their UTF-8 bytes. The order is the same on all replicas. */
   keys(): readonly K[] {
+    return keysOf(this.#keyTree());
+  }
+
+  #keyTree(): Tree<K, K> {
+    this.core.machine.catchUp();
+    const map = this.settled() as this;
+    map.#keys ??= new Sorted<K, K>({
+      readAll() {
+        const keys = map.readKeys();
+        return [keys, keys];
+      },
+      look: (key) => (map.has(key) ? key : undefined),
+    });
+    return map.#keys.tree;
+  }
+
+  /** @internal */
+  readKeys(): K[] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       const keys: K[] = [];
@@ -65,21 +86,25 @@ export class GrowMap<F, S, K extends string | number = string> extends Entries<{
   }
 
   /** @internal */
-  override below(key: Value): Base<unknown> | undefined {
-    if (this.takes(key)) this.#sorted.note(key);
-    return super.below(key);
+  override note(key: Value): void {
+    if (!this.takes(key)) return;
+    this.#sorted.note(key);
+    this.#keys?.note(key);
   }
 
   /** @internal */
-  override make(): { readonly [key in K]: S } {
-    return this.#sorted.record();
+  override make(): MapSnapshot<K, S, L> {
+    return this.#sorted.snapshot((tree) => snapshotOf<K, S, L>(tree, this.type.large));
   }
 
   /** @internal */
   readAll(): [K[], S[]] {
     this.kept = new Map();
-    const keys = [...this.keys()];
-    return [keys, keys.map((key) => this.keep(key))];
+    const keys = this.readKeys();
+    const values = keys.map((key) => this.keep(key));
+    // A register whose value fails its check shows nothing.
+    const isShown = (_: unknown, at: number) => values[at] !== undefined;
+    return [keys.filter(isShown), values.filter(isShown)];
   }
 
   /** @internal */
@@ -93,6 +118,7 @@ export class GrowMap<F, S, K extends string | number = string> extends Entries<{
   override drop(): void {
     super.drop();
     this.#sorted.forget();
+    this.#keys?.forget();
   }
 }
 
@@ -101,13 +127,15 @@ export class GrowMap<F, S, K extends string | number = string> extends Entries<{
  *
  * Removing a key removes what was seen under it. What others write there at the same time stays, and so does the key.
  */
-export class MapField<F, S, K extends string | number = string> extends GrowMap<F, S, K> {
+export class MapField<F, S, K extends string | number = string, L extends boolean = false> extends GrowMap<F, S, K, L> {
   /** Removes a key, with all that this replica has seen under it. @returns whether there was something. */
   delete(key: K): boolean {
     const bytes = this.bytesOf(key);
     return this.edit((doc, handle) => {
       const removed = seam.remove(doc, handle, bytes);
-      if (removed > 0) this.known()?.below(key)?.drop();
+      const known = removed > 0 ? this.known() : undefined;
+      known?.note(key);
+      known?.below(key)?.drop();
       return removed;
     });
   }

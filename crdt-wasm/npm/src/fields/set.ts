@@ -1,17 +1,21 @@
 import { Base } from "./base.js";
 import { Sorted } from "./sorted.js";
+import { type Key, keysOf } from "./tree.js";
 import type { Reader } from "../bytes.js";
 import { encodeValue, readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
+
+/** Elements whose order among each other is known here. */
+const SORTABLE = [(element: Value) => typeof element === "string", Number.isSafeInteger];
 
 /**
  * A set to which elements can only be added. Elements are compared by their content: `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are
  * the same.
  */
 export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iterable<T> {
-  /** Of a set of texts. Of others the order is not known here, and they are read anew after each change. */
-  readonly #sorted = new Sorted<string, string>(this);
-  #texts = false;
+  readonly #sorted = new Sorted<Key, Key>(this);
+  /** The test of {@link SORTABLE} that all elements pass. Without one, each change makes the set read all elements again. */
+  #isSortable: ((element: Value) => boolean) | undefined;
 
   /** Adds an element. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   add(element: T): void {
@@ -40,27 +44,27 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** @internal */
   override make(): readonly T[] {
-    return Object.freeze(this.#sorted.keys) as readonly unknown[] as readonly T[];
+    return this.#sorted.snapshot((tree) => Object.freeze(keysOf(tree))) as readonly unknown[] as readonly T[];
   }
 
   /** @internal */
-  readAll(): [string[], string[]] {
+  readAll(): [Key[], Key[]] {
     const all = this.reach((handle) => readItems(answerOf(seam.read(this.core.doc, handle))));
     const { core, type } = this;
-    const items = (type.check ? all.filter((item) => core.fits(this as Base<unknown>, item)) : all) as string[];
+    const items = (type.check ? all.filter((item) => core.fits(this as Base<unknown>, item)) : all) as Key[];
     core.wasRead(items.length);
-    this.#texts = items.every((item) => typeof item === "string");
+    this.#isSortable = SORTABLE.find((test) => items.every(test));
     return [items, items];
   }
 
   /** @internal */
-  look(_element: string, noted: string | undefined): string | undefined {
+  look(_element: Key, noted: Key | undefined): Key | undefined {
     return noted !== undefined && this.core.fits(this as Base<unknown>, noted) ? noted : undefined;
   }
 
   /** @internal */
   override note(element: Value, now?: Value): void {
-    if (this.#texts && typeof element === "string") this.#sorted.note(element, now as string | undefined);
+    if (this.#isSortable?.(element)) this.#sorted.note(element as Key, now as Key | undefined);
     else this.#sorted.forget();
   }
 

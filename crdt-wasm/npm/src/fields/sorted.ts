@@ -1,7 +1,4 @@
-import { byCodePoint } from "../values.js";
-
-/** With more changes than this since it was read last, all of it is read anew. */
-const CHANGES_MAX = 100;
+import { find, type Key, put, type Tree, treeOf } from "./tree.js";
 
 /** Where the values come from. `V` is never `undefined`, which stands for nothing. */
 export interface Source<K, V> {
@@ -10,25 +7,25 @@ export interface Source<K, V> {
   look(key: K, noted: V | undefined): V | undefined;
 }
 
-const order = (left: unknown, right: unknown) =>
-  typeof left === "number" ? left - (right as number) : byCodePoint(left as string, right as string);
+/** Even an empty map remembers this many changes. */
+const CHANGES_MIN = 100;
 
 /**
- * What a map or set held when it was read last, in the order that is the same on all replicas, and what changed since: reading it again
- * costs the change, and a copy of what is handed out.
+ * What a map or set held when it was read last, in the order that is the same on all replicas, and what changed since. Reading it again
+ * costs the change.
  */
-export class Sorted<K extends string | number, V> {
-  #keys: readonly K[] = [];
-  #values: readonly V[] = [];
-  /** Not there before it was read first, and after too much has changed. */
+export class Sorted<K extends Key, V> {
+  #tree: Tree<K, V> | undefined;
+  /** Not there before the first read, and when nobody knows what changed. */
   #changed: Map<K, V | undefined> | undefined;
-  #record: { readonly [key in K]: V } | undefined;
+  #shown: { readonly tree: Tree<K, V>; readonly snapshot: unknown } | undefined;
 
   constructor(readonly source: Source<K, V>) {}
 
   /** Something else is under this key now, or nothing. */
   note(key: K, value?: V): void {
-    if (this.#changed && this.#changed.set(key, value).size > CHANGES_MAX) this.forget();
+    // With that many changes, reading everything costs no more. The limit also bounds the notes of a map that nobody reads again.
+    if (this.#changed && this.#changed.set(key, value).size > CHANGES_MIN + (this.#tree?.size ?? 0) / 2) this.forget();
   }
 
   /** Nobody knows what changed. */
@@ -36,67 +33,32 @@ export class Sorted<K extends string | number, V> {
     this.#changed = undefined;
   }
 
-  get keys(): readonly K[] {
-    this.#update();
-    return this.#keys;
-  }
-
-  get values(): readonly V[] {
-    this.#update();
-    return this.#values;
-  }
-
   get(key: K): V | undefined {
     if (this.#changed?.has(key)) return this.source.look(key, this.#changed.get(key));
-    if (!this.#changed) this.#update();
-    const at = this.#find(this.#keys, key);
-    return this.#keys[at] === key ? this.#values[at] : undefined;
+    return find((this.#changed && this.#tree) ?? this.tree, key);
   }
 
-  /** Where a key is, or would be. */
-  #find(keys: readonly K[], key: K): number {
-    let [at, end] = [0, keys.length];
-    while (at < end) {
-      const middle = (at + end) >> 1;
-      if (order(keys[middle], key) < 0) at = middle + 1;
-      else end = middle;
-    }
-    return at;
-  }
-
-  #update(): void {
+  /** The present content. */
+  get tree(): Tree<K, V> {
     const changed = this.#changed;
-    if (changed?.size === 0) return;
+    this.#tree ??= treeOf([], []);
+    if (changed?.size === 0) return this.#tree;
     this.#changed = new Map();
-    if (!changed) {
-      [this.#keys, this.#values] = this.source.readAll();
-      this.#record = undefined;
-      return;
+    try {
+      if (!changed) this.#tree = treeOf(...this.source.readAll());
+      else for (const [key, noted] of changed) this.#tree = put(this.#tree, key, this.source.look(key, noted));
+    } catch (error) {
+      // A check of the schema may throw.
+      this.forget();
+      throw error;
     }
-    // What was handed out before stays as it was.
-    const [keys, values] = [[...this.#keys], [...this.#values]];
-    for (const [key, noted] of changed) {
-      const value = this.source.look(key, noted);
-      const at = this.#find(keys, key);
-      const there = keys[at] === key ? 1 : 0;
-      if (there ? values[at] === value : value === undefined) continue;
-      this.#record = undefined;
-      keys.splice(at, there, ...(value === undefined ? [] : [key]));
-      values.splice(at, there, ...(value === undefined ? [] : [value]));
-    }
-    if (!this.#record) [this.#keys, this.#values] = [keys, values];
+    return this.#tree;
   }
 
-  /** As frozen plain data: the same object until something differs. What is under the keys is shared, the keys are written anew. */
-  record(): { readonly [key in K]: V } {
-    this.#update();
-    if (this.#record) return this.#record;
-    const record = {} as { [key in K]: V };
-    // One by one they take a quarter of the time of other ways. This one name means something else there.
-    this.#keys.forEach((key, at) => {
-      if (key === "__proto__") Object.defineProperty(record, key, { value: this.#values[at], enumerable: true });
-      else record[key] = this.#values[at] as V;
-    });
-    return (this.#record = Object.freeze(record));
+  /** What `make` gives for the present content: the same object until something differs. */
+  snapshot<S>(make: (tree: Tree<K, V>) => S): S {
+    const { tree } = this;
+    if (this.#shown?.tree !== tree) this.#shown = { tree, snapshot: make(tree) };
+    return this.#shown.snapshot as S;
   }
 }

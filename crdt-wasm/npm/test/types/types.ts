@@ -1,5 +1,5 @@
 // Compiled, never run: each line below a `@ts-expect-error` has to be refused, and every other one to be taken.
-import { createDoc, CrdtError, type CrdtErrorCode, type Field, openDoc, type Snapshot, t, type Value } from "crdt-wasm";
+import { createDoc, CrdtError, type CrdtErrorCode, type Field, type LargeSnapshot, openDoc, type Snapshot, t, type Value } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
 
@@ -29,6 +29,20 @@ const { root } = doc;
 
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 const same = <A, B>(_: Same<A, B>): void => {};
+
+// The schema says which maps are large.
+const large = createDoc({
+  schema: {
+    rows: t.map(t.ewFlag(), { keys: "number", large: true }),
+    shelf: t.growMap(t.map(t.text()), { large: true }),
+    names: t.lwwMap<string>({ large: true }),
+  },
+}).snapshot();
+same<typeof large.rows, LargeSnapshot<number, boolean>>(true);
+same<typeof large.shelf, LargeSnapshot<string, { readonly [key: string]: string }>>(true);
+large.names satisfies ReadonlyMap<string, string>;
+// @ts-expect-error: it is no plain object
+large.names["ada"];
 
 // What is inferred.
 same<
