@@ -1,5 +1,7 @@
 //! The cursor that an edit writes through.
 
+pub(crate) mod draft;
+
 use alloc::boxed::Box;
 
 use smallvec::SmallVec;
