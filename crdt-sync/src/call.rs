@@ -19,6 +19,12 @@ impl Call {
     pub fn number(self) -> u64 {
         self.0
     }
+
+    /// The call with this [`number`](Self::number).
+    #[must_use]
+    pub fn from_number(number: u64) -> Self {
+        Self(number)
+    }
 }
 
 /// Who must have an edit on disk before it counts as acknowledged.

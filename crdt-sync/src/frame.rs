@@ -25,7 +25,7 @@ use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 
 use crate::record::codec::read_extensions;
 use crate::rights::ASK_RIGHTS;
-use crate::strong::KINDS;
+use crate::strong::{DECIDES, VOTES};
 use crate::{Config, FrameError, Limits, LinkKind, Message, Open, ScopeId};
 
 const SCOPE: u8 = 1;
@@ -40,8 +40,10 @@ const PLAIN: u8 = 0;
 /// From this kind on, frames of a kind that is not known are skipped.
 const SKIPPED_FROM: u8 = 128;
 
-/// Where kinds that this build knows end.
-const KINDS_END: u8 = if cfg!(crdt_small) { *KINDS.start() } else { ASK_RIGHTS + 1 };
+/// Whether this build knows frames of a kind.
+fn is_known(kind: u8) -> bool {
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind))
+}
 
 const OPEN: u8 = 0;
 const REFUSE: u8 = 1;
@@ -331,7 +333,7 @@ impl FrameReader {
         if head.kind >= SKIPPED_FROM {
             return Ok(None);
         }
-        if head.kind >= KINDS_END {
+        if !is_known(head.kind) {
             return Err(FrameError::Unsupported(head.kind));
         }
         self.body(frame, &head).map(Some)
@@ -353,7 +355,7 @@ impl FrameReader {
         }
         // Of a kind that is not known nobody can say whether it names the scope.
         let says_scope = flags & SCOPE != 0;
-        if kind < KINDS_END && says_scope != names_scope(self.link, kind)
+        if is_known(kind) && says_scope != names_scope(self.link, kind)
             || flags & FORGET != 0 && self.link != LinkKind::Stream
         {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());

@@ -18,6 +18,7 @@ mod ask;
 mod carry;
 mod commit;
 mod commits;
+mod draft;
 mod edit;
 mod former;
 mod lend;

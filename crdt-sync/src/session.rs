@@ -173,8 +173,7 @@ impl Session {
     }
 
     /// The client has committed this. It comes after all that was here.
-    #[cfg(feature = "drive")]
-    pub(crate) fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::Own) {
+    pub fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }

@@ -30,7 +30,7 @@ mod propose;
 mod row;
 mod slot;
 
-pub(crate) use message::KINDS;
+pub(crate) use message::VOTES;
 pub(crate) use propose::Seat;
 pub(crate) use slot::Vote;
 
@@ -67,6 +67,9 @@ impl Here<'_> {
         voters + 1 - (voters / 2 + 1)
     }
 }
+
+/// Whether this build can vote on slots. The one for JavaScript only proposes and passes proposals on, so pages load less.
+pub(crate) const DECIDES: bool = cfg!(not(crdt_small));
 
 /// In whose name the commits of a scope are written.
 pub(crate) fn group_of(scope: ScopeId) -> ReplicaId {

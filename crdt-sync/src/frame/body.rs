@@ -359,9 +359,8 @@ impl<S: DotStore> Message<S> {
                 let of = if code & 0x80 == 0 { None } else { Some(from.replica()?) };
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
-            ASK_RIGHTS if !cfg!(crdt_small) => Self::AskRights(Box::new(AskRights::read(from)?)),
-            kind if !cfg!(crdt_small) => Self::Slot(SlotMessage::read(kind, scope, limits, from)?),
-            _ => return Err(FrameError::Unsupported(kind)),
+            ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(from)?)),
+            kind => Self::Slot(SlotMessage::read(kind, scope, limits, from)?),
         })
     }
 }

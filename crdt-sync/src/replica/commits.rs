@@ -16,7 +16,7 @@ use crdt_core::{Delta, Dot, DotStore, Writer};
 use super::Replica;
 use super::edit::fits;
 use crate::few::Few;
-use crate::strong::{Fate, SlotMessage};
+use crate::strong::{DECIDES, Fate, SlotMessage};
 use crate::{
     Call, EditError, Event, Extension, LinkKind, Message, Mode, Now, Outcome, Own, Payload, PeerId, Record, Steady,
 };
@@ -176,19 +176,9 @@ impl<S: DotStore> Replica<S> {
         by: Steady,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<(R, Option<Call>), E>, EditError> {
-        self.check_editable()?;
-        if self.config.voters.is_none() || self.config.mode != Mode::Causal {
-            return Err(EditError::NoOrder);
-        }
-        // It comes after all that is here, which others have to have before they accept it.
-        self.commit(now);
-        let limits = &self.config.limits;
-        if self.frontier.run_count() > limits.token_dots_max.min(limits.ask_dots_max) {
-            self.fold(now)?;
-        }
+        let mut writer = self.writer_in_order(now)?;
         let bytes_max = self.entry_bytes_max();
         let (mut answer, mut kept) = (None, None);
-        let mut writer = Writer::in_order(self.order.group, self.slot());
         let undone = self.state.try_edit_if(
             &mut writer,
             |cursor| {
@@ -209,7 +199,27 @@ impl<S: DotStore> Replica<S> {
             Err(Undone::Kept) | Ok(_) => {}
         }
         let (Some(answer), Some(delta)) = (answer, kept) else { return Err(EditError::Frozen) };
-        let Some((replica, first, last)) = delta.own().only_run() else { return Ok(Ok((answer, None))) };
+        Ok(Ok((answer, self.propose_delta(delta, by, now)?)))
+    }
+
+    /// The writer of a commit for the slot that is open.
+    pub(super) fn writer_in_order(&mut self, now: Now) -> Result<Writer, EditError> {
+        self.check_editable()?;
+        if self.config.voters.is_none() || self.config.mode != Mode::Causal {
+            return Err(EditError::NoOrder);
+        }
+        // It comes after all that is here, which others have to have before they accept it.
+        self.commit(now);
+        let limits = &self.config.limits;
+        if self.frontier.run_count() > limits.token_dots_max.min(limits.ask_dots_max) {
+            self.fold(now)?;
+        }
+        Ok(Writer::in_order(self.order.group, self.slot()))
+    }
+
+    /// Proposes what that writer has made of the present state.
+    pub(super) fn propose_delta(&mut self, delta: Delta<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
+        let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
         let own = Own { replica, first, last };
         let after = self.frontier.iter().filter(|dot| dot.replica() != replica).collect();
         let time = self.clock.tick(now.wall.0);
@@ -231,7 +241,7 @@ impl<S: DotStore> Replica<S> {
             self.add_proposal(Arc::new(record), bytes, origin, by, 0, now);
         }
         self.look_at_order(now);
-        Ok(Ok((answer, Some(call))))
+        Ok(Some(call))
     }
 
     /// Waits again for a commit that was [`Undecided`](Outcome::Undecided), by the call that [`propose`](Self::propose) gave
@@ -452,6 +462,7 @@ impl<S: DotStore> Replica<S> {
             }
             Origin::Peer(link, call) => {
                 match fate {
+                    _ if !DECIDES => {}
                     Fate::Passed => {
                         let passed = proposals.passed.get_or_insert_with(link, || 0);
                         *passed += 1;
@@ -522,7 +533,7 @@ impl<S: DotStore> Replica<S> {
         if self.order.proposals.waiting.is_empty() {
             return;
         }
-        let (votes, slot, leader) = (self.votes(), self.slot(), self.leader_link());
+        let (votes, slot, leader) = (self.decides(), self.slot(), self.leader_link());
         for at in 0..self.order.proposals.waiting.len() {
             let proposal = &self.order.proposals.waiting[at];
             let is_decided = proposal.record.own.first <= slot;
@@ -567,7 +578,11 @@ impl<S: DotStore> Replica<S> {
             Origin::Peer(link, _) => Some(link),
             Origin::Here { .. } => None,
         };
-        if self.votes() && !is_decided {
+        // Voters that do not decide would pass it round in a circle.
+        if !DECIDES && proposal.hops >= HOPS_MAX {
+            return None;
+        }
+        if self.decides() && !is_decided {
             return self.leader_link().filter(|leader| Some(*leader) != from);
         }
         let last = proposal.last_told.map(|(link, _)| link);

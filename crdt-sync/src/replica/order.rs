@@ -19,7 +19,7 @@ use super::receive::News;
 use crate::few::Few;
 use crate::inbox::missing_cause;
 use crate::peer::Peer;
-use crate::strong::{Ballot, Here, Promise, Reply, Seat, SlotMessage, Vote, group_of};
+use crate::strong::{Ballot, DECIDES, Here, Promise, Reply, Seat, SlotMessage, Vote, group_of};
 use crate::{Config, FrameError, Message, Mode, Now, Open, OpenError, PeerId, Record, Steady, Ticket};
 
 /// So often the same is asked before a new attempt is made.
@@ -53,7 +53,7 @@ pub(super) struct Order<S: DotStore> {
 
 impl<S: DotStore> Order<S> {
     pub(super) fn load(row: Option<&[u8]>, config: &Config) -> Result<Self, OpenError> {
-        let vote = row.map(Vote::decode).transpose()?;
+        let vote = row.filter(|_| DECIDES).map(Vote::decode).transpose()?;
         Ok(Self {
             group: group_of(config.scope),
             seat: Seat::new(vote.unwrap_or_default()),
@@ -95,17 +95,23 @@ impl<S: DotStore> Replica<S> {
 
     /// Does what there is to do about slots. After each input, before calls are answered: they see what it brings.
     pub(super) fn look_at_order(&mut self, now: Now) {
-        if cfg!(crdt_small) || self.config.voters.is_none() || self.disk.failed {
+        if self.config.voters.is_none() || self.disk.failed {
             return;
         }
         while self.advance(now) {}
         self.order.due = self.next_due(now);
     }
 
+    /// Whether this replica has a vote on slots.
+    #[inline(always)]
+    pub(super) fn decides(&self) -> bool {
+        DECIDES && self.votes()
+    }
+
     /// One step. Says whether it took a record in, so that there may be more to do.
     fn advance(&mut self, now: Now) -> bool {
         self.settle(now);
-        if !self.votes() {
+        if !self.decides() {
             self.order.seat.give_up();
             self.pass_on(now);
             return false;
@@ -136,7 +142,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Puts the vote, as it is now, into the next batch.
     fn write_vote(&mut self, now: Now) {
-        self.pending.batch.slot = Some(self.order.seat.vote.encode());
+        self.pending.batch.slot = DECIDES.then(|| self.order.seat.vote.encode());
         self.order.written = self.next_ticket();
         self.commit(now);
     }
@@ -146,7 +152,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn forget_accepted(&mut self) {
         let slot = self.slot();
         let is_decided = |at: u64| at < slot && !faulty!(self.config, OlderSlotsRecord);
-        if self.order.seat.vote.accepted.take_if(|accepted| is_decided(accepted.at)).is_some() {
+        if DECIDES && self.order.seat.vote.accepted.take_if(|accepted| is_decided(accepted.at)).is_some() {
             // In the batch of the record.
             self.pending.batch.slot = Some(self.order.seat.vote.encode());
         }
@@ -249,7 +255,7 @@ impl<S: DotStore> Replica<S> {
 
     /// The link to the voter that leads, as far as known here.
     pub(super) fn leader_link(&self) -> Option<PeerId> {
-        let by = self.order.seat.newest().by;
+        let by = DECIDES.then(|| self.order.seat.newest().by)?;
         self.partners(|_, peer| self.is_voter(peer) && peer.is(by)).first().copied()
     }
 
@@ -322,6 +328,7 @@ impl<S: DotStore> Replica<S> {
                 self.take_fate(from, call, fate, now);
                 Ok(())
             }
+            _ if !DECIDES => Ok(()),
             vote => self.take_vote(from, vote, now),
         }
     }
@@ -426,8 +433,8 @@ impl<S: DotStore> Replica<S> {
     /// When there is something to do next. Where no majority can be reached, that is when somebody comes.
     fn next_due(&self, now: Now) -> Option<Steady> {
         let overdue = self.order.overdue.map(|(_, at)| at);
-        let has_to_lead = self.has_to_lead(now);
-        let may_lead = (has_to_lead || overdue.is_some()) && self.votes() && self.reaches_majority();
+        let has_to_lead = DECIDES && self.has_to_lead(now);
+        let may_lead = (has_to_lead || overdue.is_some()) && self.decides() && self.reaches_majority();
         let rest = (may_lead && has_to_lead).then_some(self.order.rests_until);
         let own = [self.order.again, overdue.filter(|_| may_lead), rest].into_iter().flatten();
         own.chain(self.proposals_due()).filter(|due| *due > now.steady).min()

@@ -10,7 +10,7 @@
 
 use core::time::Duration;
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use crdt_core::{BoundedCounter, Delta, DotStore, ReplicaId};
 
@@ -171,7 +171,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
     pub(super) fn look_at_rights(&mut self, now: Now) {
-        if cfg!(crdt_small) || self.gathering.counters.is_empty() || self.disk.failed {
+        if self.gathering.counters.is_empty() || self.disk.failed {
             return;
         }
         let mut counters = core::mem::take(&mut self.gathering.counters);
@@ -258,10 +258,11 @@ impl<S: DotStore> Replica<S> {
         // What comes to the id of a moment, or to one that is given up, is lost with it.
         let stays = self.former.is_none() && !self.frozen;
         let counter = self.state.rights_counter(&wanted.entry).filter(|_| stays)?;
-        let linked: BTreeSet<ReplicaId> = self.peers.values().filter_map(Peer::member).collect();
+        let mut linked = Few::new();
+        self.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
         let rank = |(id, amount): &(ReplicaId, u64)| {
             let silent = self.gathering.silent.get(id).copied();
-            (silent, !linked.contains(id), !self.ways.contains_key(id), Reverse(*amount))
+            (silent, !linked.contains_key(id), !self.ways.contains_key(id), Reverse(*amount))
         };
         let holders = counter.holders().filter(|(id, _)| *id != to && !self.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.collect();
@@ -290,9 +291,6 @@ impl<S: DotStore> Replica<S> {
 
     /// A replica wants rights: of this one, or of somebody who may be reached from here.
     pub(super) fn take_ask_for_rights(&mut self, from: PeerId, ask: AskRights<S>, now: Now) -> Result<(), FrameError> {
-        if cfg!(crdt_small) {
-            return Ok(());
-        }
         self.check_jump(ask.entry.own())?;
         let Some(peer) = self.peers.get_mut(&from) else { return Ok(()) };
         // Each asks for itself. Who passes a question on has seen to that.

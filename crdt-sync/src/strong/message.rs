@@ -16,7 +16,7 @@ use std::sync::Arc;
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 
-use super::{Ballot, group_of};
+use super::{Ballot, DECIDES, group_of};
 use crate::record::codec::{Before, read_last};
 use crate::{FrameError, Limits, Payload, Record, ScopeId};
 
@@ -121,8 +121,8 @@ const FATES: [Fate; 5] = [Fate::Chosen, Fate::Passed, Fate::Dropped, Fate::Busy,
 const ACCEPTED: u8 = 1;
 const DOUBTED: u8 = 1 << 1;
 
-/// The kinds of frames that these messages have.
-pub(crate) const KINDS: core::ops::RangeInclusive<u8> = 28..=33;
+/// The kinds of frames that only voters send to each other.
+pub(crate) const VOTES: core::ops::RangeInclusive<u8> = 30..=33;
 
 impl<V> SlotMessage<V> {
     /// The newest ballot that it names.
@@ -157,6 +157,7 @@ impl<S: DotStore> Of<S> {
         match self {
             Self::Propose { value, .. } => value.each_id(take),
             Self::Proposed { .. } => {}
+            _ if !DECIDES => {}
             Self::Prepare { ballot, .. } => take(ballot.by),
             Self::Promise { ballot, promise } => {
                 take(ballot.by);
@@ -191,6 +192,7 @@ impl<S: DotStore> Of<S> {
                 to.varint(*call);
                 to.byte(FATES.iter().position(|other| other == fate).expect("every fate has a code") as u8);
             }
+            _ if !DECIDES => {}
             Self::Prepare { ballot, voters } => {
                 ballot.write(to);
                 to.raw(&voters.to_le_bytes());
@@ -238,6 +240,7 @@ impl<S: DotStore> Of<S> {
                 let fate = FATES.get(usize::from(code)).copied();
                 Self::Proposed { call, fate: fate.ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))? }
             }
+            _ if !DECIDES => return Err(FrameError::Unsupported(kind)),
             30 => Self::Prepare { ballot: Ballot::read(from)?, voters: read_voters(from)? },
             31 => {
                 let (ballot, has) = (Ballot::read(from)?, from.byte()?);
