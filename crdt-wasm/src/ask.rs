@@ -2,11 +2,12 @@
 
 use core::time::Duration;
 
-use crdt_sync::crdt_core::{Dot, DotSet, ReplicaId};
+use crdt_sync::crdt_core::{Dot, DotSet, Node, ReplicaId};
 use crdt_sync::{Achieved, Ack, Call, Config, Guarantees, Level, Outcome, Session, Steady, Token, Voters};
 
 use crate::code::Code;
 use crate::convert::{self, In, Out};
+use crate::read::Place;
 use crate::replica::Doc;
 
 /// What is in a document's configuration of voters: how fresh it is kept, and their ids.
@@ -47,11 +48,16 @@ impl Doc {
         Ok(())
     }
 
-    /// The client has read all that is here, and has made the edits of this replica above a counter.
-    pub(crate) fn seen(&mut self, token: &[u8], before: u64, out: &mut Out) -> Result<(), Code> {
+    /// The client has read all that is here, and has made the edits of this replica above a counter; without one,
+    /// a commit.
+    pub(crate) fn seen(&mut self, token: &[u8], before: Option<u64>, out: &mut Out) -> Result<(), Code> {
         let mut session = self.session(token)?;
         session.read_anyway(&mut self.replica, |_| ());
-        session.note_edit(&self.replica, before);
+        if let Some(before) = before {
+            session.note_edit(&self.replica, before);
+        } else if let Some(own) = self.committed {
+            session.note_commit(&self.replica, own);
+        }
         let (token, ticket) = session.token(&mut self.replica, self.now);
         self.settle();
         out.count(ticket.0);
@@ -60,9 +66,13 @@ impl Doc {
     }
 
     /// Asks for a level, for a client with this token.
-    pub(crate) fn ask(&mut self, token: &[u8], quorum: bool, age_ms: f64, within_ms: u64) -> Result<Call, Code> {
+    pub(crate) fn ask(&mut self, token: &[u8], quorum: u32, age_ms: f64, within_ms: u64) -> Result<Call, Code> {
         let session = self.session(token)?;
-        let mut level = if quorum { Level::quorum() } else { Level::eventual() };
+        let mut level = match quorum {
+            0 => Level::eventual(),
+            1 => Level::quorum(),
+            _ => Level::linearizable(),
+        };
         if age_ms >= 0.0 {
             level = level.and(Level::bounded(Duration::from_millis(age_ms as u64)));
         }
@@ -90,7 +100,18 @@ impl Doc {
         Ok(call)
     }
 
-    fn by(&self, within_ms: u64) -> Steady {
+    /// Asks others for rights to spend from a bounded counter, until so many are here.
+    pub(crate) fn rights(&mut self, handle: u32, amount: u64, within_ms: u64) -> Result<Call, Code> {
+        let (way, by) = (self.handles.way(handle)?, self.by(within_ms));
+        let call = self.replica.gather_rights(amount, by, self.now, |root| match Place::at(root, &way)? {
+            Place::Leaf(Node::BoundedCounter(counter)) => Some(counter),
+            _ => None,
+        });
+        self.settle();
+        Ok(call)
+    }
+
+    pub(crate) fn by(&self, within_ms: u64) -> Steady {
         self.now.steady + Duration::from_millis(within_ms)
     }
 }
@@ -106,13 +127,24 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         Outcome::Acked(receipt) => (4, &none, &receipt.by),
         Outcome::Unknown(receipt) => (5, &none, &receipt.by),
         Outcome::Closed => (7, &none, &none.quorum),
+        Outcome::Committed(_) => (8, &none, &none.quorum),
+        Outcome::Passed => (9, &none, &none.quorum),
+        Outcome::Undecided => (10, &none, &none.quorum),
+        Outcome::Rights { .. } => (11, &none, &none.quorum),
         _ => (6, &none, &none.quorum),
     };
     let session = got.guarantees == Guarantees::ALL;
     out.count(call.number());
     out.u8(code);
-    out.u8(u8::from(session) | u8::from(got.committed) << 1 | u8::from(got.stable) << 2);
+    out.u8(u8::from(session)
+        | u8::from(got.committed) << 1
+        | u8::from(got.stable) << 2
+        | u8::from(got.linearizable) << 3);
     out.f64(since);
     out.u32(by.len());
     by.iter().for_each(|id| out.id(*id));
+    if let Outcome::Rights { here, elsewhere } = outcome {
+        out.f64(here as f64);
+        out.f64(elsewhere as f64);
+    }
 }

@@ -15,6 +15,7 @@ pub(crate) enum Code {
     OutOfRange = 9,
     Schema = 10,
     WrongDocument = 11,
+    AsyncEdit = 12,
     Unavailable = 14,
     Storage = 16,
 }

@@ -1,7 +1,7 @@
 //! What comes out: frames, rows, changes and events, in one buffer.
 
 use crdt_sync::crdt_core::DotSet;
-use crdt_sync::{Event, LinkKind, PeerId, RepairTier};
+use crdt_sync::{Event, LinkKind, Outcome, PeerId, RepairTier};
 
 use crate::ask::write_answer;
 use crate::change;
@@ -141,6 +141,11 @@ impl Doc {
             }
             Event::ReadOnly { peer } => of_link(out, 21, peer),
             Event::Answered { call, outcome } => {
+                if let Outcome::Committed(own) = outcome
+                    && self.committed.is_none_or(|newest| newest.last < own.last)
+                {
+                    self.committed = Some(own);
+                }
                 start(out, 22);
                 let age = self.replica.achieved(None, self.now).age;
                 let since = age.map_or(f64::NAN, |age| self.now.steady.0 as f64 - (age.as_secs_f64() * 1e3).ceil());

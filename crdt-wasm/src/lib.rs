@@ -5,6 +5,7 @@ mod ask;
 mod change;
 mod code;
 mod convert;
+mod draft;
 mod edit;
 mod events;
 mod handle;

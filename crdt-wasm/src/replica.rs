@@ -1,12 +1,13 @@
 //! One document: a replica, the handles into it, and what waits to be told.
 
 use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, Kind, ReplicaId, Step, Timestamp, Value};
-use crdt_sync::{Config, Durability, LinkKind, Now, PeerId, Replica, Role, ScopeId};
+use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
 use crate::ask::set_voters;
 use crate::change::{self, Touched};
 use crate::code::Code;
 use crate::convert::{self, Out};
+use crate::draft::Trial;
 use crate::edit::{Op, apply};
 use crate::handle::{Handle, Handles, Name};
 use crate::read::{self, Place};
@@ -46,6 +47,10 @@ pub(crate) struct Doc {
     time_hi: u64,
     /// The counter of the last dot before the first edit of this batch.
     before: Option<u64>,
+    /// The commit whose function runs.
+    pub(crate) trial: Option<Trial>,
+    /// The newest commit of this replica that took effect.
+    pub(crate) committed: Option<Own>,
     /// Items for the next `poll`.
     pub(crate) items: Out,
     /// Deltas that build on what is not here.
@@ -93,6 +98,8 @@ impl Doc {
             touched: Some(Touched::default()),
             time_hi,
             before: None,
+            trial: None,
+            committed: None,
             items: Out::default(),
             waiting: Vec::new(),
             bytes_in: 0,
@@ -188,7 +195,7 @@ impl Doc {
     }
 
     pub(crate) fn place(&self, handle: u32) -> Result<Option<Place<'_>>, Code> {
-        Ok(Place::at(self.replica.state(), &self.handles.way(handle)?))
+        Ok(Place::at(self.data(), &self.handles.way(handle)?))
     }
 
     /// Where a handle leads, if it is of one of these kinds.
@@ -208,6 +215,9 @@ impl Doc {
 
     /// Does one thing at one place; says whether anything changed.
     pub(crate) fn edit(&mut self, handle: u32, op: &Op<'_>) -> Result<bool, Code> {
+        if self.trial.is_some() {
+            return self.edit_draft(handle, op);
+        }
         let kind = self.handles.get(handle)?.kind;
         let item = if let Op::Arrange { from: Some(from), .. } = op { self.item_at(handle, *from)? } else { None };
         if let Some(touched) = &mut self.touched {

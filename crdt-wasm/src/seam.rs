@@ -21,8 +21,17 @@ thread_local! {
     static LOADS: RefCell<Table<Box<Stored>>> = const { RefCell::new(Table::new()) };
 }
 
-fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+/// For calls that may be part of a draft: they do not need the replica to have its state.
+fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     DOCS.with_borrow_mut(|docs| f(docs.get_mut(doc).ok_or(Code::Disposed)?))
+}
+
+/// For all other calls.
+fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+    with_draft(doc, |doc| {
+        doc.spoil_draft();
+        f(doc)
+    })
 }
 
 /// The same at a later time.
@@ -109,7 +118,7 @@ pub fn scope_of(name: &[u8]) -> Vec<u8> {
 /// Who writes.
 #[wasm_bindgen]
 pub fn replica(doc: u32) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| Ok(out.id(doc.replica.id()))))
+    bytes(|out| with_draft(doc, |doc| Ok(out.id(doc.replica.id()))))
 }
 
 /// Goes on under another id.
@@ -131,19 +140,19 @@ pub fn set_deltas(doc: u32, on: u32) -> f64 {
 /// The handle of a child.
 #[wasm_bindgen]
 pub fn field(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
-    number(with(doc, |doc| doc.field(parent, key, kind)).map(f64::from))
+    number(with_draft(doc, |doc| doc.field(parent, key, kind)).map(f64::from))
 }
 
 /// A handle of a child for what comes next.
 #[wasm_bindgen]
 pub fn pass(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
-    number(with(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
+    number(with_draft(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
 }
 
 /// Holds a handle once less.
 #[wasm_bindgen]
 pub fn release(doc: u32, handle: u32) -> f64 {
-    done(with(doc, |doc| doc.handles.release(handle)))
+    done(with_draft(doc, |doc| doc.handles.release(handle)))
 }
 
 /// Sets the time of the edits that follow.
@@ -155,25 +164,25 @@ pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
 /// Adds to a counter; spends rights of a bounded one.
 #[wasm_bindgen]
 pub fn add(doc: u32, handle: u32, by: f64) -> f64 {
-    changed(with(doc, |doc| doc.edit(handle, &Op::Add(convert::integer(by)?))))
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Add(convert::integer(by)?))))
 }
 
 /// Hands rights to another replica.
 #[wasm_bindgen]
 pub fn grant(doc: u32, handle: u32, to: &[u8], amount: f64) -> f64 {
-    changed(with(doc, |doc| doc.edit(handle, &Op::Grant(convert::id(to)?, count(amount)?))))
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Grant(convert::id(to)?, count(amount)?))))
 }
 
 /// Sets a flag or takes it back.
 #[wasm_bindgen]
 pub fn set_flag(doc: u32, handle: u32, on: u32) -> f64 {
-    changed(with(doc, |doc| doc.edit(handle, &Op::Flag(on != 0))))
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Flag(on != 0))))
 }
 
 /// Writes a register.
 #[wasm_bindgen]
 pub fn write(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with(doc, |doc| {
+    changed(with_draft(doc, |doc| {
         let value = convert::value(value)?;
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::Write(&value, stamp))
@@ -183,7 +192,7 @@ pub fn write(doc: u32, handle: u32, value: &[u8]) -> f64 {
 /// Writes an entry of a last-writer map.
 #[wasm_bindgen]
 pub fn write_entry(doc: u32, handle: u32, key: &[u8], value: &[u8]) -> f64 {
-    changed(with(doc, |doc| {
+    changed(with_draft(doc, |doc| {
         let (key, value) = (convert::value(key)?, convert::value(value)?);
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::WriteEntry(&key, &value, stamp))
@@ -193,13 +202,13 @@ pub fn write_entry(doc: u32, handle: u32, key: &[u8], value: &[u8]) -> f64 {
 /// Adds an element.
 #[wasm_bindgen]
 pub fn insert(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with(doc, |doc| doc.edit(handle, &Op::Insert(&convert::value(value)?))))
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Insert(&convert::value(value)?))))
 }
 
 /// Removes an element, or a key with all that is below it.
 #[wasm_bindgen]
 pub fn remove(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with(doc, |doc| {
+    changed(with_draft(doc, |doc| {
         let value = convert::value(value)?;
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::Remove(&value, stamp))
@@ -209,20 +218,20 @@ pub fn remove(doc: u32, handle: u32, value: &[u8]) -> f64 {
 /// Replaces pieces of a text.
 #[wasm_bindgen]
 pub fn splice(doc: u32, handle: u32, splices: &[u8]) -> f64 {
-    changed(with(doc, |doc| doc.edit(handle, &Op::Splice(&convert::splices(splices)?))))
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Splice(&convert::splices(splices)?))))
 }
 
 /// Puts a new item into a list, takes one out, or moves one.
 #[wasm_bindgen]
 pub fn arrange(doc: u32, handle: u32, from: f64, to: f64) -> f64 {
     let index = |at: f64| if at < 0.0 { Ok(None) } else { count(at).map(|at| Some(at as usize)) };
-    number(with(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
+    number(with_draft(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
 }
 
 /// Takes out all that can be taken out.
 #[wasm_bindgen]
 pub fn clear(doc: u32, handle: u32) -> f64 {
-    changed(with(doc, |doc| {
+    changed(with_draft(doc, |doc| {
         let stamp = doc.stamp(handle)?;
         doc.edit(handle, &Op::Clear(stamp))
     }))
@@ -237,7 +246,7 @@ pub fn commit(doc: u32, flush: u32) -> Vec<u8> {
 /// Switches whether `commit` says what changed.
 #[wasm_bindgen]
 pub fn set_changes(doc: u32, on: u32) -> f64 {
-    done(with(doc, |doc| Ok(doc.set_changes(on != 0))))
+    done(with_draft(doc, |doc| Ok(doc.set_changes(on != 0))))
 }
 
 /// Ends a batch of edits of which nothing is to be told.
@@ -256,7 +265,7 @@ pub fn flush(doc: u32, steady: f64, wall: f64) -> f64 {
 #[wasm_bindgen]
 pub fn counter(doc: u32, handle: u32) -> f64 {
     let kinds = |kind| matches!(kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter);
-    let number = with(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(Some(0), |place| place.number())));
+    let number = with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(Some(0), |place| place.number())));
     let number = number.ok().flatten().map(|number| number as f64);
     number.filter(|number| number.abs() <= SAFE_MAX).unwrap_or(f64::NAN)
 }
@@ -265,32 +274,32 @@ pub fn counter(doc: u32, handle: u32) -> f64 {
 #[wasm_bindgen]
 pub fn flag(doc: u32, handle: u32) -> f64 {
     let kinds = |kind| matches!(kind, Kind::EwFlag | Kind::DwFlag);
-    changed(with(doc, |doc| Ok(doc.place_of(handle, kinds)?.is_some_and(|place| place.flag()))))
+    changed(with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.is_some_and(|place| place.flag()))))
 }
 
 /// How many elements, keys, fields, or UTF-16 code units.
 #[wasm_bindgen]
 pub fn size(doc: u32, handle: u32) -> f64 {
     let kinds = |kind| kind >= Kind::GSet;
-    number(with(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(0, |place| place.len()) as f64)))
+    number(with_draft(doc, |doc| Ok(doc.place_of(handle, kinds)?.map_or(0, |place| place.len()) as f64)))
 }
 
 /// Whether an element or key is there.
 #[wasm_bindgen]
 pub fn has(doc: u32, handle: u32, value: &[u8]) -> f64 {
-    changed(with(doc, |doc| doc.has(handle, &convert::value(value)?)))
+    changed(with_draft(doc, |doc| doc.has(handle, &convert::value(value)?)))
 }
 
 /// Whether anything is at a place.
 #[wasm_bindgen]
 pub fn there(doc: u32, handle: u32) -> f64 {
-    changed(with(doc, |doc| Ok(doc.place(handle)?.is_some())))
+    changed(with_draft(doc, |doc| Ok(doc.place(handle)?.is_some())))
 }
 
 /// What is at a place.
 #[wasm_bindgen]
 pub fn read(doc: u32, handle: u32) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| doc.read(handle, out)))
+    bytes(|out| with_draft(doc, |doc| doc.read(handle, out)))
 }
 
 /// The bare state.
@@ -393,7 +402,7 @@ pub fn give_back(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
 /// Hands bytes to the application at the other end.
 #[wasm_bindgen]
 pub fn gossip(doc: u32, link: u32, bytes: &[u8]) -> f64 {
-    done(with(doc, |doc| Ok(doc.replica.gossip(peer(link), bytes.to_vec()))))
+    done(with_draft(doc, |doc| Ok(doc.replica.gossip(peer(link), bytes.to_vec()))))
 }
 
 /// All that has gathered.
@@ -428,19 +437,46 @@ pub fn join(doc: u32, first: &[u8], second: &[u8]) -> Vec<u8> {
 /// The token of a client that has read what is here, and made the edits since a counter.
 #[wasm_bindgen]
 pub fn seen(doc: u32, token: &[u8], before: f64, steady: f64, wall: f64) -> Vec<u8> {
-    bytes(|out| at(doc, (steady, wall), |doc| doc.seen(token, count(before)?, out)))
+    bytes(|out| at(doc, (steady, wall), |doc| doc.seen(token, count(before).ok(), out)))
 }
 
 /// Asks for a level.
 #[wasm_bindgen]
 pub fn ask(doc: u32, token: &[u8], quorum: u32, age: f64, within: f64, steady: f64, wall: f64) -> f64 {
-    call(at(doc, (steady, wall), |doc| doc.ask(token, quorum != 0, age, count(within)?)))
+    call(at(doc, (steady, wall), |doc| doc.ask(token, quorum, age, count(within)?)))
 }
 
 /// Asks others whether they have edits.
 #[wasm_bindgen]
 pub fn acknowledge(doc: u32, id: &[u8], last: f64, ack: f64, within: f64, steady: f64, wall: f64) -> f64 {
     call(at(doc, (steady, wall), |doc| doc.acknowledge(id, count(last)?, convert::integer(ack)?, count(within)?)))
+}
+
+/// Begins the draft of a commit.
+#[wasm_bindgen]
+pub fn draft(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
+    bytes(|out| at(doc, (steady, wall), |doc| Ok(out.id(doc.draft()?))))
+}
+
+/// Ends it, and puts it to the voters.
+#[wasm_bindgen]
+pub fn propose(doc: u32, within: f64, steady: f64, wall: f64) -> f64 {
+    number(with_draft(doc, |doc| {
+        doc.now = convert::now(steady, wall);
+        Ok(doc.propose(count(within).ok())?.map_or(0, |call| call.number() + 1) as f64)
+    }))
+}
+
+/// Asks again what became of a commit.
+#[wasm_bindgen]
+pub fn follow(doc: u32, commit: f64, within: f64, steady: f64, wall: f64) -> f64 {
+    call(at(doc, (steady, wall), |doc| Ok(doc.follow(count(commit)?, count(within)?))))
+}
+
+/// Asks others for rights to spend from a bounded counter.
+#[wasm_bindgen]
+pub fn rights(doc: u32, handle: u32, amount: f64, within: f64, steady: f64, wall: f64) -> f64 {
+    call(at(doc, (steady, wall), |doc| doc.rights(handle, count(amount)?, count(within)?)))
 }
 
 /// What a document knows of itself and others.

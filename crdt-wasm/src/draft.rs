@@ -1,0 +1,74 @@
+//! Commits: edits are tried out in a draft, taken back, and proposed to the voters.
+
+use crdt_sync::Call;
+use crdt_sync::crdt_core::{Document, Draft, ReplicaId};
+
+use crate::code::Code;
+use crate::edit::{Op, apply};
+use crate::replica::Doc;
+
+/// A commit whose function runs.
+pub(crate) struct Trial {
+    /// It holds the state of the replica, until somebody needs that.
+    draft: Option<Box<Draft<Document>>>,
+    /// An edit that was refused may be half done, so nothing is proposed after it.
+    sound: Result<(), Code>,
+}
+
+impl Doc {
+    /// What is read: within a draft, its edits too.
+    pub(crate) fn data(&self) -> &Document {
+        match &self.trial {
+            Some(Trial { draft: Some(draft), .. }) => draft.view(),
+            _ => self.replica.state(),
+        }
+    }
+
+    /// Begins a draft, and answers in whose name it is written.
+    pub(crate) fn draft(&mut self) -> Result<ReplicaId, Code> {
+        let draft = Box::new(self.replica.draft(self.now)?);
+        let group = draft.writer().id();
+        self.trial = Some(Trial { draft: Some(draft), sound: Ok(()) });
+        Ok(group)
+    }
+
+    /// Does one thing in the draft; says whether anything changed.
+    pub(crate) fn edit_draft(&mut self, handle: u32, op: &Op<'_>) -> Result<bool, Code> {
+        let Some(Trial { draft: Some(draft), sound }) = &mut self.trial else { return Err(Code::AsyncEdit) };
+        (*sound)?;
+        let way = self.handles.way(handle)?;
+        let changed = match draft.edit(|root| apply(root, &way, op)) {
+            Ok((done, changed)) => done.map(|()| changed),
+            Err(error) => Err(crdt_sync::EditError::from(error).into()),
+        };
+        *sound = changed.map(drop);
+        changed
+    }
+
+    /// Gives the replica its state back, if a draft has it. Nothing comes of that draft.
+    pub(crate) fn spoil_draft(&mut self) {
+        if let Some(draft) = self.trial.as_mut().and_then(|trial| trial.draft.take()) {
+            let _ = self.replica.end_draft(*draft);
+            self.settle();
+        }
+    }
+
+    /// Ends the draft, and proposes it if there is a time for that. There is no call if it changed nothing.
+    pub(crate) fn propose(&mut self, within_ms: Option<u64>) -> Result<Option<Call>, Code> {
+        let Some(Trial { draft: Some(draft), sound }) = self.trial.take() else { return Err(Code::AsyncEdit) };
+        let call = match within_ms.filter(|_| sound.is_ok()) {
+            Some(within_ms) => self.replica.propose_draft(*draft, self.by(within_ms), self.now),
+            None => self.replica.end_draft(*draft).map(|_| None),
+        };
+        self.settle();
+        sound?;
+        Ok(call?)
+    }
+
+    /// Asks again what became of a commit.
+    pub(crate) fn follow(&mut self, commit: u64, within_ms: u64) -> Call {
+        let call = self.replica.follow(Call::from_number(commit), self.by(within_ms), self.now);
+        self.settle();
+        call
+    }
+}
