@@ -1,6 +1,7 @@
 import { hex, type Reader, unhex, utf8 } from "./bytes.js";
 import type { Core } from "./core.js";
 import { CrdtError } from "./errors.js";
+import type { BoundedCounter } from "./fields/counter.js";
 import { later, steady } from "./host.js";
 import { type Achieved, type Ack, type Acked, type Answer, type Level, msOf, type ReadOptions, type Within } from "./level.js";
 import type { Links } from "./link.js";
@@ -8,7 +9,7 @@ import { Listeners } from "./listeners.js";
 import { answerOf, ok, seam } from "./wasm.js";
 
 /** How a call ended, by number; see SEAM.md. */
-const enum End {
+export const enum End {
   Here,
   NotYet,
   TooOld,
@@ -17,6 +18,10 @@ const enum End {
   Unknown,
   Busy,
   Closed,
+  Committed,
+  Passed,
+  Undecided,
+  Rights,
 }
 
 interface Ended {
@@ -24,6 +29,7 @@ interface Ended {
   readonly achieved: readonly Achieved[];
   readonly ageMs: number | null;
   readonly by: readonly string[];
+  readonly rights: readonly [here: number, elsewhere: number];
 }
 
 const WHY = {
@@ -39,7 +45,7 @@ const CONFIRMED = [
   ["committed", "majority"],
   ["stable", "active"],
 ] as const;
-const NEED_VOTERS: readonly unknown[] = ["bounded", "quorum", "committed", "majority", "all"];
+const NEED_VOTERS: readonly unknown[] = ["bounded", "quorum", "linearizable", "commit", "committed", "majority", "all"];
 
 /** Somebody who has seen something. */
 export interface Seen {
@@ -97,7 +103,7 @@ export class Asks {
     return answerOf(seam.join(this.core.doc, bytes, utf8(second))).restText();
   }
 
-  /** What a client has seen that reads now, and has just made all edits of this replica above a counter. */
+  /** What a client has seen that reads now, and has just made all edits of this replica above a counter; with -1, a commit. */
   seen(token: string, before = Number.MAX_SAFE_INTEGER): Seen {
     const from = answerOf(seam.seen(this.core.doc, utf8(token), before, steady(), Date.now()));
     return { ticket: from.float(), token: from.restText() };
@@ -133,7 +139,7 @@ export class Asks {
   }
 
   /** Puts a question. Its answer is taken at the moment when it comes, as it is about what is here then. */
-  #call<R>(what: string, ask: (now: [steady: number, wall: number]) => number, take: (ended: Ended) => R | Promise<R>): Promise<R> {
+  call<R>(what: string, ask: (now: [steady: number, wall: number]) => number, take: (ended: Ended) => R | Promise<R>): Promise<R> {
     return this.#promise(what, (resolve, reject) => {
       const call = ok(ask([steady(), Date.now()]));
       this.#calls.set(call, (ended) => {
@@ -154,11 +160,12 @@ export class Asks {
   answered(from: Reader): void {
     const [call, end, parts, since] = [from.float(), from.byte() as End, from.byte(), from.float()];
     const by = Array.from({ length: from.u32() }, () => hex(from.raw(16)));
-    const got = [true, parts & 1, end === End.Here && by.length > 0, parts & 2, parts & 4];
-    const names = ["eventual", "session", "quorum", "committed", "stable"] as const;
+    const rights = end === End.Rights ? ([from.float(), from.float()] as const) : ([0, 0] as const);
+    const got = [true, parts & 1, end === End.Here && by.length > 0, parts & 2, parts & 4, parts & 8];
+    const names = ["eventual", "session", "quorum", "committed", "stable", "linearizable"] as const;
     const take = this.#calls.get(call);
     this.#calls.delete(call);
-    take?.({ end, by: Object.freeze(by), achieved: names.filter((_, at) => got[at]), ageMs: since >= -Infinity ? Math.floor(steady()) - since : null });
+    take?.({ end, rights, by: Object.freeze(by), achieved: names.filter((_, at) => got[at]), ageMs: since >= -Infinity ? Math.floor(steady()) - since : null });
   }
 
   #needsVoters(asked: unknown): void {
@@ -174,8 +181,8 @@ export class Asks {
     const age = levels.includes("bounded") ? msOf("ms", options.ms) : -1;
     levels.forEach((one) => this.#needsVoters(one));
     const by = steady() + within;
-    const quorum = levels.includes("quorum") ? 1 : 0;
-    return this.#call(
+    const quorum = levels.includes("linearizable") ? 2 : levels.includes("quorum") ? 1 : 0;
+    return this.call(
       "reading at a level",
       (now) => seam.ask(this.core.doc, utf8(token), quorum, age, within, ...now),
       (ended) => {
@@ -203,7 +210,7 @@ export class Asks {
 
   /** Calls when all is here that the client of this token has seen. */
   after<R>(token: string, { within }: Within, f: () => R): Promise<R> {
-    return this.#call(
+    return this.call(
       "an edit of a session",
       (now) => seam.ask(this.core.doc, utf8(token), 0, -1, msOf("within", within), ...now),
       (ended) => {
@@ -213,10 +220,29 @@ export class Asks {
     );
   }
 
+  /** Waits for all that the client of this token has seen, and for every commit that was answered. */
+  catchUp(token: string, within: number): Promise<End> {
+    this.#needsVoters("commit");
+    return this.call("commit", (now) => seam.ask(this.core.doc, utf8(token), 2, -1, within, ...now), ({ end }) => end);
+  }
+
+  /** Waits until so many rights are here; false if fewer exist. */
+  async rights(counter: BoundedCounter, amount: number, { within }: Within): Promise<boolean> {
+    if (counter.core !== this.core || counter.type.kind !== "boundedCounter") throw new CrdtError("SCHEMA", "not a boundedCounter of this document");
+    return this.call(
+      "fetching rights",
+      (now) => counter.ask((doc, handle) => seam.rights(doc, handle, amount, msOf("within", within), ...now)),
+      ({ rights: [here, elsewhere] }) => {
+        if (here >= amount || here + elsewhere < amount) return here >= amount;
+        throw new CrdtError("NOT_YET", `rights were not handed over in time: ${here} are here, ${elsewhere} at other replicas`);
+      },
+    );
+  }
+
   #acknowledge(replica: string, last: number, ack: Ack, within: number): Promise<Ended> {
     const [id, code] = [unhex(replica), typeof ack === "number" ? ack : ACKS[ack]];
     const ask = (now: [number, number]) => seam.acknowledge(this.core.doc, id, last, code, Math.ceil(within), ...now);
-    return this.#call("waiting for others", ask, (ended) => ended);
+    return this.call("waiting for others", ask, (ended) => ended);
   }
 
   /** Waits until others have the edits of a replica up to a counter; without a replica, all that is here. */

@@ -1,4 +1,4 @@
-import { type Reader } from "./bytes.js";
+import { hex, type Reader } from "./bytes.js";
 import type { Batch } from "./change.js";
 import { readChanges, Telling, touched } from "./changes.js";
 import { CrdtError } from "./errors.js";
@@ -74,6 +74,13 @@ export class Core {
   start: ((at: Base<unknown>) => Base<unknown> | undefined) | undefined;
   /** Whether a field of another kind has the name of one of the schema: paths do not tell them apart. */
   mixed = false;
+  /**
+   * The places as the function of a commit sees them, from its first edit on. It reads and remembers there, so nothing of a draft
+   * gets into the snapshots that others hold.
+   */
+  shadow: Base<unknown> | undefined;
+  /** In whose name the function of a commit writes, while it runs. */
+  #group: string | undefined;
   readonly #changes = new Listeners<[Batch]>();
   #telling: Telling | undefined;
   #isLarge = false;
@@ -152,7 +159,7 @@ export class Core {
 
   /** Whether handles are needed until the end of the edit: what it changed is told by them. */
   get holds(): boolean {
-    return this.#depth > 0 && this.#telltale;
+    return this.#depth > 0 && this.#telltale && !this.#group;
   }
 
   /** A handle is not needed any more after this edit. */
@@ -189,6 +196,46 @@ export class Core {
     } finally {
       if (--this.#depth === 0) this.#commit();
     }
+  }
+
+  /** Tries edits out, hands them to `propose`, and takes them back. Nobody is told of them. */
+  draft<R>(f: () => R, propose: (doc: number) => number): [value: R, call: number] {
+    if (this.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    this.#group = hex(answerOf(seam.draft(this.doc, steady(), Date.now())).raw(16));
+    this.#depth++;
+    try {
+      return [f(), propose(this.doc)];
+    } catch (error) {
+      if (this.machine.usable) seam.propose(this.doc, -1, steady(), Date.now());
+      throw error;
+    } finally {
+      this.#depth--;
+      this.#group = this.shadow = undefined;
+      this.machine.wake();
+    }
+  }
+
+  /** The id under which edits are made now. */
+  get writer(): string {
+    return this.#group ?? this.machine.replica;
+  }
+
+  /** A place is about to be edited. @throws if that needs a commit and this is none, or the other way round. */
+  admit(at: Base<unknown>): void {
+    if (this.#group) {
+      if (at instanceof BoundedCounter) throw new CrdtError("SCHEMA", "a commit cannot edit a boundedCounter: rights belong to replicas");
+      this.shadow ??= new StructField(this, undefined, "", NO_KEY, this.root.type) as Base<unknown>;
+      return;
+    }
+    for (let up: Base<unknown> | undefined = at; up; up = up.up) {
+      if (up.type.red) throw new CrdtError("SCHEMA", `"${up.path.join(".")}" is red: edit it inside doc.commit`);
+    }
+  }
+
+  /** @throws if nobody can begin to listen now. */
+  mayListen(): void {
+    this.alive();
+    if (this.#group) this.notInEdit("subscribing");
   }
 
   #commit(): void {
@@ -278,7 +325,7 @@ export class Core {
   }
 
   onChange(listener: (batch: Batch) => void): () => void {
-    this.alive();
+    this.mayListen();
     this.#telling ??= new Telling(this);
     const end = this.#changes.add(listener);
     this.listen();
@@ -291,6 +338,6 @@ export class Core {
 
   /** @throws within an edit, whose end nobody can foresee. */
   notInEdit(what: string): void {
-    if (this.#depth > 0) throw new CrdtError("ASYNC_EDIT", `${what} is not possible inside edit`);
+    if (this.#depth > 0) throw new CrdtError("ASYNC_EDIT", `${what} is not possible inside ${this.#group ? "commit" : "edit"}`);
   }
 }

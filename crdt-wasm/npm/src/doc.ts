@@ -5,6 +5,7 @@ import type { Hub, Port } from "./connect/port.js";
 import { notAsync } from "./asks.js";
 import { CrdtError } from "./errors.js";
 import { type Field, START_SNAPSHOT } from "./field.js";
+import type { BoundedCounter } from "./fields/counter.js";
 import { disposable, randomBytes } from "./host.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 import type { Link } from "./link.js";
@@ -128,6 +129,44 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   }
 
   /**
+   * Edits only if no other commit comes first. So what the function has checked still holds when its edits take effect, on all
+   * replicas. Declare the data as `t.red`, so that nothing else edits it.
+   *
+   * ```ts
+   * await doc.commit(() => {
+   *   if (doc.root.owners.has("ada")) throw new Error("this name is taken");
+   *   doc.root.owners.set("ada", "user 1");
+   * }, { within: 2_000 });
+   * ```
+   * The function sees every commit that was answered before, and its own edits. It may run several times, so it must only read and
+   * edit fields. Its edits take effect together or not at all, and listeners get them like edits from elsewhere. Takes two round
+   * trips to the server, which asks the voters each time.
+   *
+   * @returns what the function returned, once most voters and this replica have stored the commit.
+   * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
+   * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
+   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`. After `DISPOSED`, `STORAGE` and `POISONED`, look into the data.
+   */
+  commit<R>(f: () => R, options: Within): Promise<R> {
+    return this.inside.commits.commit("", f, options);
+  }
+
+  /**
+   * Fetches rights from the servers that have them, until this replica can count down by `amount`. Needs no voters. Spend them at
+   * once: nobody can fetch rights back from a page.
+   *
+   * ```ts
+   * const sold = (await doc.rights(seats, 2, { within: 2_000 })) && seats.tryDecrement(2);
+   * ```
+   * @returns `false` if fewer exist anywhere, as far as this replica knows. One that has never synced knows of none.
+   * @throws `NOT_YET` if there are enough, but they did not come in time. Those that come stay here.
+   */
+  rights(counter: BoundedCounter, amount: number, options: Within): Promise<boolean> {
+    this.inside.keepsId = true;
+    return this.inside.asks.rights(counter, amount, options);
+  }
+
+  /**
    * Reads once the data is as good as this level asks for. The function is called once, and must not be async. The answer says what
    * the read got, and a crash of this replica can't take back what it shows.
    *
@@ -163,7 +202,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   session(token = ""): Session {
     const { inside } = this;
-    return new Session(inside.asks, (f, options) => this.edit(f, options), () => inside.made, token);
+    return new Session(inside.asks, inside.commits, (f, options) => this.edit(f, options), () => inside.made, token);
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { Acked, Answer } from "./level.js";
+import type { Acked, Answer, Within } from "./level.js";
 
 /**
  * Why a call failed. The list is fixed, so the compiler can check a `switch` over it.
@@ -14,12 +14,12 @@ import type { Acked, Answer } from "./level.js";
  * | `TOO_LARGE` | a value, a key or bytes above a limit |
  * | `BAD_VALUE` | a value that a document cannot hold |
  * | `OUT_OF_RANGE` | a number outside the range that this call takes or returns |
- * | `SCHEMA` | an invalid schema |
+ * | `SCHEMA` | an invalid schema, or an edit that it forbids, such as one of a red field outside `commit` |
  * | `WRONG_DOCUMENT` | the bytes or the link belong to another document |
- * | `ASYNC_EDIT` | the function given to `edit`, to a read or to `until` returned a promise |
- * | `NOT_YET` | the time is over: a read did not get its level, or something did not become true. Nothing was changed. See `best` |
+ * | `ASYNC_EDIT` | the function given to `edit`, `commit`, a read or `until` returned a promise, or made a call that is not possible there |
+ * | `NOT_YET` | the time is over: a read did not get its level, a commit was not made, rights did not come, or something did not become true. Nothing was changed. See `best` |
  * | `UNAVAILABLE` | too many edits wait to be stored, or too many calls for an answer; or the document has no voters |
- * | `UNKNOWN` | the time is over, and too few replicas have confirmed an edit. It stands. See `receipt` |
+ * | `UNKNOWN` | the time is over, and too few replicas have confirmed an edit. It stands. See `receipt`. Or a commit is not decided. See `outcome` |
  * | `STORAGE` | the store failed |
  * | `UNAUTHORIZED` | the server refused this client |
  * | `PLATFORM` | the platform lacks something, such as `WebSocket` or IndexedDB; the message says what to use instead |
@@ -45,7 +45,8 @@ export type CrdtErrorCode =
   | "PLATFORM";
 
 /**
- * The errors of this package. The call that threw one changed nothing, except after `ASYNC_EDIT`, `STORAGE` and `POISONED`.
+ * The errors of this package. The call that threw one changed nothing, except after `ASYNC_EDIT`, `UNKNOWN`, `STORAGE` and
+ * `POISONED`. A commit may also take effect after `DISPOSED`.
  *
  * Some errors are not of this class: those that your own functions throw, the reason of a `signal`, errors while loading wasm, a
  * `RangeError` of the engine when stack or memory is full, and a `TypeError` for calls that TypeScript would have refused.
@@ -56,17 +57,23 @@ export class CrdtError extends Error {
   readonly best: Answer<unknown> | undefined;
   /** After `UNKNOWN`: who has confirmed the edit. */
   readonly receipt: Acked | undefined;
+  /**
+   * After `UNKNOWN` of a commit: waits for the decision. `true`: the commit has taken effect. `false`: it never will.
+   * @throws `UNKNOWN` again if it is not decided in this time. If voters can be reached, nobody remembers: look into the data.
+   */
+  readonly outcome: ((options: Within) => Promise<boolean>) | undefined;
 
   constructor(
     /** The reason, for programs. */
     readonly code: CrdtErrorCode,
     /** The reason, for people. */
     message: string,
-    options: { cause?: unknown; best?: Answer<unknown>; receipt?: Acked } = {},
+    options: { cause?: unknown; best?: Answer<unknown>; receipt?: Acked; outcome?: CrdtError["outcome"] } = {},
   ) {
     super(message, "cause" in options ? { cause: options.cause } : undefined);
     this.best = options.best;
     this.receipt = options.receipt;
+    this.outcome = options.outcome;
   }
 
   /** Whether something that was caught is a `CrdtError`. Unlike `instanceof`, this also works if the package was loaded twice. */

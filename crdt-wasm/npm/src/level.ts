@@ -8,18 +8,20 @@ import { CrdtError } from "./errors.js";
  * | `eventual` | what is here | none | works |
  * | `bounded` | also everything that the voters had `ms` milliseconds ago | none while that is fresh, else one round trip | `NOT_YET` |
  * | `quorum` | also every edit that a majority of the voters had confirmed before the read began | one round trip | `NOT_YET` |
+ * | `sequential` | commits in their one order, and those of this client; it may be out of date | none | works |
+ * | `linearizable` | as `quorum`, and every commit that anybody was shown before the read began | one round trip | `NOT_YET` |
  * | `committed` | only what a majority of the voters has on disk | one round trip | `NOT_YET` |
  * | `stable` | only what every active server has on disk | none, but it waits for the slowest one | `NOT_YET` |
  *
- * `bounded`, `quorum` and `committed` need {@link VoterOptions.voters}.
+ * `bounded`, `quorum`, `linearizable` and `committed` need {@link VoterOptions.voters}.
  */
-export type Level = "eventual" | "bounded" | "quorum" | "committed" | "stable";
+export type Level = "eventual" | "bounded" | "quorum" | "sequential" | "linearizable" | "committed" | "stable";
 
 /**
- * What a read got. `session`: everything is there that the client had read and written before. For the age of the data, see
- * {@link Answer.ageMs}.
+ * What a read got. `session`: everything is there that the client had read and written before, which is all that
+ * `sequential` asks for. For the age of the data, see {@link Answer.ageMs}.
  */
-export type Achieved = Exclude<Level, "bounded"> | "session";
+export type Achieved = Exclude<Level, "bounded" | "sequential"> | "session";
 
 /** A time limit. Every call that can wait needs one. */
 export interface Within {
@@ -63,8 +65,9 @@ export interface Acked {
 /** The servers whose answers decide whether a read or an edit is confirmed. */
 export interface VoterOptions {
   /**
-   * The `replicaId` of each voter; three or five are usual. It must be the same at all replicas of the document. Only servers
-   * can be voters: replicas in Rust, and Node programs with a `fileStore`.
+   * The `replicaId` of each voter, or what `crdt-relay --id` prints; three or five are usual. It must be the same at all replicas of the
+   * document. Only servers can be voters: replicas in Rust, and Node programs with a `fileStore`.
+   * Only those in Rust, such as `crdt-relay`, decide commits.
    */
   voters?: readonly string[];
   /**

@@ -262,7 +262,9 @@ export class Machine {
     [this.#wakes, this.#running] = [deadline, running];
     // The timer alone shall not keep a document that nobody holds.
     const machine = weak(this);
-    this.#cancel = later(() => machine.deref()?.onTime(), Math.max(0, Math.ceil(deadline - steady())), running);
+    // A timer that is set for longer fires at once. An undecided commit waits without an end.
+    const ms = Math.min(Math.max(0, Math.ceil(deadline - steady())), 2 ** 31 - 1);
+    this.#cancel = later(() => machine.deref()?.onTime(), ms, running);
   }
 
   onTime(): void {

@@ -89,6 +89,11 @@ export function acknowledge(
   wall: number,
 ): number;
 
+export function draft(doc: number, steady: number, wall: number): Bytes;
+export function propose(doc: number, within: number, steady: number, wall: number): number;
+export function follow(doc: number, commit: number, within: number, steady: number, wall: number): number;
+export function rights(doc: number, handle: number, amount: number, within: number, steady: number, wall: number): number;
+
 export function inspect(doc: number): Bytes;
 
 export function initSync(options: { module: unknown }): unknown;

@@ -1,5 +1,6 @@
 import { Asks } from "./asks.js";
 import { type Bytes, hex, type Reader, unhex, Writer } from "./bytes.js";
+import { Commits } from "./commits.js";
 import { type Committed, Core } from "./core.js";
 import { CrdtError } from "./errors.js";
 import type { Base } from "./fields/base.js";
@@ -41,6 +42,9 @@ export class Inside implements Outputs {
   readonly core: Core;
   readonly links: Links;
   readonly asks: Asks;
+  readonly commits: Commits;
+  /** Rights were asked for under this id: they would be lost with it. */
+  keepsId = false;
   readonly keeper: Keeper | undefined;
   readonly status: StatusField;
   readonly deltas = new Listeners<[bytes: Bytes, origin: unknown]>();
@@ -93,6 +97,7 @@ export class Inside implements Outputs {
       (at, found) => this.#notice({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     );
     this.asks = new Asks(this.core, this.links, voters.voters !== undefined, (ticket) => this.reach(ticket));
+    this.commits = new Commits(this.asks);
     if (kept && loaded) {
       this.core.stores = true;
       this.keeper = new Keeper(this.machine, kept, () => this.#stored());
@@ -194,7 +199,7 @@ export class Inside implements Outputs {
    * already keeps it, as a second one would only add to it.
    */
   #borrow(link: number): void {
-    if (this.#identity !== "ephemeral" || this.#made > 0 || this.core.closed) return;
+    if (this.#identity !== "ephemeral" || this.#made > 0 || this.keepsId || this.core.closed) return;
     ok(seam.borrow(this.machine.doc, link));
     this.machine.wake();
   }
@@ -204,7 +209,7 @@ export class Inside implements Outputs {
     const { machine } = this;
     if (!this.#lent) return;
     const { id, next } = this.#lent;
-    if (this.#made === 0 && !this.core.closed) {
+    if (this.#made === 0 && !this.keepsId && !this.core.closed) {
       if (this.#known(hex(id))[0] < next - 1) return;
       machine.adopt(id, next);
       machine.wake();
@@ -476,7 +481,9 @@ function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
   const fresh = keepFresh === undefined ? 0 : msOf("keepFresh", keepFresh);
   const to = new Writer(1024);
   to.float(fresh);
-  for (const id of voters) {
+  for (const voter of voters) {
+    // Rust prints ids with hyphens.
+    const id = String(voter).replaceAll("-", "");
     if (!/^[0-9a-f]{32}$/.test(id)) throw new CrdtError("BAD_VALUE", "voters are given by their replicaId, 32 hex digits each");
     to.raw(unhex(id));
   }

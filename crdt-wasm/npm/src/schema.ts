@@ -58,6 +58,8 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   readonly item?: AnyType;
   /** @internal */
   readonly fields?: Schema;
+  /** @internal */
+  readonly red?: boolean;
   readonly [types]?: [F, S, R];
 }
 
@@ -168,12 +170,18 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   if (inMap && !(REMOVABLE as readonly string[]).includes(field.kind)) {
     throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map`);
   }
+  if (field.red && inMap) throw new CrdtError("SCHEMA", `"${name}": red cannot be used in a map or list: make all of that red, or use a growMap`);
+  if (field.red && hasRights(field)) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
   if (!["text", "number", undefined].includes(field.keys)) throw new CrdtError("SCHEMA", `"${name}": keys are "text" or "number"`);
   if (field.fields) checkSchema(field.fields, inMap, depth + 1);
   if (field.kind === "list" && field.item?.fields && "id" in field.item.fields) {
     throw new CrdtError("SCHEMA", `"${name}": "id" is reserved in items of lists: rename the field, with { key: "id" }`);
   }
   if (field.item) checkType(name, field.item, inMap || field.kind === "map" || field.kind === "list", depth + 1);
+}
+
+function hasRights(type: AnyType | undefined): boolean {
+  return !!type && (type.kind === "boundedCounter" || [type.item, ...Object.values(type.fields ?? {})].some(hasRights));
 }
 
 const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list"] satisfies Kind[];
@@ -278,4 +286,14 @@ export const t = {
   /** A group of fields with fixed names. */
   struct: <S extends Schema>(fields: S, options?: FieldOptions) =>
     type<Struct<S>, Snapshot<S>, RemovableOf<S[keyof S]>>("struct", options, { fields }),
+
+  /**
+   * A field that only `doc.commit` can edit, with all that is in it. Any other edit of it throws `SCHEMA`. Use it for data with a rule
+   * that merging cannot keep, such as one owner for each name.
+   *
+   * The stored data is the same as without it, so a field can become red later. It prevents mistakes and is no access control: a
+   * replica with another schema can still edit the field. It cannot be in a {@link t.map} or {@link t.list}, where an edit could
+   * remove it, but it can hold them.
+   */
+  red: <T extends AnyType>(field: T): FieldType<FieldOf<T>, SnapshotOf<T>, Fixed> => Object.freeze({ ...(field as AnyType), red: true }),
 };

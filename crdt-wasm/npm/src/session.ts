@@ -1,4 +1,5 @@
 import type { Asks } from "./asks.js";
+import type { Commits } from "./commits.js";
 import type { Receipt } from "./doc.js";
 import { CrdtError } from "./errors.js";
 import type { Answer, Level, ReadOptions, Within } from "./level.js";
@@ -18,6 +19,7 @@ export class Session {
   /** @internal */
   constructor(
     private readonly asks: Asks,
+    private readonly commits: Commits,
     private readonly change: <R>(f: () => R, options: { origin?: unknown }) => Receipt<R>,
     /** The counter of the last edit that was made here. */
     private readonly made: () => number,
@@ -85,6 +87,14 @@ export class Session {
     await this.asks.reach(ticket);
     this.#note(before, token);
     return receipt;
+  }
+
+  /** Commits after everything that this client has read and written before; see {@link Doc.commit}. */
+  async commit<R>(f: () => R, options: Within): Promise<R> {
+    const before = this.#seen();
+    const commit = this.commits.commit(before, f, options, (token) => this.#note(before, token));
+    this.#edits = Promise.allSettled([this.#edits, commit]).then(() => {});
+    return commit;
   }
 
   /**

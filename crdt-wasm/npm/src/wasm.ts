@@ -15,6 +15,7 @@ const CODES: Readonly<Record<number, CrdtErrorCode>> = {
   9: "OUT_OF_RANGE",
   10: "SCHEMA",
   11: "WRONG_DOCUMENT",
+  12: "ASYNC_EDIT",
   14: "UNAVAILABLE",
   16: "STORAGE",
 };
@@ -28,6 +29,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   OUT_OF_RANGE: "not an integer, too large, beyond the end, or in an item that was removed",
   SCHEMA: "field type not allowed here",
   WRONG_DOCUMENT: "these bytes belong to another document",
+  ASYNC_EDIT: "the function of a commit may only read and edit fields",
   UNAVAILABLE: "too many unsaved edits",
   STORAGE: "the store failed",
 };

@@ -8,10 +8,10 @@ const run = (...args) => {
   const { status } = spawnSync(process.execPath, args, { cwd: new URL("..", here), stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
 };
-const runTests = (folder) => {
+const runTests = (folder, ...flags) => {
   const tests = readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs"));
   // One after the other: several measure memory and time.
-  run("--expose-gc", "--test", "--test-concurrency=1", "--test-timeout=600000", ...tests.map((name) => `test/${folder}${name}`));
+  run(...flags, "--expose-gc", "--test", "--test-concurrency=1", "--test-timeout=600000", ...tests.map((name) => `test/${folder}${name}`));
 };
 const which = process.argv[2];
 if (which === "hosts") {
@@ -24,4 +24,5 @@ if (which !== "browser") {
   for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
   runTests("");
 }
-if (which !== "node") runTests("browser/");
+// Node 20 has a WebSocket only with this flag.
+if (which !== "node") runTests("browser/", ...(globalThis.WebSocket ? [] : ["--experimental-websocket"]));

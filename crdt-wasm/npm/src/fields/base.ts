@@ -78,7 +78,7 @@ export abstract class Base<V> implements Field<V> {
   /** Calls a function after each change; see {@link Field.subscribe}. */
   get subscribe(): (listener: () => void) => () => void {
     return (this.#read.subscribe ??= (listener) => {
-      this.core.alive();
+      this.core.mayListen();
       return (this.settled() as Base<V>).#listen(listener);
     });
   }
@@ -101,7 +101,8 @@ export abstract class Base<V> implements Field<V> {
    * object that only edits is another one, and known to nobody: that spares a weak reference for each key that is written.
    */
   settled(): Base<unknown> {
-    if (this.handle !== undefined || !this.up) return this as Base<unknown>;
+    const { shadow } = this.core;
+    if (!this.up || (this.handle !== undefined && !shadow)) return shadow ?? (this as Base<unknown>);
     return this.up.settled().settle(this as Base<unknown>);
   }
 
@@ -112,7 +113,8 @@ export abstract class Base<V> implements Field<V> {
 
   /** @internal That object, if there is one. */
   known(): Base<unknown> | undefined {
-    if (this.handle !== undefined || !this.up) return this as Base<unknown>;
+    const { shadow } = this.core;
+    if (!this.up || (this.handle !== undefined && !shadow)) return shadow ?? (this as Base<unknown>);
     return this.up.known()?.below(this.up.type.kind === "struct" ? (this.type.key ?? this.name) : this.name);
   }
 
@@ -183,7 +185,9 @@ export abstract class Base<V> implements Field<V> {
   reach<R>(f: (handle: number) => R): R {
     const { core } = this;
     if (this.handle !== undefined) return f(this.handle);
-    return (this.up as Base<unknown>).reach((parent) => {
+    // The root of a draft.
+    if (!this.up) return f(0);
+    return this.up.reach((parent) => {
       if (!core.holds) return f(ok(seam.pass(core.doc, parent, this.key, KINDS[this.type.kind])));
       const handle = ok(seam.field(core.doc, parent, this.key, KINDS[this.type.kind]));
       try {
@@ -202,6 +206,7 @@ export abstract class Base<V> implements Field<V> {
   /** @internal An edit of this place: whether it changed anything. */
   edit(f: (doc: number, handle: number) => number): boolean {
     return this.core.step(() => {
+      this.core.admit(this as Base<unknown>);
       const changed = this.ask(f) > 0;
       if (changed) this.touch();
       return changed;

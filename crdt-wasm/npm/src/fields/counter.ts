@@ -89,7 +89,7 @@ export class BoundedCounter extends Counting {
   /**
    * Counts down, if this replica has enough rights.
    * @returns `false`, and does nothing, if it has too few. The count itself may still be high enough: then other replicas have
-   * the rights.
+   * the rights, and `doc.rights` fetches them.
    */
   tryDecrement(by = 1): boolean {
     return positive(by) === 0 || this.by(-by);

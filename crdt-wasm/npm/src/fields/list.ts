@@ -134,6 +134,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   #arrange(from: number, to: number): number {
     return this.core.step(() => {
+      this.core.admit(this);
       const list = this.known() as this | undefined;
       const order = list && list.#knownOrder();
       const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to));
@@ -148,7 +149,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   }
 
   #ownId(counter: number): string {
-    return `${this.core.machine.replica}:${counter}`;
+    return `${this.core.writer}:${counter}`;
   }
 
   /** @internal */

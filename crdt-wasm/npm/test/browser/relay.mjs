@@ -1,6 +1,6 @@
 // The native relay, built from the workspace, that can be killed and started again at the same address.
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,8 +18,8 @@ async function freePort() {
   return port;
 }
 
-/** Builds and starts it, with these lines in its configuration. */
-export async function startRelay(settings = "") {
+/** Builds it, with these lines in its configuration. */
+async function makeRelay(settings = "") {
   const built = execFileSync("cargo", ["build", "--locked", "-q", "-p", "crdt-sync", "--features", "relay", "--bin", "crdt-relay", "--message-format=json-render-diagnostics"], { cwd: workspace, encoding: "utf8", maxBuffer: 1 << 28 });
   const program = built.trim().split("\n").map((line) => JSON.parse(line)).find(({ executable }) => executable)?.executable;
   const folder = mkdtempSync(join(tmpdir(), "crdt-relay-"));
@@ -29,6 +29,11 @@ export async function startRelay(settings = "") {
   let running;
   const relay = {
     url: `ws://127.0.0.1:${port}`,
+    id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
+    configure: (lines) => appendFileSync(config, lines),
+    /** It stands still, and its connections stay open. */
+    pause: () => running.kill("SIGSTOP"),
+    resume: () => running.kill("SIGCONT"),
     async start() {
       running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"] });
       let out = "";
@@ -45,6 +50,22 @@ export async function startRelay(settings = "") {
       rmSync(folder, { recursive: true, force: true });
     },
   };
+  return relay;
+}
+
+/** Builds and starts it, with these lines in its configuration. */
+export async function startRelay(settings) {
+  const relay = await makeRelay(settings);
   await relay.start();
   return relay;
+}
+
+/** Three relays that are the voters of all documents, and their ids. */
+export async function startVoters() {
+  const relays = await Promise.all([makeRelay(), makeRelay(), makeRelay()]);
+  const voters = relays.map((relay) => relay.id());
+  const peers = relays.map(({ url }) => `[[peers]]\naddress = "${new URL(url).host}"\ntokens = ["a word that only relays know"]\n`);
+  relays.forEach((relay, at) => relay.configure(`voters = ${JSON.stringify(voters)}\n${peers.toSpliced(at, 1).join("")}[log]\nlevel = "warn"\n`));
+  await Promise.all(relays.map((relay) => relay.start()));
+  return { relays, voters };
 }

@@ -186,6 +186,20 @@ const by: readonly string[] = (await doc.session().edit(() => 1, { within: 5 }).
 doc.readAt("quorum", {}, () => 1);
 // @ts-expect-error there is no such level
 doc.readAt("strong", { within: 5 }, () => 1);
+const bank = createDoc({ schema: { accounts: t.red(t.map(t.counter())), owners: t.growMap(t.red(t.lwwRegister<string>())), seats: t.boundedCounter() } });
+(await bank.commit(() => bank.root.accounts.get("ada").value, { within: 5 })) satisfies number;
+(await bank.session().commit(() => bank.snapshot().owners["ada"], { within: 5 })) satisfies string | undefined;
+(await bank.readAt(["linearizable", "sequential"], { within: 5 }, () => 1)).achieved.includes("linearizable");
+(await bank.rights(bank.root.seats, 1, { within: 5 })) satisfies boolean;
+(await new CrdtError("UNKNOWN", "").outcome?.({ within: 5 })) satisfies boolean | undefined;
+// @ts-expect-error a commit has a time
+bank.commit(() => 1);
+// @ts-expect-error a red field keeps its type
+bank.root.owners.get("ada").set(1);
+// @ts-expect-error an edit could remove it there
+t.map(t.struct({ owner: t.red(t.lwwRegister()) }));
+// @ts-expect-error only a bounded counter has rights
+bank.rights(bank.root.accounts.get("ada"), 1, { within: 5 });
 // @ts-expect-error there is no such code
 new CrdtError("NOPE", "");
 // @ts-expect-error this promises bytes

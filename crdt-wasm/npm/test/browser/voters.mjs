@@ -1,0 +1,28 @@
+// Three native relays that vote, for all tests of a file, and documents in Node that are linked with them.
+import { after, afterEach, before } from "node:test";
+
+import { createDoc } from "crdt-wasm";
+import { webSocket } from "crdt-wasm/connect";
+
+import { startVoters } from "./relay.mjs";
+
+/** A time that is never over where all goes well. */
+export const LONG = { within: 30_000 };
+
+export function useVoters(schema) {
+  const docs = [];
+  const cluster = {
+    /** Disposes of a document after the test. */
+    keep: (doc) => (docs.push(doc), doc),
+    /** A document that is linked with one relay. */
+    at(relay, documentId) {
+      const doc = cluster.keep(createDoc({ schema, documentId, voters: cluster.voters }));
+      doc.connect(webSocket(cluster.relays[relay].url));
+      return doc;
+    },
+  };
+  before(async () => Object.assign(cluster, await startVoters()));
+  afterEach(() => Promise.all(docs.splice(0).map((doc) => doc.dispose())));
+  after(() => Promise.all(cluster.relays.map((relay) => relay.stop())));
+  return cluster;
+}
