@@ -8,7 +8,7 @@ import { LwwMap } from "./fields/lwwmap.js";
 import { GrowMap } from "./fields/map.js";
 import type { GrowSet } from "./fields/set.js";
 import { StructField } from "./fields/struct.js";
-import type { AnyType, Kind } from "./schema.js";
+import { type AnyType, hasKind, type Kind } from "./schema.js";
 import { readSplices, type Splice } from "./splice.js";
 import { encodeValue, readValue, type Value } from "./values.js";
 
@@ -219,7 +219,7 @@ function idOf(at: Base<unknown>): string {
 }
 
 function hasMap(type: AnyType | undefined): boolean {
-  return type !== undefined && (type.kind === "map" || type.kind === "growMap" || hasMap(type.item) || Object.values(type.fields ?? {}).some(hasMap));
+  return hasKind(type, ["map", "growMap"]);
 }
 
 const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {

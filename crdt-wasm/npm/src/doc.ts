@@ -14,7 +14,7 @@ import { dropLoaded, load, type Progress } from "./load.js";
 import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
-import type { Root, Schema, Snapshot } from "./schema.js";
+import { checkSchema, hasKind, type Root, type Schema, type Snapshot } from "./schema.js";
 import { Session } from "./session.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store/store.js";
@@ -516,7 +516,9 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
   const scope = scopeOf(documentId);
   await endings.get(store)?.get(documentId);
   goOn();
-  const kept = await wrapped(store.open(documentId));
+  checkSchema(schema);
+  const hasRights = hasKind({ kind: "struct", fields: schema }, ["boundedCounter"]);
+  const kept = await wrapped(store.open(documentId, (id) => hasRights || (options.voters?.includes(id) ?? false)));
   let doc: StoredDoc<S> | undefined;
   try {
     goOn();

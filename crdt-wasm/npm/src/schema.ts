@@ -171,7 +171,7 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
     throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map`);
   }
   if (field.red && inMap) throw new CrdtError("SCHEMA", `"${name}": red cannot be used in a map or list: make all of that red, or use a growMap`);
-  if (field.red && hasRights(field)) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
+  if (field.red && hasKind(field, ["boundedCounter"])) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
   if (!["text", "number", undefined].includes(field.keys)) throw new CrdtError("SCHEMA", `"${name}": keys are "text" or "number"`);
   if (field.fields) checkSchema(field.fields, inMap, depth + 1);
   if (field.kind === "list" && field.item?.fields && "id" in field.item.fields) {
@@ -180,8 +180,10 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   if (field.item) checkType(name, field.item, inMap || field.kind === "map" || field.kind === "list", depth + 1);
 }
 
-function hasRights(type: AnyType | undefined): boolean {
-  return !!type && (type.kind === "boundedCounter" || [type.item, ...Object.values(type.fields ?? {})].some(hasRights));
+/** @internal Whether a type, or one inside it, is of one of these kinds. */
+export function hasKind(type: AnyType | undefined, kinds: readonly Kind[]): boolean {
+  if (!type) return false;
+  return kinds.includes(type.kind) || [type.item, ...Object.values(type.fields ?? {})].some((inner) => hasKind(inner, kinds));
 }
 
 const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list"] satisfies Kind[];

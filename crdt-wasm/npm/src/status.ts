@@ -11,7 +11,7 @@ export interface Status {
   /**
    * Where the id of this replica comes from.
    *
-   * * `stored`: from the store. Whoever opens the document next uses it again.
+   * * `stored`: from the store. Whoever opens the document next uses it again, unless the store may be an older copy.
    * * `home`: lent by a server. The page gives it back when it closes or the document is disposed.
    * * `ephemeral`: made for this object and never used again. Each such id that edits makes the version of the document longer by
    *   one entry.

@@ -554,7 +554,7 @@ async function threeRows() {
 
 test("a bit that turned in a file of rows is told, with the folder's name, and the file stays as it is", async () => {
   const { path, rows, good, read } = await threeRows();
-  const piece = (good.length - 16) / 3;
+  const piece = (good.length - 24) / 3;
   assert.equal(piece, 12 + 4 + 2 * 5);
   const file = await openFile(rows, "r+");
   for (let bit = 0; bit < 3 * piece * 8; bit++) {
@@ -576,7 +576,7 @@ test("a bit that turned in a file of rows is told, with the folder's name, and t
 
 test("a write that was cut anywhere is forgotten, and what it may have said is said under a new id", async () => {
   const { good, read } = await threeRows();
-  const piece = (good.length - 16) / 3;
+  const piece = (good.length - 24) / 3;
   for (let end = 2 * piece + 1; end < 3 * piece; end += 4) {
     // What did not reach the disk is missing, or is there as zeros. Its head is too short to be there in part.
     for (const zeros of end < 2 * piece + 12 ? [0] : [0, 3 * piece - end, 4096]) {

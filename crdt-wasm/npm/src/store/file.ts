@@ -2,11 +2,12 @@
 import { mkdir, open, rename } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
-import { randomBytes } from "../host.js";
+import { unhex } from "../bytes.js";
+import { CrdtError } from "../errors.js";
 import { type Hold, hold } from "./hold.js";
-import { readId, syncFolder, writeId } from "./id.js";
-import { readPieces, seal, writePiece } from "./pieces.js";
-import { joinRows, type Kept, type Store } from "./store.js";
+import { claimId, syncFolder, writeId } from "./id.js";
+import { readPieces, seal, takeBack, writePiece } from "./pieces.js";
+import { countRows, joinRows, type Kept, type Store } from "./store.js";
 
 /** One for each folder, so that who opens a document again waits for those who are closing it. */
 const stores = new Map<string, Store>();
@@ -21,36 +22,42 @@ const stores = new Map<string, Store>();
  * next write fails, and none of that write was confirmed.
  *
  * You can copy the folder, and put it back from a backup. When the copy is opened, it takes a new replica id, and other replicas send
- * it what they have. So no edit is lost that another replica has. An image of the whole disk cannot be told from the disk: after you
- * put one back, delete the files named `id` before you open the documents.
+ * it what they have. So no edit is lost that another replica has. The same holds for an image of the volume: the machine
+ * remembers in its memory how far each document was written. After a restart of the machine, or in a new container, that memory is gone,
+ * and the document takes a new id to be safe.
+ *
+ * Voters and documents with a bounded counter keep their id over a restart, because their vote and their rights belong to it. If you
+ * put back an image of those, delete the files named `id` before you open them. Do the same for all documents after you put back a
+ * virtual machine with its memory.
  */
 export function fileStore(folder: string): Store {
   const root = resolve(folder);
   let store = stores.get(root);
-  if (!store) stores.set(root, (store = { open: (documentId) => openKept(root, documentId) }));
+  if (!store) stores.set(root, (store = { open: (documentId, needs = () => false) => openKept(root, documentId, needs) }));
   return store;
 }
 
-async function openKept(root: string, documentId: string): Promise<Kept> {
+async function openKept(root: string, documentId: string, needs: (id: string) => boolean): Promise<Kept> {
   await mkdir(root, { recursive: true });
   // Any name makes a safe folder's name, and no two make the same.
   const folder = join(root, encodeURIComponent(documentId).replaceAll(".", "%2E").replaceAll("*", "%2A"));
   const held = await hold(folder);
   try {
-    return await keep(held, folder);
+    return await keep(held, folder, needs);
   } catch (error) {
     await held.release();
     throw error;
   }
 }
 
-async function keep(held: Hold, folder: string): Promise<Kept> {
+async function keep(held: Hold, folder: string, needs: (id: string) => boolean): Promise<Kept> {
   const path = join(held.path, "rows");
   let file = await open(path, "a+");
+  let writes = 0;
   const replace = async (rows: Uint8Array) => {
     const fresh = await open(`${path}.new`, "w");
     await writePiece(fresh, rows);
-    await seal(fresh);
+    await seal(fresh, writes);
     await fresh.close();
     await held.check();
     await rename(`${path}.new`, path);
@@ -59,18 +66,17 @@ async function keep(held: Hold, folder: string): Promise<Kept> {
     file = await open(path, "a+");
   };
   try {
-    const { pieces, isCut } = await readPieces(file, folder);
-    // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
-    const known = isCut ? undefined : await readId(held.path);
-    const id = known ?? randomBytes(16);
-    if (!known) await writeId(held.path, id);
+    const content = await readPieces(file, folder);
+    const { pieces, isCut } = content;
+    const [identity, witness] = await claimId(held.path, content, needs);
+    writes = content.writes;
     // Whoever had the file before may write into it for a while. Nobody reads that any more.
     if (held.takenOver || isCut) await replace(joinRows(pieces));
     let first: readonly Uint8Array[] | undefined = pieces;
-    let isNewId = !known;
+    let isIdRenewed = false;
     let needsSeal = false;
     return {
-      id,
+      id: unhex(identity.id),
       sole: true,
       async load() {
         const rows = first ?? (await readPieces(file, folder)).pieces;
@@ -78,17 +84,24 @@ async function keep(held: Hold, folder: string): Promise<Kept> {
         return rows;
       },
       async append(rows) {
+        if (countRows(rows) === 0) return;
         // After this write, backups that were made before it lack edits of this id.
-        if (!isNewId) {
+        if (!isIdRenewed) {
           await held.check();
-          await writeId(held.path, id);
-          isNewId = true;
+          await writeId(held.path, identity);
+          isIdRenewed = true;
         }
         // Behind a write that failed there must be nothing: it is cut.
         needsSeal = false;
         await writePiece(file, rows);
+        writes++;
         needsSeal = true;
         await held.check();
+        if (await witness.advance(writes)) return;
+        // The other copy may have used the names of these edits, so nobody may ever see them.
+        needsSeal = false;
+        await takeBack(file, rows);
+        throw new CrdtError("STORAGE", `a copy of ${folder} writes under the same replica id: open the document again`);
       },
       async compact(fold) {
         await replace(fold(joinRows((await readPieces(file, folder)).pieces)));
@@ -96,7 +109,7 @@ async function keep(held: Hold, folder: string): Promise<Kept> {
       },
       async close() {
         // If this fails, all is stored nevertheless.
-        if (needsSeal) await seal(file).catch(() => {});
+        if (needsSeal) await seal(file, writes).catch(() => {});
         await file.close();
         await held.release();
       },

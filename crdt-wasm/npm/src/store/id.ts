@@ -2,7 +2,42 @@
 import { type FileHandle, open, rename } from "node:fs/promises";
 import { join } from "node:path";
 
-import { hex, unhex } from "../bytes.js";
+import { hex } from "../bytes.js";
+import { randomBytes } from "../host.js";
+import type { Content } from "./pieces.js";
+import { Witness } from "./witness.js";
+
+/** What the file `id` says. */
+export interface Identity {
+  readonly id: string;
+  /** Whether a vote or rights can belong to the id. The file says so, because the next program may have other options. */
+  readonly isNeeded: boolean;
+}
+
+/** Chooses the id for the data in a folder, and stores it. It is the one from before, unless the data may lack edits of that one. */
+export async function claimId(
+  folder: string,
+  { isCut, writes }: Content,
+  needs: (id: string) => boolean,
+): Promise<[Identity, Witness]> {
+  // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
+  const known = isCut ? undefined : await readId(folder);
+  if (known) {
+    const identity = { id: known.id, isNeeded: known.isNeeded || needs(known.id) };
+    const witness = await Witness.of(known.id);
+    // Without a witness nobody knows. A new id is safe then, but each restart of the machine would cost the vote and the rights.
+    const stays = witness.writes === undefined ? identity.isNeeded : witness.writes <= writes;
+    if (stays && (await witness.advance(writes))) {
+      if (identity.isNeeded !== known.isNeeded) await writeId(folder, identity);
+      return [identity, witness];
+    }
+  }
+  const id = hex(randomBytes(16));
+  const [identity, witness] = [{ id, isNeeded: needs(id) }, await Witness.of(id)];
+  await writeId(folder, identity);
+  await witness.advance(writes);
+  return [identity, witness];
+}
 
 /**
  * Reads the replica id of the data in a folder. `undefined` if there is none, or if the data is a copy: then other replicas may
@@ -11,7 +46,7 @@ import { hex, unhex } from "../bytes.js";
  * The file says which inode it has, and when it was made. Those of a copy are others. {@link writeId} makes a new file each time, so
  * an older one is also found out where it was written over the present one.
  */
-export async function readId(folder: string): Promise<Uint8Array | undefined> {
+async function readId(folder: string): Promise<Identity | undefined> {
   let file: FileHandle;
   try {
     file = await open(pathOf(folder), "r");
@@ -22,19 +57,20 @@ export async function readId(folder: string): Promise<Uint8Array | undefined> {
   try {
     const text = await file.readFile("utf8");
     const id = /^[0-9a-f]{32}/.exec(text)?.[0];
-    return id && text === (await contentOf(file, id)) ? unhex(id) : undefined;
+    const identity = id && { id, isNeeded: text.endsWith(" needed\n") };
+    return identity && text === (await contentOf(file, identity)) ? identity : undefined;
   } finally {
     await file.close();
   }
 }
 
 /** Writes a new file for the id, whole or not at all. */
-export async function writeId(folder: string, id: Uint8Array): Promise<void> {
+export async function writeId(folder: string, identity: Identity): Promise<void> {
   const path = pathOf(folder);
   // The present file stays until then, so that the new one has another inode.
   const file = await open(`${path}.new`, "w");
   try {
-    await file.writeFile(await contentOf(file, hex(id)));
+    await file.writeFile(await contentOf(file, identity));
     await file.datasync();
   } finally {
     await file.close();
@@ -47,9 +83,9 @@ function pathOf(folder: string): string {
   return join(folder, "id");
 }
 
-async function contentOf(file: FileHandle, id: string): Promise<string> {
+async function contentOf(file: FileHandle, { id, isNeeded }: Identity): Promise<string> {
   const { ino, birthtimeNs } = await file.stat({ bigint: true });
-  return `${id} ${ino} ${birthtimeNs}\n`;
+  return `${id} ${ino} ${birthtimeNs}${isNeeded ? " needed" : ""}\n`;
 }
 
 /** Makes new names in a folder survive a loss of power. */

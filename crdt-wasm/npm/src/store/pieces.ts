@@ -3,7 +3,7 @@ import type { FileHandle } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
 import { CrdtError } from "../errors.js";
-import { joinRows } from "./store.js";
+import { countRows } from "./store.js";
 
 /**
  * Before each piece of rows in the file: its length, the same with every bit turned, and a check of the rows. If a damaged length
@@ -11,16 +11,29 @@ import { joinRows } from "./store.js";
  */
 const HEAD = 12;
 
+/** The length of a seal: it says that it has no rows, and how many writes the store has had. */
+const SEAL = 12;
+
+/** What a file of rows holds. */
+export interface Content {
+  /** All whole pieces. */
+  readonly pieces: readonly Uint8Array[];
+  /** Whether the last write was cut, by a loss of power for example. */
+  readonly isCut: boolean;
+  /** How often rows were appended, to this file and to those that it replaced. */
+  readonly writes: number;
+}
+
 /**
- * All whole pieces of a file, and whether the last write was cut, by a loss of power for example.
+ * Reads a file of rows.
  * @throws `STORAGE` if anything else is broken. Nothing is changed then.
  */
-export async function readPieces(file: FileHandle, folder: string): Promise<{ pieces: readonly Uint8Array[]; isCut: boolean }> {
+export async function readPieces(file: FileHandle, folder: string): Promise<Content> {
   const { size } = await file.stat();
   const bytes = Buffer.alloc(size);
   await file.read(bytes, 0, size, 0);
   const pieces: Uint8Array[] = [];
-  let at = 0;
+  let [at, writes] = [0, 0];
   while (at + HEAD <= size) {
     const length = bytes.readUInt32LE(at);
     const end = at + HEAD + length;
@@ -33,10 +46,13 @@ export async function readPieces(file: FileHandle, folder: string): Promise<{ pi
       const way = "put back a backup, or remove this folder and get the document from other replicas";
       throw new CrdtError("STORAGE", `the file rows in ${folder} is damaged at byte ${at}: ${way}`);
     }
-    pieces.push(new Uint8Array(piece));
+    if (countRows(piece) > 0) {
+      pieces.push(new Uint8Array(piece));
+      writes++;
+    } else if (length === SEAL) writes = piece.readDoubleLE(4);
     at = end;
   }
-  return { pieces, isCut: at < size };
+  return { pieces, isCut: at < size, writes };
 }
 
 /** Adds a piece at the end of the file, and resolves when it is on the disk. */
@@ -51,7 +67,18 @@ export async function writePiece(file: FileHandle, rows: Uint8Array): Promise<vo
   await file.datasync();
 }
 
-/** Adds a piece without rows. The one before it is no longer the last: if it is damaged, nobody takes it for a write that was cut. */
-export function seal(file: FileHandle): Promise<void> {
-  return writePiece(file, joinRows([]));
+/** Removes the last piece, which has these rows. */
+export async function takeBack(file: FileHandle, rows: Uint8Array): Promise<void> {
+  await file.truncate((await file.stat()).size - HEAD - rows.length);
+  await file.datasync();
+}
+
+/**
+ * Adds a piece without rows. The one before it is no longer the last: if it is damaged, nobody takes it for a write that was cut.
+ * @param writes how many writes the store has had. A file that replaces another one cannot tell that from its pieces.
+ */
+export function seal(file: FileHandle, writes: number): Promise<void> {
+  const piece = Buffer.alloc(SEAL);
+  piece.writeDoubleLE(writes, 4);
+  return writePiece(file, piece);
 }

@@ -2,9 +2,11 @@
 export interface Store {
   /**
    * Opens the data of a document, and creates it if there is none.
+   * @param needs says whether a vote, or rights of bounded counters, can belong to a replica id (32 hex digits). They are lost with
+   * the id, so a store should not replace such an id as a mere precaution.
    * @throws anything: the document reports it as `STORAGE`.
    */
-  open(documentId: string): Promise<Kept>;
+  open(documentId: string, needs?: (id: string) => boolean): Promise<Kept>;
 }
 
 /** The stored data of one document: rows, each with a key of its own. */
