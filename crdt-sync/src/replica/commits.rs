@@ -551,9 +551,9 @@ impl<S: DotStore> Replica<S> {
                 continue;
             }
             let Some(to) = self.whom_to_ask(proposal, is_decided) else { continue };
-            let is_sure = || self.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
+            let is_sure = self.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
             let given = proposal.told.get(&to).copied();
-            if given.is_some_and(|until| now.steady < until) && is_sure() {
+            if given.is_some_and(|until| now.steady < until) && is_sure {
                 // It has heard, and answers when its time is over.
                 continue;
             }
@@ -564,6 +564,8 @@ impl<S: DotStore> Replica<S> {
             let proposal = &mut self.order.proposals.waiting[at];
             // Who says nothing about it may have put it to the voters.
             proposal.is_out |= given.is_some_and(|until| until <= now.steady);
+            // A datagram may arrive once more after its answer, so no answer takes it back.
+            proposal.is_out |= !is_sure;
             proposal.asked += 1;
             proposal.told.insert(to, now.steady + left);
             proposal.last_told = Some((to, now.steady));

@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Ballot, Call, Config, EditError, Event, Level, Message, Outcome, SlotMessage, Voters};
+use crdt_sync::{
+    Ballot, Call, Config, EditError, Event, Fate, FrameWriter, Level, LinkKind, Message, Open, Outcome, PeerId,
+    SlotMessage, Voters,
+};
 
-use crate::net::Net;
+use crate::net::{Net, Shop};
 
 fn id(at: usize) -> ReplicaId {
     ReplicaId::from_u128(at as u128 + 1)
@@ -375,4 +378,26 @@ fn a_commit_that_the_data_refuses_says_why_as_an_edit_does() {
         Ok::<_, ()>(())
     });
     assert_eq!(committed.unwrap_err(), beyond);
+}
+
+/// The voter dropped the proposal, and its maker was told that it never takes effect. Then a copy of the datagram arrived.
+#[test]
+fn a_proposal_that_went_out_in_a_datagram_is_never_said_to_be_dropped() {
+    for kind in [LinkKind::Stream, LinkKind::Datagram] {
+        let mut net = scope(4, &[]);
+        let (now, link, config) = (net.now(), PeerId(900), net.replicas[3].0.config().clone());
+        let mut voter = FrameWriter::new(kind, config.scope, &config.limits);
+        net.replicas[3].0.peer_up(link, kind, now);
+        let open = voter.write(&Message::<Shop>::Open(Open::new(id(0), 1, &config)));
+        net.replicas[3].0.handle_message(link, &open, now).unwrap();
+        let call = claim(&mut net, 3, "ada", 100);
+        let dropped = voter.write(&Message::<Shop>::Slot(SlotMessage::Proposed { call: 1, fate: Fate::Dropped }));
+        net.replicas[3].0.handle_message(link, &dropped, now).unwrap();
+        net.pass(200);
+        let told = (kind, answer(&mut net, 3, call).unwrap());
+        assert!(
+            matches!(told, (LinkKind::Stream, Outcome::NoMajority { .. }) | (LinkKind::Datagram, Outcome::Undecided)),
+            "{told:?}"
+        );
+    }
 }
