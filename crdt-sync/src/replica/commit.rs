@@ -258,6 +258,12 @@ impl<S: DotStore> Replica<S> {
             self.ready.push_back((to, message));
             return;
         }
+        // Questions in datagrams are repeated until they are answered, so they would pile up behind a slow disk.
+        let is_repeated = matches!(message, Message::Ask(_) | Message::Answer(_) | Message::Slot(_));
+        let is_full = peer.held > self.config.limits.link_bytes_max + QUESTIONS_BYTES_MAX;
+        if is_full && is_repeated && peer.kind == crate::LinkKind::Datagram {
+            return;
+        }
         let len = len_of(&message, &self.log);
         peer.held += len;
         self.held_bytes += len;
@@ -281,6 +287,9 @@ impl<S: DotStore> Replica<S> {
         }
     }
 }
+
+/// Room for questions and answers on a link that pushes have filled.
+const QUESTIONS_BYTES_MAX: usize = 1_024;
 
 /// About how many bytes a message will be.
 fn len_of<S: DotStore>(message: &Message<S>, log: &crate::log::Log<S>) -> usize {
