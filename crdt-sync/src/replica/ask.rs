@@ -480,7 +480,11 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Somebody has introduced itself: what waits is asked of it, too.
-    pub(super) fn ask_newcomer(&mut self, now: Now) {
+    pub(super) fn ask_newcomer(&mut self, link: PeerId, now: Now) {
+        // It may have been asked under an id without a vote, and a home does not say no for itself.
+        for waiting in self.calls.waiting.values_mut() {
+            waiting.told.retain(|told, helped| *helped || *told != link);
+        }
         let calls: Vec<Call> = self.calls.waiting.iter().map(|(call, _)| *call).collect();
         calls.into_iter().for_each(|call| self.ask_others(call, now));
     }

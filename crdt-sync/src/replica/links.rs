@@ -140,7 +140,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
-        self.ask_newcomer(now);
+        self.ask_newcomer(from, now);
         if self.roster.retired().contains_key(&replica) {
             // It may read on; to write, it needs a fresh id.
             self.say_refused(from, 0, RefuseReason::RetiredId);

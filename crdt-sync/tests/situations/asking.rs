@@ -658,6 +658,25 @@ fn health_counts_voters_that_answer_through_a_home() {
     assert_eq!(reached(&net), 0);
 }
 
+/// A relay has no vote on a document that was just opened. It passed the question on, and nobody asked it again.
+#[test]
+fn a_home_that_gets_its_vote_after_the_question_is_asked_again() {
+    let (home, page) = (1, 3);
+    let mut net = Net::with(4, |_, config| Config { voters: voters(3), ..config });
+    [0, 2].into_iter().for_each(|voter| net.link(voter, home));
+    net.pass(15_000);
+    net.reboot(home, net.replicas[home].1.clone(), 70);
+    net.link(page, home);
+    let link = net.link_to(page, home);
+    net.replicas[page].0.set_home(link);
+    put(&mut net, page, "milk");
+    acknowledge(&mut net, page, Ack::All, 30_000);
+    [0, 2].into_iter().for_each(|voter| net.link(voter, home));
+    net.pass(30_000);
+    let answered = answers(&mut net, page);
+    assert!(matches!(&answered[..], [(_, Outcome::Acked(_))]), "{answered:?}");
+}
+
 #[test]
 fn a_page_reaches_the_voters_through_its_home() {
     // The first three vote. The home does not, and knows of no voters. The page is linked with nobody else.
