@@ -10,9 +10,9 @@ import { perFrame } from "./dom.ts";
 import { Guide } from "./guide.ts";
 import { Here } from "./here.ts";
 import { killable } from "./kill.ts";
+import { levels } from "./levels.ts";
 import { PRODUCTS, schema } from "./market.ts";
 import { news } from "./news.ts";
-import { reads } from "./reads.ts";
 import { lastSeats } from "./seats.ts";
 import { type State, watchState } from "./sum.ts";
 import { links, shows, signed, status } from "./tab.ts";
@@ -49,7 +49,7 @@ async function open() {
   // What peers said they have, and bytes, come without a change of the document.
   setInterval(draw, 1_000);
   news(stall);
-  reads(stall);
+  levels(stall);
   stall.onNotice((notice) => {
     if (notice.kind === "storageFailed") banner.trouble(trouble.storageFailed);
     if (notice.kind === "reopened") banner.trouble(trouble.reopened);

@@ -171,8 +171,8 @@ export const traffic = {
 
 const liked = (likes: number) => count(likes, "like");
 
-export const reads = {
-  levels: { eventual: "What is here", bounded: "At most 5 s old", quorum: "All that is confirmed", committed: "Only what is confirmed" },
+export const levels = {
+  names: { eventual: "What is here", bounded: "At most 5 s old", quorum: "All that is confirmed", committed: "Only what is confirmed" },
   likes: liked,
   missed: (likes: number) => `not confirmed: ${liked(likes)}`,
   age: (ms: number) => `${(ms / 1_000).toFixed(1)} s`,

@@ -16,7 +16,7 @@ async function look(page) {
   const button = page.getByRole("button", { name: "Read at each level" });
   await button.click();
   await until(() => button.isEnabled(), (enabled) => enabled);
-  const rows = await page.locator("#reads tr").evaluateAll((all) => all.map((row) => [row.dataset.level, [...row.cells].slice(1).map((cell) => cell.textContent)]));
+  const rows = await page.locator("#levels tr").evaluateAll((all) => all.map((row) => [row.dataset.level, [...row.cells].slice(1).map((cell) => cell.textContent)]));
   return Object.fromEntries(rows);
 }
 
@@ -28,7 +28,7 @@ test("each level says what it saw, and no level claims what it can't know withou
     assert.match(saw, /^[1-9]\d* likes?$/, level);
     if (level !== "eventual") assert.match(age, /^\d+\.\d s$/, level);
   }
-  await picture(page, "reads", 1280);
+  await picture(page, "levels", 1280);
 
   await flip(page);
   await card(other, "bread").getByRole("button", { name: "Like bread" }).click();

@@ -3,21 +3,21 @@ import { type Answer, CrdtError, type Level } from "crdt-wasm";
 
 import { byId, el, write } from "./dom.ts";
 import { PRODUCTS, type Stall } from "./market.ts";
-import { bytes, reads as texts } from "./texts.ts";
+import { bytes, levels as texts } from "./texts.ts";
 
 const LEVELS = ["eventual", "bounded", "quorum", "committed"] as const;
 const OLDEST_MS = 5_000;
 const WITHIN_MS = 1_000;
 
 /** Reads at each level whenever somebody wants to look. */
-export function reads(stall: Stall): void {
+export function levels(stall: Stall): void {
   const likes = () => PRODUCTS.reduce((sum, name) => sum + Number(stall.root[name].likes.value), 0);
   const rows = LEVELS.map((level) => {
     const [saw, age, cost] = [el("td"), el("td"), el("td")];
-    byId("reads").append(el("tr", { "data-level": level }, el("th", { scope: "row" }, texts.levels[level]), saw, age, cost));
+    byId("levels").append(el("tr", { "data-level": level }, el("th", { scope: "row" }, texts.names[level]), saw, age, cost));
     return { level, saw, age, cost };
   });
-  const look = byId<HTMLButtonElement>("reads-look");
+  const look = byId<HTMLButtonElement>("levels-look");
   look.addEventListener("click", async () => {
     look.disabled = true;
     // One after the other, so that each has a cost of its own.
