@@ -91,6 +91,7 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
             config.data = options.data.join("relay");
             // Also on an address where others than this machine get in: this one document, for whoever knows its name.
             config.documents.insert(document.clone(), DocumentAccess::default());
+            config.others = Some(false);
             let relay = Relay::new(config)?;
             let listener = TcpListener::bind((options.host, 0)).await?;
             let address = listener.local_addr()?.to_string();
