@@ -13,16 +13,18 @@ import { killable } from "./kill.ts";
 import { levels } from "./levels.ts";
 import { PRODUCTS, schema } from "./market.ts";
 import { news } from "./news.ts";
+import { reads } from "./reads.ts";
 import { lastSeats } from "./seats.ts";
 import { type State, watchState } from "./sum.ts";
 import { links, shows, signed, status } from "./tab.ts";
 import { insecure, trouble } from "./texts.ts";
 import { traffic } from "./traffic.ts";
 import { unsent } from "./unsent.ts";
+import type { Pair } from "./visit.ts";
 import { who } from "./who.ts";
 
 async function open() {
-  const settings = (await (await fetch("/settings.json")).json()) as { relay: string; document: string; voters: string[] };
+  const settings = (await (await fetch("/settings.json")).json()) as { relay: string; document: string; voters: string[]; pair: Pair };
   const disk = new Disk(indexedDb());
   const stall = await openDoc({ schema, documentId: settings.document, store: disk, voters: settings.voters });
   // For whoever opens the console: the document itself.
@@ -58,6 +60,7 @@ async function open() {
   if (!isSecureContext) banner.note(insecure);
   killable(stall, disk);
   links(stall, here, settings.relay);
+  reads(settings.pair);
   watchState(stall, (now) => {
     state = now;
     here.show({ sum: now.sum });

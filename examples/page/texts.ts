@@ -169,6 +169,30 @@ export const traffic = {
   unknown: "…",
 } as const;
 
+const relay = (at: 0 | 1) => (at === 0 ? "relay A" : "relay B");
+
+export const reads = {
+  orderAndMove: (to: 0 | 1) => `Order and move to ${relay(to)}`,
+  waiting: (at: 0 | 1) => `Waiting for ${relay(at)}…`,
+  saw: {
+    there: (order: number, at: 0 | 1) => `✓ Order ${order} is at ${relay(at)}`,
+    missing: (order: number, at: 0 | 1) => `✗ Order ${order} is missing at ${relay(at)}`,
+    late: (order: number, at: 0 | 1) => `Refused: ${relay(at)} is still behind your token for order ${order}`,
+  },
+  waited: (ms: number) => `with token, waited ${ms.toFixed(0)} ms`,
+  noToken: "without token",
+  notOrdered: (at: 0 | 1) => `Nothing was ordered: ${relay(at)} is still behind your token. Is the plug in?`,
+  failed: (error: unknown) => `That did not finish: ${because(error)}`,
+  slow: "slow cable",
+  unplugged: "unplugged",
+};
+
+export const age = {
+  badge: { fresh: "≤ 5 s old", old: "too old", asking: "asking…" },
+  atMost: (ms: number) => `age: at most ${(Math.ceil(ms / 100) / 10).toFixed(1)} s`,
+  unknown: "age: unknown",
+};
+
 const liked = (likes: number) => count(likes, "like");
 
 export const levels = {

@@ -7,10 +7,13 @@
 //!       ╚═════╩══════════► relay ◄═╩══════════╝
 //! ```
 //! [`goods`] is the data, the same as `examples/page/market.ts` declares. [`hand`] edits it now and then, [`terminal`] when it
-//! is told to, and [`site`] serves the page.
+//! is told to, and [`site`] serves the page. A [`pair`] of further relays, with a slow [`cable`] between them, shows
+//! sessions and bounded age.
 
+pub mod cable;
 pub mod goods;
 pub mod hand;
+pub mod pair;
 pub mod site;
 pub mod sum;
 pub mod terminal;

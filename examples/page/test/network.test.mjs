@@ -35,4 +35,9 @@ test("under an address of the network tabs get an id lent, and two browsers are 
   const before = await stock(one);
   await card(one, "bread").getByRole("button", { name: "One bread more" }).click();
   await until(() => stock(apart), (count) => count === before + 1);
+
+  // The two relays of "What do you see?" are there, too.
+  await one.locator("#age-badge").getByText("≤ 5 s old").waitFor();
+  await one.getByRole("button", { name: "Order and move to relay B", disabled: false }).click();
+  await one.getByText("Order 1 is at relay B").waitFor();
 });

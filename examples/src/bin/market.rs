@@ -1,6 +1,7 @@
 //! A market stall in browser tabs and native replicas: what `cargo xtask demo` starts.
 //!
-//! `market serve PAGE DATA` serves the page, with a relay and two replicas that edit now and then, until Ctrl-C.
+//! `market serve PAGE DATA` serves the page, with a relay and two replicas that edit now and then, until Ctrl-C. Two more
+//! relays serve the panel "What do you see?".
 //! `market terminal RELAY DOCUMENT` is one more replica, which does what it is told.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a program that people start by hand")]
 
@@ -13,6 +14,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use crdt_examples::market::goods::{Stall, first_morning};
 use crdt_examples::market::hand::{Work, id_text, introduce, work};
+use crdt_examples::market::pair::Pair;
 use crdt_examples::market::{site, terminal};
 use crdt_examples::random::Random;
 use crdt_sync::drive::relay::{DocumentAccess, Relay, RelayConfig};
@@ -109,7 +111,7 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
         let node = open(kind, None)?;
         // Nobody puts an older copy of a stall into this folder.
         node.take_former_id();
-        ids.push((node.id(), id_text(&node)));
+        ids.push((node.id(), id_text(node.id())));
         node.close().await?;
     }
     let (voters, names): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
@@ -128,13 +130,19 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
         hands.push((node, link));
     }
 
+    let pair = Pair::start(&options.data, options.host, format!("{document}-board")).await?;
+    if !options.quiet {
+        pair.add_fan()?;
+    }
+
     // The page. What is shown last is the one address that people need.
     let listener = listen(options.host, options.port).await?;
-    let site = site::site(&options.page, &address, &document, &names, natives)?;
+    let site = site::site(&options.page, &address, &document, &names, natives, &pair)?;
     println!("relay     ws://{address}  document {document}");
     println!("page      http://{}/", listener.local_addr()?);
     axum::serve(listener, site).with_graceful_shutdown(interrupted()).await?;
 
+    pair.close().await?;
     for (node, link) in hands {
         drop(link);
         node.close().await?;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crdt_core::EditError;
+use crdt_core::{EditError, ReplicaId};
 use crdt_sync::drive::{Node, NodeError};
 
 use super::goods::{PRODUCTS, Stall, StallCursor, product, shown, stamp};
@@ -60,7 +60,7 @@ pub async fn work(node: Node<Stall>, work: Work, mut random: Random) -> Result<(
 
 /// Tells the others what to call this replica, once.
 pub async fn introduce(node: &Node<Stall>, name: &str) -> Result<(), NodeError> {
-    let id = id_text(node);
+    let id = id_text(node.id());
     let known = node.read(|stall| stall.names().get(id.as_str()).and_then(|name| name.get().cloned()));
     if known.as_deref() == Some(name) {
         return Ok(());
@@ -69,8 +69,8 @@ pub async fn introduce(node: &Node<Stall>, name: &str) -> Result<(), NodeError> 
 }
 
 /// The id as pages spell it.
-pub fn id_text(node: &Node<Stall>) -> String {
-    format!("{:032x}", u128::from_be_bytes(node.id().to_bytes()))
+pub fn id_text(id: ReplicaId) -> String {
+    format!("{:032x}", u128::from_be_bytes(id.to_bytes()))
 }
 
 fn deliver(stall: &mut StallCursor<'_>, name: &str, in_stock: i128, random: &mut Random) -> Result<(), EditError> {

@@ -1,14 +1,18 @@
-//! The page over HTTP: a handful of files, where the relay is, and how the replicas in this process stand.
+//! The page over HTTP: a handful of files, where the relays are, a plug, and how the replicas in this process stand.
 
 use std::path::Path;
 use std::{fs, io};
 
 use axum::Router;
+use axum::extract::State;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
-use axum::routing::get;
+use axum::routing::{MethodRouter, get};
 use crdt_sync::drive::Node;
 
+use super::cable::Cable;
 use super::goods::Stall;
+use super::hand::id_text;
+use super::pair::Pair;
 use super::sum::sum_of;
 
 /// What the page consists of, and what each part is.
@@ -23,7 +27,7 @@ const JSON: &str = "application/json";
 
 /// The files of a folder, read once.
 ///
-/// The policy lets the page run its own script and compile wasm, talk to this server and to the relay, and nothing else:
+/// The policy lets the page run its own script and compile wasm, talk to this server and to the relays, and nothing else:
 /// whatever somebody writes into the shared data can't make it load a thing.
 pub fn site(
     folder: &Path,
@@ -31,14 +35,22 @@ pub fn site(
     document: &str,
     voters: &[String],
     natives: Vec<(&'static str, Node<Stall>)>,
+    pair: &Pair,
 ) -> io::Result<Router> {
+    let [a, b] = pair.addresses.map(|address| format!("ws://{address}"));
     let policy = format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; img-src 'self'; \
-         connect-src 'self' ws://{relay}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+         connect-src 'self' ws://{relay} {a} {b}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
-    let settings =
-        serde_json::json!({ "relay": format!("ws://{relay}"), "document": document, "voters": voters }).to_string();
-    let mut site = Router::new();
+    let ids: Vec<String> = pair.voters.ids().iter().copied().map(id_text).collect();
+    let settings = serde_json::json!({
+        "relay": format!("ws://{relay}"),
+        "document": document,
+        "voters": voters,
+        "pair": { "relays": [a, b], "document": pair.document, "voters": ids },
+    });
+    let settings = settings.to_string();
+    let mut site = Router::new().route("/plug", plug().with_state(pair.cable.clone()));
     for (path, file, kind) in FILES {
         let file = folder.join(file);
         let text = fs::read_to_string(&file)
@@ -51,6 +63,17 @@ pub fn site(
         let told = natives.iter().map(|(name, node)| serde_json::json!({ "name": name, "sum": sum_of(node) }));
         serde_json::Value::from_iter(told).to_string()
     }))
+}
+
+/// Says whether the plug is in. `PUT` puts it in and `DELETE` pulls it: browsers let no other site send these.
+fn plug() -> MethodRouter<Cable> {
+    let set = |plugged: bool| {
+        move |State(cable): State<Cable>| async move {
+            cable.plug(plugged);
+            plugged.to_string()
+        }
+    };
+    get(|State(cable): State<Cable>| async move { cable.is_plugged().to_string() }).put(set(true)).delete(set(false))
 }
 
 fn route(
