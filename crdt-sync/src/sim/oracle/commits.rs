@@ -76,7 +76,11 @@ impl<S: Enrolled> Oracle<S> {
         self.blind.holds(Check::CommitStays, in_doubt || !self.commits.dropped.contains(&hash), || {
             format!("replica {node} takes a record for {own:?} that somebody was told never takes effect")
         })?;
-        if before.is_some() {
+        if let Some(before) = before {
+            // Voters that had forgotten the slot have decided it again, so its dots name two edits.
+            if in_doubt && before != hash {
+                (self.rewound, self.tainted) = (true, true);
+            }
             return Ok(());
         }
         self.commits.slots.insert(own.first, hash);
