@@ -76,6 +76,11 @@ impl<R> ById<R> {
     {
         let at = match self.position(id) {
             Some(at) => at,
+            // Each delta begins without rows.
+            None if self.rows.is_empty() && cfg!(not(crdt_small)) => {
+                self.rows = SmallVec::from_buf([(id, R::default())]);
+                0
+            }
             None => self.push(id, R::default()),
         };
         &mut self.rows[at].1

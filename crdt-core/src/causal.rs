@@ -521,14 +521,23 @@ impl<S: DotStore> Causal<S> {
         true
     }
 
+    /// Merges a delta that only puts in this entry, under a dot that is new here.
+    #[inline]
+    fn merge_insertion(&mut self, dot: Dot, entry: S::Entry) -> bool {
+        // The entry first: if the user's hash panics, its dot must not look like that of a removed one.
+        self.held.put_in(dot, entry);
+        self.seen.insert(dot)
+    }
+
     /// Merges the entries of a delta that has many.
+    #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
         let [fresh, known] = delta.entries.by_seen(&self.seen);
         let replaced: Vec<_> = self.outranked(delta, known).collect();
         let grew = !fresh.is_empty() || !replaced.is_empty();
         drop(fresh);
         let held = &mut self.held;
-        theirs.live.unseen_by(&self.seen, |dots, place| held.copy_in(dots, &theirs.store, place));
+        held.copy_unseen(theirs, &self.seen);
         for (dot, _, entry) in replaced {
             held.take_out(dot);
             held.put_in(dot, entry);
@@ -551,8 +560,7 @@ impl<S: DotStore> Causal<S> {
         if fresh > 64 {
             self.held.store.reserve(fresh as usize);
         }
-        let held = &mut self.held;
-        other.held.live.unseen_by(&self.seen, |dots, place| held.copy_in(dots, &other.held.store, place));
+        self.held.copy_unseen(&other.held, &self.seen);
         self.merge_dots(&gone, &other.seen, &DotSet::new())
     }
 
@@ -692,7 +700,13 @@ impl<S: DotStore> Merge for Causal<S> {
 }
 
 impl<S: DotStore> Merge<Delta<S>> for Causal<S> {
-    fn merge(&mut self, delta: Delta<S>) -> bool {
+    fn merge(&mut self, mut delta: Delta<S>) -> bool {
+        if delta.only_insertion().is_some_and(|(dot, _)| !self.seen.contains(*dot))
+            && let Entries::Few(entries) = &mut delta.entries
+            && let Some((dot, entry)) = entries.pop()
+        {
+            return self.merge_insertion(dot, entry);
+        }
         // What is retired is found by looking for entries, so they are looked at before they are moved.
         let Entries::Few(_) = delta.entries else { return self.merge(&delta) };
         let gone = self.retired_by(&delta);
@@ -704,6 +718,11 @@ impl<S: DotStore> Merge<Delta<S>> for Causal<S> {
 
 impl<S: DotStore> Merge<&Delta<S>> for Causal<S> {
     fn merge(&mut self, delta: &Delta<S>) -> bool {
+        if let Some((dot, entry)) = delta.only_insertion()
+            && !self.seen.contains(*dot)
+        {
+            return self.merge_insertion(*dot, entry.clone());
+        }
         let gone = self.retired_by(delta);
         let grew = match &delta.entries {
             Entries::Few(entries) => {

@@ -198,6 +198,14 @@ impl<S: DotStore> Delta<S> {
         }
         replaced
     }
+
+    /// The entry of a delta that puts in just one and says nothing else. Most deltas are such.
+    #[inline]
+    pub(crate) fn only_insertion(&self) -> Option<&(Dot, S::Entry)> {
+        let Entries::Few(entries) = &self.entries else { return None };
+        let [only] = entries.as_slice() else { return None };
+        (self.retired.is_empty() && self.own.len() == 1).then_some(only)
+    }
 }
 
 /// What each further entry takes of those that follow each other at one place, such as the letters of a word.

@@ -56,6 +56,7 @@ impl ReplicaId {
     }
 
     /// Returns the 16 bytes of this id.
+    #[inline]
     #[must_use]
     pub const fn to_bytes(self) -> [u8; 16] {
         ((self.high as u128) << 64 | self.low as u128).to_be_bytes()
@@ -132,6 +133,7 @@ impl Dot {
     }
 
     /// The hash that [`dots_digest`](crate::Causal::dots_digest) sums up.
+    #[inline]
     pub(crate) fn digest(self) -> u64 {
         let mut bytes = [0; 24];
         bytes[..16].copy_from_slice(&self.replica.to_bytes());

@@ -114,6 +114,7 @@ impl DotSet {
     }
 
     /// Returns the number of dots, or `u64::MAX` if there are more.
+    #[inline]
     #[must_use]
     pub fn len(&self) -> u64 {
         self.rows.iter().fold(0, |sum, (_, runs)| sum.saturating_add(runs.len()))

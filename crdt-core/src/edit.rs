@@ -309,10 +309,7 @@ impl<'a, S: DotStore> Transaction<'a, S> {
         }
         match taken {
             Entries::Few(taken) => taken.into_iter().for_each(|(dot, entry)| self.state.held.put_in(dot, entry)),
-            Entries::Many(taken) => {
-                let held = &mut self.state.held;
-                taken.live.unseen_by(&DotSet::new(), |dots, place| held.copy_in(dots, &taken.store, place));
-            }
+            Entries::Many(taken) => self.state.held.copy_unseen(&taken, &DotSet::new()),
         }
         *self.delta = Delta::new();
         self.writer.take_back(self.started_at);

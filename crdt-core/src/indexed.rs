@@ -55,6 +55,11 @@ impl<S: DotStore> Indexed<S> {
         debug_assert!(new, "an entry is grafted only under a dot that has none");
     }
 
+    /// Copies the entries of another store whose dots are not among `seen`. None of these may have an entry here.
+    pub(crate) fn copy_unseen(&mut self, from: &Self, seen: &DotSet) {
+        from.live.unseen_by_inlined(seen, |dots, place| self.copy_in(dots, &from.store, place));
+    }
+
     /// Takes out the entry of a dot, if it has one.
     #[inline]
     pub(crate) fn take_out(&mut self, dot: Dot) {
@@ -108,7 +113,7 @@ impl<S: DotStore> Indexed<S> {
     #[cold]
     fn put_in_again(&mut self) {
         let mut fresh = Self::with_seed(self.live.seed());
-        self.live.unseen_by(&DotSet::new(), |dots, place| fresh.copy_in(dots, &self.store, place));
+        fresh.copy_unseen(self, &DotSet::new());
         *self = fresh;
     }
 

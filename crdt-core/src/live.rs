@@ -21,6 +21,8 @@ const SPARSE_PEAK_MIN: usize = 1_024;
 
 type Bits = [u64; WORDS];
 
+type Visit<'v, P> = &'v mut dyn FnMut(DotRun, &P);
+
 /// dot → place, as pages of bits that vanish when empty: what is kept follows what is live, never what once was.
 ///
 /// A place is found in O(log pages), in O(1) where no page is missing. Two of these are compared page by page.
@@ -178,6 +180,14 @@ impl<P: Place> Places<P> {
     fn insert(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
             Places::Line { origin, axis } if origin.along(*axis, at as u32) == place => {}
+            _ => self.insert_off_line(bits, at, place),
+        }
+    }
+
+    /// Apart, so that the common case above is a few instructions in its callers.
+    #[inline(never)]
+    fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
+        match self {
             Places::Line { .. } => *self = self.bent(bits, at, place),
             Places::Stretches(_) => self.stretch(bits, at, at, place),
             Places::Each(places) => {
@@ -259,7 +269,8 @@ impl<P: Place> Places<P> {
     #[inline]
     fn remove(&mut self, bits: &Bits, at: usize) -> P {
         match self {
-            Places::Line { .. } | Places::Stretches(_) => self.get(bits, at).into_owned(),
+            Places::Line { origin, axis } => origin.along(*axis, at as u32),
+            Places::Stretches(_) => self.get(bits, at).into_owned(),
             Places::Each(places) => {
                 let place = places.remove(rank(bits, at));
                 // A page that was full once and is nearly empty now gives its room back.
@@ -283,6 +294,7 @@ impl<P: Place> Page<P> {
         self.bits[at / 64] |= 1 << (at % 64);
     }
 
+    #[inline]
     fn remove(&mut self, at: usize) -> P {
         let place = self.places.remove(&self.bits, at);
         self.bits[at / 64] &= !(1 << (at % 64));
@@ -355,6 +367,7 @@ impl<P: Place> Pages<P> {
         true
     }
 
+    #[inline]
     fn remove(&mut self, counter: u64) -> Option<P> {
         let (number, at) = split(counter);
         let position = self.position(number).ok()?;
@@ -385,7 +398,7 @@ impl<P: Place> Pages<P> {
     }
 
     /// Visits the dots of a run, at the cost of the pages it covers here, not of its length.
-    fn within(&self, replica: ReplicaId, run: Run, visit: &mut dyn FnMut(DotRun, &P)) {
+    fn within(&self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) {
         // What most removals take out.
         if run.first == run.last {
             if let Some(place) = self.get(run.first) {
@@ -401,7 +414,12 @@ impl<P: Place> Pages<P> {
 }
 
 /// Visits those of the wanted dots of a page that are here.
-fn visit_bits<P: Place>(replica: ReplicaId, page: &Page<P>, wanted: Bits, visit: &mut dyn FnMut(DotRun, &P)) {
+fn visit_bits<P: Place>(
+    replica: ReplicaId,
+    page: &Page<P>,
+    wanted: Bits,
+    visit: &mut (impl FnMut(DotRun, &P) + ?Sized),
+) {
     let chosen = core::array::from_fn(|word| page.bits[word] & wanted[word]);
     if chosen == [0; WORDS] {
         return;
@@ -418,6 +436,9 @@ fn visit_bits<P: Place>(replica: ReplicaId, page: &Page<P>, wanted: Bits, visit:
                 let here = core::array::from_fn(|word| chosen[word] & here[word]);
                 bit_runs(here).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), place));
             }
+        }
+        Places::Line { origin, axis } => {
+            set_bits(chosen).for_each(|at| visit(dot(at).into(), &origin.along(*axis, at as u32)))
         }
         places => set_bits(chosen).for_each(|at| visit(dot(at).into(), &places.get(&page.bits, at))),
     }
@@ -464,10 +485,13 @@ impl<P: Place> Live<P> {
     }
 
     /// The same for dots whose entries lie at one place. If it answers false, some may be missing.
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn insert_run(&mut self, dots: DotRun, place: P) -> bool {
-        if dots.len() == 1 {
-            return self.insert(dots.first(), place);
-        }
+        if dots.len() == 1 { self.insert(dots.first(), place) } else { self.insert_several(dots, place) }
+    }
+
+    #[inline(never)]
+    fn insert_several(&mut self, dots: DotRun, place: P) -> bool {
         let new = self.rows.entry(dots.first().replica()).insert_run(run_of(dots), &place);
         if new {
             self.len += dots.len() as usize;
@@ -478,6 +502,7 @@ impl<P: Place> Live<P> {
     }
 
     /// Takes out dots whose entries lie at one place, and returns it; `None` if they are not here.
+    #[inline(never)]
     pub(crate) fn remove_run(&mut self, dots: DotRun) -> Option<P> {
         let place = self.get(dots.first())?.into_owned();
         self.rows.get_mut(dots.first().replica())?.remove_run(run_of(dots));
@@ -539,18 +564,27 @@ impl<P: Place> Live<P> {
 
     /// Visits the dots that are live here and were not seen there.
     pub(crate) fn unseen_by(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
-        self.by_seen(seen, u64::MAX, &mut visit);
+        self.by_seen(seen, u64::MAX, &mut visit as Visit<'_, P>);
     }
 
     /// Visits the dots that are live here and were seen there.
     pub(crate) fn seen_by(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
-        self.by_seen(seen, 0, &mut visit);
+        self.by_seen(seen, 0, &mut visit as Visit<'_, P>);
     }
 
-    fn by_seen(&self, seen: &DotSet, turned: u64, visit: &mut dyn FnMut(DotRun, &P)) {
+    /// [`unseen_by`](Self::unseen_by) with code of its own for this visitor, which makes a merge of states a sixth faster. The
+    /// small build does without.
+    pub(crate) fn unseen_by_inlined(&self, seen: &DotSet, mut visit: impl FnMut(DotRun, &P)) {
+        if cfg!(crdt_small) { self.unseen_by(seen, visit) } else { self.by_seen(seen, u64::MAX, &mut visit) }
+    }
+
+    fn by_seen(&self, seen: &DotSet, turned: u64, visit: &mut (impl FnMut(DotRun, &P) + ?Sized)) {
         for (replica, pages) in self.rows.iter() {
             let seen = seen.row(replica);
-            for page in pages.0.iter() {
+            // Nothing is unseen before the first gap.
+            let skipped = seen.filter(|_| turned != 0).map_or(0, Runs::prefix);
+            let (Ok(from) | Err(from)) = pages.position(skipped / PAGE);
+            for page in pages.0.iter_from(from) {
                 let seen = seen.map_or([0; WORDS], |runs| mask(runs, page.number));
                 visit_bits(replica, page, seen.map(|word| word ^ turned), visit);
             }

@@ -138,13 +138,14 @@ impl<T> Ordered<T> {
     /// no number is missing.
     #[inline]
     pub(crate) fn find_number(&self, number: u64, number_of: impl Fn(&T) -> u64) -> Result<At, At> {
-        if self.last().is_some_and(|last| number_of(last) == number) {
-            return Ok(At { chunk: self.before().len(), item: self.last.len() - 1 });
+        let end = At { chunk: self.before().len(), item: self.last.len() };
+        match self.last().map(&number_of) {
+            Some(last) if last == number => Ok(At { item: end.item - 1, ..end }),
+            Some(last) if last > number => self.search_number(number, number_of),
+            _ => Err(end),
         }
-        self.search_number(number, number_of)
     }
 
-    #[inline(never)]
     fn search_number(&self, number: u64, number_of: impl Fn(&T) -> u64) -> Result<At, At> {
         let begins_later = |chunk: &Chunk<T>| chunk.first().is_some_and(|first| number_of(first) > number);
         let chunk = match self.before() {
@@ -185,7 +186,17 @@ impl<T> Ordered<T> {
     }
 
     /// Puts an item before the one that lies there now.
+    #[inline]
     pub(crate) fn insert(&mut self, at: At, item: T) {
+        if self.is_empty() {
+            self.last = SmallVec::from_buf([item]);
+        } else {
+            self.insert_among_others(at, item);
+        }
+    }
+
+    #[inline(never)]
+    fn insert_among_others(&mut self, at: At, item: T) {
         let chunk = self.chunk_mut(at.chunk);
         if chunk.len() < Self::FULL {
             return chunk.insert(at.item, item);

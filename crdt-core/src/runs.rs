@@ -89,8 +89,10 @@ impl Runs {
     }
 
     /// Whether the whole run is here.
+    #[inline]
     pub(crate) fn covers(&self, run: Run) -> bool {
-        self.0.get(self.position(run.first)).is_some_and(|mine| mine.first <= run.first && run.last <= mine.last)
+        let candidate = self.0.only().or_else(|| self.0.get(self.position(run.first)));
+        candidate.is_some_and(|mine| mine.first <= run.first && run.last <= mine.last)
     }
 
     /// Adds a run; true iff something was missing.
@@ -111,6 +113,7 @@ impl Runs {
         }
     }
 
+    #[inline(never)]
     fn insert_inside(&mut self, run: Run) -> bool {
         // The first one that overlaps or touches it, if any does.
         let at = self.0.find(|mine| mine.last.saturating_add(1) < run.first);
@@ -214,6 +217,15 @@ impl Runs {
 
     pub(crate) fn difference(&self, other: &Self) -> Self {
         let mut rest = Self::default();
+        // In causal order both are one run, and they begin alike.
+        if let (Some(mine), Some(theirs)) = (self.only(), other.only())
+            && theirs.first <= mine.first
+        {
+            if theirs.last < mine.last {
+                rest.0.push(Run { first: mine.first.max(theirs.last + 1), last: mine.last });
+            }
+            return rest;
+        }
         let mut at = At::default();
         for run in self.iter() {
             at = other.position_from(at, run.first);
@@ -239,7 +251,7 @@ impl Runs {
     }
 
     pub(crate) fn is_subset(&self, other: &Self) -> bool {
-        self.iter().all(|run| other.covers(run))
+        self.only().map_or_else(|| self.iter().all(|run| other.covers(run)), |run| other.covers(run))
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {

@@ -57,10 +57,12 @@ pub trait DotStore: Default + Clone + 'static {
     ///
     /// The result is the same as calling `graft(dot, from.entry(dot, place))` for each dot. An implementation may be
     /// faster.
+    #[inline]
     fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
         let first = dots.first();
         let here = self.graft(first, from.entry(first, place));
-        for dot in dots.iter().skip(1) {
+        for steps in 1..dots.len() {
+            let dot = Dot::known(first.replica(), first.counter() + steps);
             self.graft(dot, from.entry(dot, place));
         }
         here

@@ -28,6 +28,10 @@ const ALONE_TIMES: usize = 12;
 /// … and repeat no more than this in each row, which is what short names take.
 const HEAD_BYTES: usize = 48;
 
+/// So few entries in so few bytes get rows of their own at once: to measure them together costs half as much as their rows.
+const FEW: usize = 16;
+const FEW_BYTES: usize = 768;
+
 /// A row of its own above this is a long one: others may share what is in it.
 const LONG_BYTES: usize = 100;
 
@@ -59,7 +63,7 @@ impl Rows {
         let mut rows = Self::default();
         if dots.len() < 2 {
             rows.put_alone(copy, dots, usize::MAX);
-        } else {
+        } else if dots.len() > FEW || !rows.put_alone(copy, dots, FEW_BYTES) {
             let len = len_of(copy, dots);
             rows.put_within(copy, dots, len, with_repeats(len));
         }

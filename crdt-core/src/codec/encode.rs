@@ -17,7 +17,8 @@ impl<'t> Encoder<'t> {
     /// Starts with an empty buffer. The table must contain every replica id of the values to be written.
     #[must_use]
     pub fn new(ids: &'t Ids) -> Self {
-        Self::append_to(Vec::new(), ids)
+        // Room for the delta of one small edit. Growing to that in steps took a fifth of encoding it.
+        Self::append_to(Vec::with_capacity(64), ids)
     }
 
     /// Continues after the bytes in `out`.

@@ -99,6 +99,8 @@ impl<T: Total> Totals<T> {
         &mut self.rows[at].total
     }
 
+    #[cold]
+    #[inline(never)]
     fn alone_position(&mut self, replica: ReplicaId) -> usize {
         let at = self.rows.partition_point(|row| row.replica < replica);
         // One without a dot is the only one of its replica.
@@ -164,12 +166,13 @@ impl<T: Total> Totals<T> {
         // Most merges bring rows that are all known here: they are joined in place, and only if one is new are the
         // rows built again.
         let mut missing = 0;
-        let mut at = 0;
+        let (rows, mut at) = (self.rows.as_mut_slice(), 0);
         for theirs in &other.rows {
-            while self.rows.get(at).is_some_and(|mine| mine.replica < theirs.replica) {
+            while rows.get(at).is_some_and(|mine| mine.replica < theirs.replica) {
                 at += 1;
             }
-            let mine = self.rows.get_mut(at).filter(|mine| mine.replica == theirs.replica);
+            let mine = rows.get_mut(at).filter(|mine| mine.replica == theirs.replica);
+            at += usize::from(mine.is_some());
             if theirs.counter > 0 || mine.as_ref().is_some_and(|mine| mine.counter > 0) {
                 return self.merge_copied(other) | grew;
             }
