@@ -175,8 +175,12 @@ impl<S: DotStore> Replica<S> {
 
     /// Whether something has to be decided, and this voter is the one to see to it.
     fn has_to_lead(&self, now: Now) -> bool {
-        let is_overdue = self.order.overdue.is_some_and(|(_, at)| at <= now.steady);
-        self.order.seat.vote.is_doubted || is_overdue || self.has_proposal(now)
+        self.order.seat.vote.is_doubted || self.is_overdue(now) || self.has_proposal(now)
+    }
+
+    /// Whether this voter has accepted a record for the open slot, and has waited long enough for the decision.
+    fn is_overdue(&self, now: Now) -> bool {
+        self.order.overdue.is_some_and(|(_, at)| at <= now.steady)
     }
 
     /// Starts an attempt to lead where there is a reason, and offers the next record.
@@ -189,8 +193,11 @@ impl<S: DotStore> Replica<S> {
             let wait = self.draw.between(2 * self.config.timing.ask_again, 4 * self.config.timing.ask_again);
             self.order.overdue = Some((here.at, now.steady + wait));
         }
+        // The voter that is ahead may fall silent before it sends the record, and its link may stay up for long. Each majority
+        // has a voter that has accepted the record, and that one has it chosen once more.
+        let awaits_record = || self.is_behind() && !self.is_overdue(now);
         // What nobody was offered can still be taken back.
-        if !self.has_to_lead(now) || self.is_behind() || !self.reaches_majority() {
+        if !self.has_to_lead(now) || awaits_record() || !self.reaches_majority() {
             return;
         }
         if !self.order.seat.is_campaigning() {

@@ -188,6 +188,29 @@ fn what_a_voter_has_accepted_is_finished_without_the_one_that_led() {
     assert!(matches!(told, Some(Outcome::Committed(_))), "{told:?}");
 }
 
+/// The others waited for its record for as long as its links seemed to be up, and nobody could commit.
+#[test]
+fn a_voter_that_tells_of_a_commit_and_falls_silent_stops_nobody() {
+    let mut net = scope(3, &MESH);
+    claim(&mut net, 0, "first", 2_000);
+    net.pass(1_000);
+    // Both others accept. The record does not reach them, but word of it does, on links that say nothing more.
+    net.stuck[0] = true;
+    claim(&mut net, 0, "ada", 2_000);
+    [1, 2].into_iter().for_each(|other| net.cut(0, other));
+    assert!(has(&net, 0, "ada") && !has(&net, 1, "ada") && !has(&net, 2, "ada"));
+    let dots = net.replicas[0].0.received().clone();
+    for at in [1, 2] {
+        let mut leader = net.stranger(at, 1);
+        net.say(&mut leader, Message::Have(dots.clone()));
+    }
+    net.pass(2_000);
+    assert!(has(&net, 1, "ada") && has(&net, 2, "ada"));
+    let call = claim(&mut net, 1, "ben", 2_000);
+    net.pass(2_000);
+    assert!(matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_))));
+}
+
 #[test]
 fn who_has_no_vote_commits_through_others() {
     // 4 is linked with 3 alone, which has no vote either, and 3 with the last voter.
