@@ -11,6 +11,8 @@ use crdt_sync::{
 
 #[path = "bars/levels.rs"]
 mod levels;
+#[path = "bars/slots.rs"]
+mod slots;
 
 type Set = OrSet<String>;
 

@@ -34,7 +34,7 @@ fn electing(replicas: usize, voters: usize) -> Group {
 
 /// Three voters and one that asks, with a set of so many elements that so many replicas have written, of which the last
 /// edits of three are concurrent.
-fn group(elements: u64, writers: u64) -> Group {
+pub(super) fn group(elements: u64, writers: u64) -> Group {
     let mut group = electing(4, 3);
     let now = group.now();
     for writer in 0..writers {
