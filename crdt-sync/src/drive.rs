@@ -88,6 +88,7 @@ pub mod tcp;
 #[cfg(feature = "tracing")]
 mod tell;
 mod until;
+mod wall;
 mod watch;
 #[cfg(feature = "websocket")]
 pub mod websocket;
@@ -109,6 +110,8 @@ pub use node::{Closing, Node, Pending, Spread, Subscription};
 pub use reading::{Answer, ReadError};
 pub use rights::RightsError;
 pub use session::{Session, WriteError};
+#[cfg(feature = "sim")]
+pub use wall::skew_wall_clock;
 
 /// Data that a [`Node`] can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}

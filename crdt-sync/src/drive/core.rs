@@ -8,7 +8,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use crdt_core::{DotSet, ReplicaId, Timestamp};
 
@@ -707,7 +707,7 @@ impl<S: Data> Machine<S> {
 pub(super) fn now_since(started: Instant) -> Now {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     // A wall clock before 1970 is as good as any that is wrong.
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let wall = super::wall::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Now { steady: Steady(millis(started.elapsed())), wall: Wall(millis(wall)) }
 }
 

@@ -50,7 +50,7 @@ const SET_FORWARD: Duration = Duration::from_secs(1);
 
 impl Moment {
     pub(super) fn now() -> Self {
-        Self(Instant::now(), SystemTime::now())
+        Self(Instant::now(), crate::drive::wall::now())
     }
 
     fn is_past(self, lasts: Duration, now: Self) -> bool {
