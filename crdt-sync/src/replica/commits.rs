@@ -99,6 +99,9 @@ pub(super) struct Proposals<S: DotStore> {
     fates: Few<Call, (Fate, Own)>,
     /// How often in a row the proposals of a link were passed.
     passed: Few<PeerId, u32>,
+    /// Since when a link has answered no proposal. This outlasts the proposals: where others commit often, each one is passed
+    /// before its own patience is over.
+    unanswered: Few<PeerId, Steady>,
     yields_until: Steady,
     /// The records that got a slot here since this was last asked.
     #[cfg(feature = "sim")]
@@ -113,6 +116,7 @@ impl<S: DotStore> Default for Proposals<S> {
             decided: Few::new(),
             fates: Few::new(),
             passed: Few::new(),
+            unanswered: Few::new(),
             yields_until: Steady::default(),
             #[cfg(feature = "sim")]
             taken: Vec::new(),
@@ -121,9 +125,14 @@ impl<S: DotStore> Default for Proposals<S> {
 }
 
 impl<S: DotStore> Proposals<S> {
+    fn is_silent(&self, link: PeerId, now: Now) -> bool {
+        self.unanswered.get(&link).is_some_and(|since| *since + PATIENCE <= now.steady)
+    }
+
     /// A link is down. Who was at its end waits no more, and may have passed on what it was asked.
     pub(super) fn forget(&mut self, peer: PeerId) {
         self.passed.remove(&peer);
+        self.unanswered.remove(&peer);
         self.waiting.retain(|proposal| !matches!(proposal.origin, Origin::Peer(link, _) if link == peer));
         for proposal in &mut self.waiting {
             proposal.last_told.take_if(|(link, _)| *link == peer);
@@ -379,6 +388,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Whoever was asked says what became of a proposal.
     pub(super) fn take_fate(&mut self, from: PeerId, call: u64, fate: Fate, now: Now) {
+        self.order.proposals.unanswered.remove(&from);
         let voters = self.voter_links();
         let asked = |one: &&mut Proposal<S>| one.number == call && one.told.contains_key(&from);
         let Some(proposal) = self.order.proposals.waiting.iter_mut().find(asked) else { return };
@@ -544,13 +554,17 @@ impl<S: DotStore> Replica<S> {
             {
                 continue;
             }
-            if votes && !is_decided && proposal.last_told.is_some() && self.reaches_majority() {
-                // The one that leads is silent.
+            let silent = leader.filter(|link| self.order.proposals.is_silent(*link, now));
+            if votes && !is_decided && (proposal.last_told.is_some() || silent.is_some()) && self.reaches_majority() {
+                // The one that leads is silent. If it leads again later, it gets its time again.
+                if let Some(link) = silent {
+                    self.order.proposals.unanswered.remove(&link);
+                }
                 let proposal = &mut self.order.proposals.waiting[at];
                 (proposal.is_own_affair, proposal.last_told) = (true, None);
                 continue;
             }
-            let Some(to) = self.whom_to_ask(proposal, is_decided) else { continue };
+            let Some(to) = self.whom_to_ask(proposal, is_decided, now) else { continue };
             let is_sure = self.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
             let given = proposal.told.get(&to).copied();
             if given.is_some_and(|until| now.steady < until) && is_sure {
@@ -569,13 +583,14 @@ impl<S: DotStore> Replica<S> {
             proposal.asked += 1;
             proposal.told.insert(to, now.steady + left);
             proposal.last_told = Some((to, now.steady));
+            self.order.proposals.unanswered.get_or_insert_with(to, || now.steady);
             self.send(to, Message::Slot(SlotMessage::Propose { call, hops, within_ms, value }));
         }
     }
 
     /// The voter that leads; for those who don't know it another voter, each time the next one, and where none is linked
     /// somebody who may know one.
-    fn whom_to_ask(&self, proposal: &Proposal<S>, is_decided: bool) -> Option<PeerId> {
+    fn whom_to_ask(&self, proposal: &Proposal<S>, is_decided: bool, now: Now) -> Option<PeerId> {
         let from = match proposal.origin {
             Origin::Peer(link, _) => Some(link),
             Origin::Here { .. } => None,
@@ -593,8 +608,11 @@ impl<S: DotStore> Replica<S> {
             links = self.partners(|_, peer| Self::takes_part(peer) && peer.member().is_some());
         }
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
-        let next = links.iter().find(|link| Some(**link) > last).or(links.first());
-        next.copied()
+        let next = match last {
+            Some(last) => links.iter().find(|link| **link > last),
+            None => links.iter().find(|link| !self.order.proposals.is_silent(**link, now)),
+        };
+        next.or(links.first()).copied()
     }
 
     /// The record that is proposed under this name, for those who check what becomes of it.

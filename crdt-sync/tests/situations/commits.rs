@@ -211,6 +211,34 @@ fn a_voter_that_tells_of_a_commit_and_falls_silent_stops_nobody() {
     assert!(matches!(answer(&mut net, 1, call), Some(Outcome::Committed(_))));
 }
 
+/// Whether a replica gets a commit through while the first voter commits five times a second.
+fn commits_beside_a_busy_leader(mut net: Net, at: usize) -> bool {
+    (0..20).any(|round| {
+        let call = claim(&mut net, at, "ada", 2_000);
+        net.pass(10);
+        claim(&mut net, 0, &format!("name {round}"), 2_000);
+        net.pass(200);
+        matches!(answer(&mut net, at, call), Some(Outcome::Committed(_)))
+    })
+}
+
+/// Each proposal waited for the silent voter anew, and was passed before its patience was over.
+#[test]
+fn a_voter_with_a_silent_link_to_a_busy_leader_does_not_starve() {
+    let mut net = scope(3, &MESH);
+    claim(&mut net, 0, "first", 2_000);
+    net.silence(0, 1);
+    assert!(commits_beside_a_busy_leader(net, 1));
+}
+
+#[test]
+fn who_has_no_vote_does_not_keep_asking_a_silent_voter() {
+    let mut net = scope(4, &[(0, 1), (0, 2), (1, 2), (0, 3), (2, 3)]);
+    claim(&mut net, 0, "first", 2_000);
+    net.silence(0, 3);
+    assert!(commits_beside_a_busy_leader(net, 3));
+}
+
 #[test]
 fn who_has_no_vote_commits_through_others() {
     // 4 is linked with 3 alone, which has no vote either, and 3 with the last voter.

@@ -196,6 +196,12 @@ impl Net {
         self.drain();
     }
 
+    /// The link carries nothing any more, and neither end is told.
+    pub(crate) fn silence(&mut self, a: usize, b: usize) {
+        self.ends[a].retain(|(_, to, _)| *to != b);
+        self.ends[b].retain(|(_, to, _)| *to != a);
+    }
+
     /// Drains all outputs and delivers all frames, until nothing moves.
     pub(crate) fn drain(&mut self) {
         loop {
