@@ -158,7 +158,10 @@ impl StorageBackend for Disk {
 pub(super) fn open(disk: &Disk, marker: &Path) -> Result<RedbStorage, StorageError> {
     in_store(marker, || {
         let database = checking().create_with_backend(disk.clone())?;
-        RedbStorage::with_database(marker, database, Marker::open(marker.to_owned())?)
+        // The memo is named after a file, and this disk has none.
+        let file = marker.with_extension("stand-in");
+        std::fs::File::create(&file)?;
+        RedbStorage::with_database(&file, database, Marker::open(marker.to_owned())?)
     })
 }
 
