@@ -3,11 +3,12 @@
 //! quarters and one; the rest takes what it takes, as half of it says little: short
 //! histories without a gap, long ones, the codec, the model check, Miri, the seeded
 //! faults and all mutations, and the browser package in engines that are too large to
-//! install for every change.
+//! install for every change. The storm adds half of the time.
 
 use crate::fuzz::{fuzz_each, number};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds};
+use crate::test::storm_with;
 use crate::{mutants, tools, web};
 use std::process::Command;
 use std::time::Instant;
@@ -38,6 +39,8 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("schedules: rare faults", rare_faults),
             Step::new("schedules: the judge of histories", linear),
             Step::new("relay: greedy and roaming clients", relay),
+            Step::new("storm", move || storm_with(storm().env("STORM_SECONDS", (2 * share).to_string()), "promises")),
+            Step::new("storm: seeded faults", || storm_with(&mut storm(), "controls::")),
             Step::new("model", model),
             Step::new("miri", miri),
             Step::new("wasm: golden bytes", web::golden),
@@ -125,6 +128,11 @@ fn relay() -> Result<Verdict, Failure> {
     command.args(["--test", "drive", "--", "--ignored", "--nocapture", "--test-threads", "1", "greedy", "roam"]);
     run::run(&mut command)?;
     Ok(Verdict::Passed)
+}
+
+/// Optimised servers, as the long storm judges how soon commits resume.
+fn storm() -> Command {
+    run::cargo(["test", "--locked", "--release", "-p", "crdt-sync", "--features", "redb,drive"])
 }
 
 /// Every order of edits, repairs, deliveries and cuts, and of votes, crashes and reads,

@@ -33,6 +33,7 @@ fn steps() -> Vec<Step> {
         Step::new("lints", lints),
         Step::new("documentation", documentation),
         Step::new("tests", tests),
+        Step::new("storm", storm),
         Step::new("features", features),
         Step::new("web target", web_target),
         Step::new("target without a system", bare_target),
@@ -86,6 +87,23 @@ fn tests() -> Result<Verdict, Failure> {
             .envs([("CODEC_STATES", "3000"), ("CODEC_STRING_LENGTH", "6")])
             .envs([("LAWS_HISTORIES", "2000"), ("LAWS_FRESH", "1000")]),
     )?;
+    Ok(Verdict::Passed)
+}
+
+/// A short storm over real processes. With the packages and features of `tests`, cargo has nothing more to build.
+fn storm() -> Result<Verdict, Failure> {
+    storm_with(
+        run::cargo(["test", "--locked", "--workspace", "--all-features"]).env_remove("STORM_SECONDS"),
+        "promises",
+    )
+}
+
+/// Has this `cargo test` run the tests of the storm whose names contain `filter`.
+pub(crate) fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict, Failure> {
+    if !cfg!(target_os = "linux") {
+        return Ok(Verdict::Skipped("the storm needs Linux".into()));
+    }
+    run::run_tests(command.args(["--test", "storm", "--", "--ignored", "--show-output", filter]))?;
     Ok(Verdict::Passed)
 }
 

@@ -1,0 +1,144 @@
+//! The servers of one round, with their stores and their network.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crdt_sync::drive::Node;
+use crdt_sync::sim::Chance;
+use crdt_sync::{Fault, RedbStorage};
+use tempfile::TempDir;
+
+use crate::PATIENCE;
+use crate::history::{Call, History};
+use crate::judge::{Check, Violation};
+use crate::process::Process;
+use crate::proxy::Network;
+use crate::server::config;
+use crate::shop::Shop;
+use crate::words::{Answer, Ask, Change, Contents, Request, Setup, Status};
+
+pub(crate) struct Cluster {
+    processes: Vec<Mutex<Option<Arc<Process>>>>,
+    pub(crate) network: Network,
+    pub(crate) history: Arc<History>,
+    pub(crate) voters: Vec<String>,
+    fault: Option<Fault>,
+    folder: TempDir,
+}
+
+impl Cluster {
+    /// Makes the stores. No server runs yet.
+    pub(crate) fn new(servers: usize, fault: Option<Fault>, chance: Chance) -> Self {
+        let mut cluster = Self {
+            processes: (0..servers).map(|_| Mutex::default()).collect(),
+            network: Network::new(servers, chance),
+            history: Arc::new(History::new()),
+            voters: Vec::new(),
+            fault,
+            folder: tempfile::tempdir().unwrap(),
+        };
+        for at in 0..servers {
+            let node = Node::<Shop>::open(RedbStorage::open(cluster.store(at)).unwrap(), config()).unwrap();
+            cluster.voters.push(node.id().to_string());
+            node.close().wait().unwrap();
+        }
+        cluster
+    }
+
+    pub(crate) fn size(&self) -> usize {
+        self.processes.len()
+    }
+
+    pub(crate) fn store(&self, at: usize) -> PathBuf {
+        self.folder.path().join(format!("server-{at}"))
+    }
+
+    pub(crate) fn process(&self, at: usize) -> Option<Arc<Process>> {
+        self.processes[at].lock().unwrap().clone()
+    }
+
+    pub(crate) fn start(&self, at: usize) -> Result<Status, Violation> {
+        let (peers, fault) = (self.network.proxies[at].clone(), self.fault.map(|fault| format!("{fault:?}")));
+        let setup = Setup { store: self.store(at), voters: self.voters.clone(), peers, fault };
+        *self.processes[at].lock().unwrap() = Some(Arc::new(Process::start(at, &setup, Arc::clone(&self.history))));
+        self.status(at).inspect(|status| self.network.route(at, Some(status.address)))
+    }
+
+    /// Says whether the server ran.
+    pub(crate) fn kill(&self, at: usize) -> bool {
+        self.network.route(at, None);
+        self.processes[at].lock().unwrap().take().inspect(|process| process.kill()).is_some()
+    }
+
+    pub(crate) fn call(&self, at: usize, within_ms: u64, ask: Ask) -> Call {
+        self.history.record(at, ask.clone(), |number| {
+            let Some(process) = self.process(at) else { return Answer::Failed("down".into()) };
+            process.ask(&Request { number, within_ms, ask }).unwrap_or_else(|| {
+                self.history.alarm(at, &format!("call {number} has ignored its time limit"));
+                Answer::Unknown("no answer".into())
+            })
+        })
+    }
+
+    /// Has a server do what can't fail.
+    pub(crate) fn order(&self, at: usize, ask: Ask) -> Result<(), Violation> {
+        let call = self.call(at, 0, ask);
+        Check::Peace.that(call.answer == Answer::Done, || call.to_string())
+    }
+
+    fn status(&self, at: usize) -> Result<Status, Violation> {
+        match self.call(at, 0, Ask::Status).answer {
+            Answer::Status(status) => Ok(status),
+            _ => Err(Check::Peace.broken(format!("server {at} has ended: {:#?}", self.history.alarms()))),
+        }
+    }
+
+    /// Waits until each server has a link to each other one.
+    pub(crate) fn linked(&self) -> Result<(), Violation> {
+        let mut tries = 0_u32;
+        until("the servers do not link", || {
+            let all = (0..self.size()).map(|at| self.status(at)).collect::<Result<Vec<_>, _>>()?;
+            let lacks = |one: &Status| all.iter().any(|other| other.id != one.id && !one.linked.contains(&other.id));
+            let lacking: Vec<usize> = (0..all.len()).filter(|at| lacks(&all[*at])).collect();
+            tries += 1;
+            // Links break so often here that the waits between attempts would grow to half a minute.
+            if tries >= 8 && tries.is_power_of_two() {
+                lacking.iter().try_for_each(|at| self.order(*at, Ask::Dial))?;
+            }
+            Ok(lacking.is_empty().then_some(()))
+        })
+    }
+
+    /// Waits until a commit succeeds at this server. Says how soon the first new commit of any client was answered.
+    pub(crate) fn commits(&self, at: usize) -> Result<Duration, Violation> {
+        let start = self.history.now();
+        until(&format!("server {at} reaches a majority and does not commit"), || {
+            let answer = self.call(at, 10_000, Ask::Commit(Change::Probe)).answer;
+            Ok(self.history.first_commit_after(start).filter(|_| matches!(answer, Answer::Committed(_))))
+        })
+    }
+
+    /// Waits until all servers have the same data.
+    pub(crate) fn contents(&self) -> Result<Contents, Violation> {
+        until("the servers do not come to the same data", || {
+            let all: Vec<_> = (0..self.size()).map(|at| self.call(at, 10_000, Ask::ReadAll).answer).collect();
+            Ok(match &all[0] {
+                Answer::All(contents) if all.iter().all(|other| *other == all[0]) => Some(contents.clone()),
+                _ => None,
+            })
+        })
+    }
+}
+
+fn until<T>(otherwise: &str, mut look: impl FnMut() -> Result<Option<T>, Violation>) -> Result<T, Violation> {
+    let start = Instant::now();
+    loop {
+        if let Some(found) = look()? {
+            return Ok(found);
+        }
+        Check::Progress.that(start.elapsed() < PATIENCE, || otherwise.to_owned())?;
+        thread::sleep(Duration::from_millis(30) + start.elapsed() / 10);
+    }
+}

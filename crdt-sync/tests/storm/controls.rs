@@ -1,0 +1,65 @@
+//! Controls: servers with a seeded fault must not pass. Only what clients were answered counts here, and no alarm of a
+//! server.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crdt_sync::Fault;
+use crdt_sync::sim::Chance;
+
+use crate::cluster::Cluster;
+use crate::judge::{self, Check, Violation};
+use crate::nemesis::{Blow, Nemesis};
+use crate::tally::Tally;
+use crate::{chance, clients};
+
+const REPORTED_WITHIN: Duration = Duration::from_secs(60);
+
+/// Each fault, and the blows that bring it to light.
+const CONTROLS: [(Fault, &[Blow]); 6] = [
+    (Fault::MinorityDecides, &[Blow::CutAll]),
+    (Fault::AcceptedIgnored, &[Blow::Ambush]),
+    (Fault::PassedIsCommitted, &[Blow::Delay]),
+    (Fault::OpenSlotUnread, &[Blow::Ambush]),
+    (Fault::AckIsSent, &[Blow::Delay, Blow::CutMinority]),
+    (Fault::WriteNotInToken, &[Blow::CutAll]),
+];
+
+pub(crate) fn fault_named(name: &str) -> Fault {
+    let mut faults = CONTROLS.into_iter().map(|(fault, ..)| fault);
+    faults.find(|fault| format!("{fault:?}") == name).unwrap_or_else(|| panic!("no control has the fault {name}"))
+}
+
+#[test]
+#[ignore = "takes up to a minute for each fault; `cargo xtask soak` runs it"]
+fn seeded_faults_are_reported() {
+    let only = std::env::var("CRDT_FAULT").ok().map(|name| fault_named(&name));
+    let (mut chance, mut missed) = (chance(), Vec::new());
+    for (fault, blows) in CONTROLS.into_iter().filter(|(fault, ..)| only.is_none_or(|only| only == *fault)) {
+        let start = Instant::now();
+        match hunt(fault, blows, chance.fork()) {
+            Err(found) if ![Check::Progress, Check::Peace].contains(&found.check) => {
+                println!("{fault:?}, after {:.1?}: {found}\n", start.elapsed())
+            }
+            other => missed.push((fault, other)),
+        }
+    }
+    assert!(missed.is_empty(), "not reported: {missed:#?}");
+}
+
+fn hunt(fault: Fault, blows: &[Blow], mut chance: Chance) -> Result<(), Violation> {
+    let (cluster, mut tally, start) = (Cluster::new(3, Some(fault), chance.fork()), Tally::default(), Instant::now());
+    let mut nemesis = Nemesis::new(&cluster, &mut tally, chance.fork(), 2_000);
+    nemesis.heal()?;
+    thread::scope(|scope| {
+        let _clients = clients::start(scope, &cluster, chance);
+        while start.elapsed() < REPORTED_WITHIN {
+            // The judge also looks before the heal: servers that have decided differently may never recover.
+            let attacked = nemesis.attack(blows);
+            judge::answers(&cluster.history.calls())?;
+            let healed = attacked.and_then(|()| nemesis.heal());
+            judge::answers(&cluster.history.calls()).and(healed)?;
+        }
+        Ok(())
+    })
+}

@@ -1,0 +1,78 @@
+//! The storm: servers in processes of their own answer clients, while a nemesis breaks what it can.
+//!
+//! ```text
+//!   clients ──► history ──► judge
+//!      │ pipes
+//!      ▼
+//!   server ◄── proxy ──► server ◄── proxy ──► server          each a voter, with a store on disk
+//!      ▲         ▲
+//!      └─ nemesis: kills, pauses, cuts, delays, wrong clocks, full disks, restored backups
+//! ```
+//! `cargo test -p crdt-sync --features redb,drive --test storm -- --ignored --nocapture --test-threads 1` runs all of it.
+//!
+//! | variable | |
+//! |---|---|
+//! | `STORM_SECONDS` | makes it a long storm: rounds follow each other for so long, blows last longer, and times are judged |
+//! | `STORM_SEED` | repeats the blows of an earlier storm. The system still decides who runs when |
+//! | `CRDT_FAULT` | runs only the control with this fault |
+#![allow(clippy::print_stdout, reason = "what was reached is part of the result")]
+// Other systems do not say whether they were restarted, so there each kill costs a voter its vote for a while.
+#![cfg(all(feature = "drive", feature = "redb", target_os = "linux"))]
+
+mod clients;
+mod cluster;
+mod controls;
+mod history;
+mod judge;
+mod nemesis;
+mod process;
+mod proxy;
+mod round;
+mod server;
+mod shop;
+mod tally;
+mod words;
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::{Duration, Instant};
+
+use crdt_sync::sim::Chance;
+
+use crate::tally::Tally;
+
+/// What takes longer than this will never happen, however slow the machine is.
+const PATIENCE: Duration = Duration::from_secs(90);
+
+/// In a long storm, a commit succeeds so soon after the links are back.
+const RESUMES_WITHIN: Duration = Duration::from_secs(3);
+
+fn variable(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} is not a number")))
+}
+
+fn chance() -> Chance {
+    let seed = variable("STORM_SEED").unwrap_or_else(|| RandomState::new().hash_one(0));
+    println!("\nagain: STORM_SEED={seed}");
+    Chance::new(seed)
+}
+
+#[test]
+#[ignore = "takes a minute; `cargo xtask test storm` runs it"]
+fn servers_keep_their_promises() {
+    let seconds = variable("STORM_SECONDS");
+    let blow_ms_max = if seconds.is_some() { 5_000 } else { 1_000 };
+    let (mut chance, mut tally, start) = (chance(), Tally::default(), Instant::now());
+    let length = Duration::from_secs(seconds.unwrap_or(0));
+    // A slow machine or bad luck makes the storm longer, and does not make it fail.
+    for servers in [3, 5].into_iter().cycle() {
+        let lacking = tally.below_floors(length);
+        if lacking.is_empty() && start.elapsed() >= length {
+            break;
+        }
+        assert!(start.elapsed() < length + 10 * PATIENCE, "the storm has too few of {lacking:?}\n{tally}");
+        round::run(servers, blow_ms_max, chance.fork(), &mut tally);
+    }
+    println!("0 violations in {:.0?}\n{tally}", start.elapsed());
+    let slowest = tally.slowest(tally::RESUMED);
+    assert!(seconds.is_none() || slowest <= RESUMES_WITHIN, "commits resumed {slowest:?} after a heal");
+}
