@@ -43,8 +43,9 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
     const bytes = encodeValue(key);
     return this.edit((doc, handle) => {
       const there = seam.has(doc, handle, bytes);
-      if (there > 0) this.known()?.note(key);
-      return there > 0 ? seam.remove(doc, handle, bytes) : there;
+      const removed = there > 0 ? seam.remove(doc, handle, bytes) : there;
+      if (removed > 0) this.known()?.note(key);
+      return removed;
     });
   }
 

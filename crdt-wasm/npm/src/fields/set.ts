@@ -21,8 +21,9 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
   add(element: T): void {
     const bytes = encodeValue(element);
     this.edit((doc, handle) => {
-      this.known()?.note(element, element);
-      return seam.insert(doc, handle, bytes);
+      const changed = seam.insert(doc, handle, bytes);
+      if (changed > 0) this.known()?.note(element, element);
+      return changed;
     });
   }
 
@@ -84,8 +85,9 @@ export class ValueSet<T extends Value> extends GrowSet<T> {
   delete(element: T): boolean {
     const bytes = encodeValue(element);
     return this.edit((doc, handle) => {
-      this.known()?.note(element);
-      return seam.remove(doc, handle, bytes);
+      const removed = seam.remove(doc, handle, bytes);
+      if (removed > 0) this.known()?.note(element);
+      return removed;
     });
   }
 
