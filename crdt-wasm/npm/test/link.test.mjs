@@ -392,6 +392,26 @@ test("a connection that fails is tried again soon, whatever the runtime says of 
   assert.equal(states.at(-1).cause.code, "UNAUTHORIZED", "what is said after an error counts");
 });
 
+test("a real port that refuses is tried again soon, and is reached once it listens", () => {
+  const program = `import { once } from "node:events";
+    import { createServer } from "node:http";
+    import { webSocket } from "crdt-wasm/connect";
+    import { make, until } from "./test/help.mjs";
+    const server = createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const { port } = server.address();
+    await once(server.close(), "close");
+    const { status } = make().connect(webSocket("ws://127.0.0.1:" + port));
+    let failures = 0;
+    status.subscribe(() => (failures += status.snapshot().state === "offline"));
+    // A socket whose failure nobody notices is given up after 15 seconds.
+    await until(() => failures >= 2, "two attempts fail", 25_000);
+    const [request] = await once(server.listen(port, "127.0.0.1"), "upgrade");
+    process.stdout.write(request.headers["sec-websocket-protocol"], () => process.exit());`;
+  const flags = [...(process.version.startsWith("v20.") ? ["--experimental-websocket"] : []), "--no-warnings", "--input-type=module"];
+  assert.equal(execFileSync(process.execPath, [...flags, "-e", program], { cwd: new URL("..", import.meta.url), encoding: "utf8", timeout: 90_000 }), "crdt.v1");
+});
+
 test("what the platform lacks is an error at the call, which says what to use", () => {
   const place = mkdtempSync(join(tmpdir(), "crdt-"));
   const program = (body) => `

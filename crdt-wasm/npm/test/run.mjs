@@ -1,5 +1,6 @@
 // All tests of the package, over what was built: `npm test`. With an argument only those in Node (`node`), or only those in a
 // real browser (`browser`), which build the relay, too. `hosts` are those in other engines, which are large: only by that name.
+// Any other word runs the files, for Node or a browser, whose names contain it.
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
@@ -8,12 +9,19 @@ const run = (...args) => {
   const { status } = spawnSync(process.execPath, args, { cwd: new URL("..", here), stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
 };
+const which = process.argv[2];
+const word = [undefined, "node", "browser", "hosts"].includes(which) ? "" : which;
+const testsIn = (folder) => readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs") && name.includes(word));
 const runTests = (folder, ...flags) => {
-  const tests = readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs"));
+  const tests = testsIn(folder);
+  if (tests.length === 0) return;
   // One after the other: several measure memory and time.
   run(...flags, "--expose-gc", "--test", "--test-concurrency=1", "--test-timeout=600000", ...tests.map((name) => `test/${folder}${name}`));
 };
-const which = process.argv[2];
+if (["", "browser/"].flatMap(testsIn).length === 0) {
+  console.error(`no test file has "${word}" in its name`);
+  process.exit(1);
+}
 if (which === "hosts") {
   const { status } = spawnSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: new URL("hosts/", here), stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
@@ -21,7 +29,7 @@ if (which === "hosts") {
   process.exit();
 }
 if (which !== "browser") {
-  for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
+  if (!word) for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
   runTests("");
 }
 // Node 20 has a WebSocket only with this flag.

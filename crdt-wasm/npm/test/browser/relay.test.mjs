@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
+import { createDoc, t } from "crdt-wasm";
+import { webSocket } from "crdt-wasm/connect";
+
 import { until } from "../help.mjs";
 import { startLine } from "./line.mjs";
 import { startRelay } from "./relay.mjs";
@@ -75,6 +78,28 @@ test("a token lets in, and without it the link is refused for good", async () =>
   assert.equal(await b.evaluate(() => doc.root.tags.size), 0);
   await a.close();
   await b.close();
+});
+
+test("a session moves to a page and back, and the page says NOT_YET until the relay brings the edit", async (context) => {
+  const here = createDoc({ schema: { tags: t.orSet() }, documentId: "session" });
+  context.after(() => here.dispose());
+  const session = here.session();
+  await session.edit(() => here.root.tags.add("here"), { within: 30_000 });
+  const token = await session.token();
+  const page = await browser.tab(site.url);
+  await openWith(page, "session");
+  assert.equal(await page.evaluate((token) => (window.session = doc.session(token)).token(), token), token);
+  const read = (within) => page.evaluate((within) => session.read("eventual", { within }, doc.root.tags.snapshot).then(
+    ({ value, achieved }) => [value, achieved.includes("session")],
+    (error) => [error instanceof crdt.CrdtError, error.code, error.best.value, error.best.achieved.includes("session")],
+  ), within);
+  assert.deepEqual(await read(20), [true, "NOT_YET", [], false]);
+  here.connect(webSocket(relay.url));
+  assert.deepEqual(await read(30_000), [["here"], true]);
+  const back = await page.evaluate(() => session.edit(() => doc.root.tags.add("page"), { within: 30_000 }).then(() => session.token()));
+  assert.equal(await here.session(back).token(), back);
+  assert.deepEqual((await here.session(back).read("stable", { within: 30_000 }, here.root.tags.snapshot)).value, ["here", "page"]);
+  await page.close();
 });
 
 /** A document that is kept nowhere but at the relay. */
