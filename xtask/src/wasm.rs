@@ -21,7 +21,7 @@ pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
 /// What may be said to be too large, in bytes of brotli: the wasm and its glue. It is not what is wanted (see
 /// `crdt-wasm/SIZE.md`), but what is reached: whoever grows it says so here.
-const PAYLOAD_BYTES_MAX: u64 = 305_000;
+const PAYLOAD_BYTES_MAX: u64 = 309_500;
 
 pub(crate) fn wasm(arguments: &[String]) -> Outcome {
     let fast = match arguments {
@@ -156,6 +156,8 @@ pub(crate) fn install(folder: &Path) -> Outcome {
     run::run(&mut install)
 }
 
+/// Makes the wasm faster, and its download larger: `crdt-wasm/SIZE.md` has the measurement.
+///
 /// The optimiser takes minutes, so its last result is used again for the same input, options and tools.
 fn optimise(from: &Path, to: &Path) -> Outcome {
     const OPTIMISER: [&str; 3] = ["node_modules/binaryen/bin/wasm-opt", "-Oz", "--converge"];
