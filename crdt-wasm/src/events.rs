@@ -41,9 +41,8 @@ impl Doc {
             self.replica.handle_timeout(self.now);
             self.settle();
         }
-        while let Some(event) = self.replica.poll_event() {
-            self.write_event(event);
-        }
+        self.write_events();
+        self.move_window();
         while let Some(transmit) = self.replica.poll_transmit() {
             if Some(transmit.peer) == self.deltas {
                 self.items.u8(DELTA);
@@ -55,6 +54,12 @@ impl Doc {
         }
         out.f64(self.replica.poll_timeout().map_or(-1.0, |due| due.0 as f64));
         out.raw(&core::mem::take(&mut self.items).into_bytes());
+    }
+
+    pub(crate) fn write_events(&mut self) {
+        while let Some(event) = self.replica.poll_event() {
+            self.write_event(event);
+        }
     }
 
     pub(crate) fn write_event(&mut self, event: Event) {
@@ -141,6 +146,9 @@ impl Doc {
             }
             Event::ReadOnly { peer } => of_link(out, 21, peer),
             Event::Answered { call, outcome } => {
+                if self.window.as_mut().is_some_and(|window| window.takes(call, &outcome)) {
+                    return;
+                }
                 if let Outcome::Committed(own) = outcome
                     && self.committed.is_none_or(|newest| newest.last < own.last)
                 {

@@ -9,12 +9,14 @@ mod draft;
 mod edit;
 mod events;
 mod handle;
+mod health;
 mod merge;
 mod read;
 mod replica;
 mod rows;
 mod seam;
 mod table;
+mod window;
 
 pub use seam::*;
 

@@ -13,6 +13,7 @@ use crate::handle::{Handle, Handles, Name};
 use crate::read::{self, Place};
 use crate::rows::{self, Stored};
 use crate::table::NEVER;
+use crate::window::Window;
 
 /// A tab that never counts for stability.
 const TAB: u32 = 1;
@@ -47,6 +48,8 @@ pub(crate) struct Doc {
     time_hi: u64,
     /// The counter of the last dot before the first edit of this batch.
     before: Option<u64>,
+    /// How many own writes others may lack before a batch is refused.
+    pub(crate) window: Option<Window>,
     /// The commit whose function runs.
     pub(crate) trial: Option<Trial>,
     /// The newest commit of this replica that took effect.
@@ -98,6 +101,7 @@ impl Doc {
             touched: Some(Touched::default()),
             time_hi,
             before: None,
+            window: None,
             trial: None,
             committed: None,
             items: Out::default(),
@@ -217,6 +221,9 @@ impl Doc {
     pub(crate) fn edit(&mut self, handle: u32, op: &Op<'_>) -> Result<bool, Code> {
         if self.trial.is_some() {
             return self.edit_draft(handle, op);
+        }
+        if self.before.is_none() && self.is_window_full() {
+            return Err(Code::Unavailable);
         }
         let kind = self.handles.get(handle)?.kind;
         let item = if let Op::Arrange { from: Some(from), .. } = op { self.item_at(handle, *from)? } else { None };

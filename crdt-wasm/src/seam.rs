@@ -14,6 +14,7 @@ use crate::events::SERVER;
 use crate::replica::Doc;
 use crate::rows::Stored;
 use crate::table::Table;
+use crate::window::Window;
 
 thread_local! {
     static DOCS: RefCell<Table<Box<Doc>>> = const { RefCell::new(Table::new()) };
@@ -483,6 +484,18 @@ pub fn rights(doc: u32, handle: u32, amount: f64, within: f64, steady: f64, wall
 #[wasm_bindgen]
 pub fn inspect(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.inspect(out))))
+}
+
+/// Whether a document can do its work.
+#[wasm_bindgen]
+pub fn health(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
+    bytes(|out| at(doc, (steady, wall), |doc| Ok(doc.health(out))))
+}
+
+/// Refuses new batches while others lack so many writes of this replica.
+#[wasm_bindgen]
+pub fn set_window(doc: u32, writes: f64) -> f64 {
+    done(with(doc, |doc| count(writes).map(|writes| doc.window = Some(Window::new(writes)))))
 }
 
 fn call(answer: Result<Call, Code>) -> f64 {

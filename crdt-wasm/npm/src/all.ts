@@ -26,6 +26,7 @@ export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
 export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";
+export type { Health } from "./health.js";
 export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 export type { Link, LinkStatus } from "./link.js";
 export type { Progress } from "./load.js";

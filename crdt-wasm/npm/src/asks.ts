@@ -3,7 +3,7 @@ import type { Core } from "./core.js";
 import { CrdtError } from "./errors.js";
 import type { BoundedCounter } from "./fields/counter.js";
 import { later, steady } from "./host.js";
-import { type Achieved, type Ack, type Acked, type Answer, type Level, msOf, type ReadOptions, type Within } from "./level.js";
+import { type Achieved, type Ack, type Acked, type Answer, type Level, meets, msOf, type ReadOptions, type Within } from "./level.js";
 import type { Links } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { answerOf, ok, seam } from "./wasm.js";
@@ -73,7 +73,7 @@ export class Asks {
     readonly core: Core,
     readonly links: Links,
     readonly hasVoters: boolean,
-    /** Resolves when all is stored up to a ticket. */
+    /** Resolves when all is stored up to a ticket. Rejects if the store hangs. */
     readonly reach: (ticket: number) => Promise<void>,
   ) {
     links.onSaid((_from, bytes, tab) => {
@@ -176,7 +176,18 @@ export class Asks {
 
   /** Reads for the client of this token. */
   async read<R>(token: string, level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
-    const levels: readonly Level[] = [level].flat();
+    const { fallback = [], ms } = options;
+    if (fallback.includes("bounded")) msOf("ms", ms);
+    try {
+      return await this.#read(token, [level].flat(), options, f);
+    } catch (error) {
+      const best = CrdtError.is(error) ? (error.best as Answer<R> | undefined) : undefined;
+      if (best && fallback.some((one) => meets(best, one, ms))) return best;
+      throw error;
+    }
+  }
+
+  #read<R>(token: string, levels: readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
     const within = msOf("within", options.within);
     const age = levels.includes("bounded") ? msOf("ms", options.ms) : -1;
     levels.forEach((one) => this.#needsVoters(one));
@@ -188,7 +199,7 @@ export class Asks {
       (ended) => {
         const left = Math.max(0, by - steady());
         // Something else was done since it was fresh enough.
-        if (ended.end === End.Here && age >= 0 && (ended.ageMs ?? Infinity) > age) return this.read(token, level, { ms: age, within: left }, f);
+        if (ended.end === End.Here && age >= 0 && (ended.ageMs ?? Infinity) > age) return this.#read(token, levels, { ms: age, within: left }, f);
         return this.#show(notAsync(f(), "a read"), token, ended, levels, left);
       },
     );

@@ -6,7 +6,8 @@ import { notAsync } from "./asks.js";
 import { CrdtError } from "./errors.js";
 import { type Field, START_SNAPSHOT } from "./field.js";
 import type { BoundedCounter } from "./fields/counter.js";
-import { disposable, randomBytes } from "./host.js";
+import { type Health, readHealth } from "./health.js";
+import { disposable, randomBytes, steady } from "./host.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 import type { Link } from "./link.js";
 import { Listeners } from "./listeners.js";
@@ -145,7 +146,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @returns what the function returned, once most voters and this replica have stored the commit.
    * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
    * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
-   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`. After `DISPOSED`, `STORAGE` and `POISONED`, look into the data.
+   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`. After `DISPOSED`, `STORAGE`, `STORE_STALLED` and
+   * `POISONED`, look into the data.
    */
   commit<R>(f: () => R, options: Within): Promise<R> {
     return this.inside.commits.commit("", f, options);
@@ -175,10 +177,31 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * console.log(`${likes.value} likes, ${likes.ageMs} ms ago`);
    * ```
    * @throws `NOT_YET` if the level can't be reached in time; then `best` is the answer that there was. `UNAVAILABLE` if the level
-   * needs voters, and the document has none.
+   * needs voters, and the document has none. `STORE_STALLED` if the store hangs.
    */
   readAt<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
     return this.inside.asks.read("", level, options, f);
+  }
+
+  /**
+   * Reads at once, and again as {@link readAt} does. The first answer also shows edits that are not stored yet.
+   *
+   * ```ts
+   * const [atOnce, sure] = doc.readTwice("quorum", { within: 300 }, () => doc.root.likes.size);
+   * show(atOnce.value);
+   * show((await sure).value);
+   * ```
+   */
+  readTwice<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): [atOnce: Omit<Answer<R>, "token">, sure: Promise<Answer<R>>] {
+    this.inside.core.notInEdit("reading at a level");
+    const ageMs = this.health().voters?.ageMs ?? null;
+    return [{ value: notAsync(f(), "a read"), achieved: ["eventual"], ageMs }, this.readAt(level, options, f)];
+  }
+
+  /** Whether this replica can do its work now, for the check of a load balancer. It asks nobody. To watch a page, use {@link status}. */
+  health(): Health {
+    const { machine, keeper } = this.inside;
+    return readHealth(answerOf(seam.health(machine.doc, steady(), Date.now())), keeper?.stall.isStalled ?? false);
   }
 
   /**

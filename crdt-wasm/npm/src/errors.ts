@@ -18,9 +18,10 @@ import type { Acked, Answer, Within } from "./level.js";
  * | `WRONG_DOCUMENT` | the bytes or the link belong to another document |
  * | `ASYNC_EDIT` | the function given to `edit`, `commit`, a read or `until` returned a promise, or made a call that is not possible there |
  * | `NOT_YET` | the time is over: a read did not get its level, a commit was not made, rights did not come, or something did not become true. Nothing was changed. See `best` |
- * | `UNAVAILABLE` | too many edits wait to be stored, or too many calls for an answer; or the document has no voters |
+ * | `UNAVAILABLE` | the `window` is full, too many edits wait to be stored, or too many calls for an answer; or the document has no voters |
  * | `UNKNOWN` | the time is over, and too few replicas have confirmed an edit. It stands. See `receipt`. Or a commit is not decided. See `outcome` |
  * | `STORAGE` | the store failed |
+ * | `STORE_STALLED` | the store has not answered for ten seconds. It may recover. An edit or commit of this call may stand: look into the data |
  * | `UNAUTHORIZED` | the server refused this client |
  * | `PLATFORM` | the platform lacks something, such as `WebSocket` or IndexedDB; the message says what to use instead |
  */
@@ -41,12 +42,13 @@ export type CrdtErrorCode =
   | "UNAVAILABLE"
   | "UNKNOWN"
   | "STORAGE"
+  | "STORE_STALLED"
   | "UNAUTHORIZED"
   | "PLATFORM";
 
 /**
- * The errors of this package. The call that threw one changed nothing, except after `ASYNC_EDIT`, `UNKNOWN`, `STORAGE` and
- * `POISONED`. A commit may also take effect after `DISPOSED`.
+ * The errors of this package. The call that threw one changed nothing, except after `ASYNC_EDIT`, `UNKNOWN`, `STORAGE`,
+ * `STORE_STALLED` and `POISONED`. A commit may also take effect after `DISPOSED`.
  *
  * Some errors are not of this class: those that your own functions throw, the reason of a `signal`, errors while loading wasm, a
  * `RangeError` of the engine when stack or memory is full, and a `TypeError` for calls that TypeScript would have refused.

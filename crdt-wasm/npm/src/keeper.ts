@@ -3,6 +3,7 @@ import { CrdtError } from "./errors.js";
 import { later, steady } from "./host.js";
 import { type Amount, fold, type Loaded } from "./load.js";
 import type { Machine } from "./machine.js";
+import { Stall } from "./stall.js";
 import { countRows, joinRows, type Kept, packRows, splitRows } from "./store/store.js";
 import { ok, seam } from "./wasm.js";
 
@@ -43,6 +44,7 @@ function replace(rows: Uint8Array, pieces: readonly Uint8Array[], folded: Uint8A
  * complete, and only then sends the edits in it to others.
  */
 export class Keeper {
+  readonly stall = new Stall();
   #waiting: { ticket: number; rows: Bytes }[] = [];
   /** What is being written. */
   #current: Bytes | undefined;
@@ -111,7 +113,7 @@ export class Keeper {
       const rows = joinRows(batch.map((item) => item.rows));
       try {
         this.#current = rows;
-        if (countRows(rows) > 0) await this.kept.append(rows);
+        if (countRows(rows) > 0) await this.stall.during(this.kept.append(rows));
       } catch (cause) {
         return this.#fail(cause);
       } finally {
@@ -216,7 +218,7 @@ export class Keeper {
     await this.settled();
     this.#goOn();
     this.#busy = true;
-    const work = use();
+    const work = this.stall.during(use());
     // Where it fails, all that waits to be written waits for no more.
     this.#writing = work.then(
       () => this.#write(),

@@ -33,6 +33,11 @@ export interface Within {
 export interface ReadOptions extends Within {
   /** For the level `bounded`: how old the data may be, in milliseconds. */
   readonly ms?: number;
+  /**
+   * Weaker levels that will do when the time is over. If the best answer has one of them, the read returns it instead of throwing
+   * `NOT_YET`. Nobody is asked for them. A session still keeps its own guarantees.
+   */
+  readonly fallback?: readonly Level[];
 }
 
 /** What a read returned, and what you can rely on. */
@@ -75,6 +80,18 @@ export interface VoterOptions {
    * then take no round trip.
    */
   keepFresh?: number;
+  /**
+   * Edits throw `UNAVAILABLE` while so many writes of this replica are not known to be on disk at most voters. Without voters,
+   * each active server counts, and a replica that knows none has no limit. An `edit` that has begun is never cut, and may go beyond
+   * the window. By default there is no limit.
+   */
+  window?: number;
+}
+
+/** @internal Whether an answer has a level, and all that its client had seen before. */
+export function meets({ achieved, ageMs }: Answer<unknown>, level: Level, ms = 0): boolean {
+  const has = level === "bounded" ? (ageMs ?? Infinity) <= ms : level === "sequential" || achieved.includes(level);
+  return has && achieved.includes("session");
 }
 
 /** A number of milliseconds. */

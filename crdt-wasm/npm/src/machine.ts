@@ -53,6 +53,8 @@ export interface Opening {
   loaded: Loaded | undefined;
   /** Those who vote, as the seam takes them. */
   voters: Uint8Array;
+  /** How many of its writes others may lack. */
+  window: number | undefined;
 }
 
 /** All that were not disposed of: told when the compiled part breaks. */
@@ -102,7 +104,9 @@ export class Machine {
     this.#open = (loaded) => {
       const [instance, number] = loaded ? [loaded.instance, loaded.number] : begin();
       if (instance !== currentInstance()) throw new CrdtError("POISONED", "crdt-wasm crashed while this was opened");
-      return ok(seam.open(about, randomBytes(16), randomBytes(32), flags, number, steady(), Date.now()));
+      const doc = ok(seam.open(about, randomBytes(16), randomBytes(32), flags, number, steady(), Date.now()));
+      if (opening.window) ok(seam.set_window(doc, opening.window));
+      return doc;
     };
     const doc = this.#open(opening.loaded);
     this.#rest = { doc, instance: currentInstance(), self: weak(this) };

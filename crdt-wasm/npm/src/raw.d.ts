@@ -95,6 +95,8 @@ export function follow(doc: number, commit: number, within: number, steady: numb
 export function rights(doc: number, handle: number, amount: number, within: number, steady: number, wall: number): number;
 
 export function inspect(doc: number): Bytes;
+export function health(doc: number, steady: number, wall: number): Bytes;
+export function set_window(doc: number, writes: number): number;
 
 export function initSync(options: { module: unknown }): unknown;
 export default function init(options: { module_or_path: unknown }): Promise<unknown>;

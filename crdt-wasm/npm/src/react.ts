@@ -144,6 +144,10 @@ class Reads<V> {
         this.#shown = shownOf(error.best as Answer<V>, false);
         return 0;
       }
+      if (CrdtError.is(error) && error.code === "STORE_STALLED") {
+        this.#shown = { ...this.#shown, met: false };
+        return 0;
+      }
       // A document that has ended is shown as it was. All else is a mistake in the call, or a store that has failed.
       if (!CrdtError.is(error) || error.code !== "DISPOSED") this.#failure = error;
       return undefined;
@@ -165,11 +169,11 @@ class Reads<V> {
  * @param select as for {@link useField}.
  * @throws in the component, what {@link Doc.readAt} throws if the level can never be reached.
  */
-export function useRead<V>(doc: HasReads<V>, level: Level | readonly Level[], options: ReadOptions): Shown<V>;
+export function useRead<V>(doc: HasReads<V>, level: Level | readonly Level[], options: Omit<ReadOptions, "fallback">): Shown<V>;
 export function useRead<V, R>(
   doc: HasReads<V>,
   level: Level | readonly Level[],
-  options: ReadOptions,
+  options: Omit<ReadOptions, "fallback">,
   select: (snapshot: V) => R,
 ): Shown<R>;
 export function useRead<V>(

@@ -13,6 +13,7 @@ import { dropLoaded, load, type Loaded } from "./load.js";
 import { Happened, Machine, type Outputs } from "./machine.js";
 import type { Notice } from "./notice.js";
 import { checkSchema, type Schema } from "./schema.js";
+import type { Stall } from "./stall.js";
 import { type Status, StatusField } from "./status.js";
 import type { Kept } from "./store/store.js";
 import { answerOf, ok, seam } from "./wasm.js";
@@ -79,7 +80,7 @@ export class Inside implements Outputs {
     loaded?: Loaded,
   ) {
     checkSchema(schema);
-    this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, loaded, voters: votersOf(voters) });
+    this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, loaded, voters: votersOf(voters), window: windowOf(voters) });
     this.machine.outputs(this);
     this.#identity = "ephemeral";
     this.#takeId(kept?.id);
@@ -96,7 +97,7 @@ export class Inside implements Outputs {
       (at, value) => this.#notice({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
       (at, found) => this.#notice({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     );
-    this.asks = new Asks(this.core, this.links, voters.voters !== undefined, (ticket) => this.reach(ticket));
+    this.asks = new Asks(this.core, this.links, voters.voters !== undefined, (ticket) => this.reach(ticket, this.keeper?.stall));
     this.commits = new Commits(this.asks);
     if (kept && loaded) {
       this.core.stores = true;
@@ -309,8 +310,8 @@ export class Inside implements Outputs {
     return this.reach(this.#pending.at(-1)?.ticket ?? 0);
   }
 
-  /** Resolves when all up to this ticket is stored, which begins at once. */
-  async reach(ticket: number): Promise<void> {
+  /** Resolves when all up to this ticket is stored, which begins at once. With `stall`, it rejects if the store hangs. */
+  async reach(ticket: number, stall?: Stall): Promise<void> {
     const { keeper } = this;
     if (!keeper) return;
     if (!keeper.failure) this.machine.check();
@@ -320,7 +321,16 @@ export class Inside implements Outputs {
     let last = this.#pending.at(-1);
     if (!last || last.ticket < ticket) this.#pending.push((last = { ticket, edits: 0, done: new Listeners() }));
     const { done } = last;
-    await new Promise<void>((resolve, reject) => done.add((error) => (error ? reject(error) : resolve())));
+    await new Promise<void>((resolve, reject) => {
+      const end = (error: CrdtError | undefined) => {
+        forget();
+        unwatch?.();
+        if (error) reject(error);
+        else resolve();
+      };
+      const forget = done.add(end);
+      const unwatch = stall?.watch(end);
+    });
   }
 
   #stored(): void {
@@ -488,4 +498,9 @@ function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
     to.raw(unhex(id));
   }
   return to.done();
+}
+
+function windowOf({ window }: VoterOptions): number | undefined {
+  if (window === undefined || (Number.isSafeInteger(window) && window > 0)) return window;
+  throw new CrdtError("OUT_OF_RANGE", "the option window must be an integer above 0");
 }

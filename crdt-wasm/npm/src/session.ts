@@ -14,7 +14,11 @@ export class Session {
   #token: string;
   /** What was taken over from other tabs. */
   #heard = "";
-  #edits: Promise<unknown> = Promise.resolve();
+  /** Resolves when all edits and commits so far have ended. It holds none of their results. */
+  #edits: Promise<void> = Promise.resolve();
+  /** How many edits and commits ended because the store hung, and how many of those the token names. */
+  #stalled = 0;
+  #named = 0;
 
   /** @internal */
   constructor(
@@ -68,12 +72,18 @@ export class Session {
    * Edits once everything is here that this client has read and written before. Resolves when the edit is stored.
    *
    * @throws `NOT_YET` if edits that the client has seen have not arrived in time. Then nothing has changed. Also what
-   * {@link Doc.edit} throws, and `STORAGE`.
+   * {@link Doc.edit} throws, and `STORAGE`. After `STORE_STALLED` the edit stands.
    */
   edit<R>(f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
-    const edit = this.#edit(f, options);
-    const ends = Promise.allSettled([this.#edits, edit]);
-    this.#edits = ends;
+    return this.#track(this.#edit(f, options));
+  }
+
+  #track<R>(edit: Promise<R>): Promise<R> {
+    const before = this.#edits;
+    const failed = (error: unknown) => {
+      if (CrdtError.is(error) && error.code === "STORE_STALLED") this.#stalled++;
+    };
+    this.#edits = edit.catch(failed).then(() => before);
     return edit;
   }
 
@@ -92,9 +102,7 @@ export class Session {
   /** Commits after everything that this client has read and written before; see {@link Doc.commit}. */
   async commit<R>(f: () => R, options: Within): Promise<R> {
     const before = this.#seen();
-    const commit = this.commits.commit(before, f, options, (token) => this.#note(before, token));
-    this.#edits = Promise.allSettled([this.#edits, commit]).then(() => {});
-    return commit;
+    return this.#track(this.commits.commit(before, f, options, (token) => this.#note(before, token)));
   }
 
   /**
@@ -103,9 +111,18 @@ export class Session {
    * anything of it back.
    *
    * A token is not a proof of identity, and grants no access.
+   * @throws `STORE_STALLED` if an edit of this client waits for a store that hangs.
    */
   async token(): Promise<string> {
     await this.#edits;
+    const stalled = this.#stalled;
+    if (stalled > this.#named) {
+      const before = this.#seen();
+      const { token, ticket } = this.asks.seen(before);
+      await this.asks.reach(ticket);
+      this.#note(before, token);
+      this.#named = stalled;
+    }
     return this.#seen();
   }
 }

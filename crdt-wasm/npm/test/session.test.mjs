@@ -11,7 +11,7 @@ import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
 
-import { make, schema, sleep } from "./help.mjs";
+import { make, schema, sleep, until } from "./help.mjs";
 
 const code = (code) => (error) => CrdtError.is(error) && error.code === code;
 const link = (a, b, marks = {}) => {
@@ -120,6 +120,13 @@ test("a program does not end while it waits", () => {
   assert.equal(stdout, "NOT_YET 0\n", stderr);
 });
 
+test("a session does not hold on to what its edits returned", async () => {
+  const session = make().session();
+  const returned = await session.edit(() => ({}), soon).then(({ value }) => new WeakRef(value));
+  await until(() => (gc(), returned.deref() === undefined), "it is collected", 5_000);
+  await session.token();
+});
+
 // Three servers that vote, and a page that is linked with all of them.
 const folder = mkdtempSync(join(tmpdir(), "crdt-voters-"));
 const servers = [];
@@ -198,5 +205,28 @@ test("the age of what is read is known, and costs no message while it is kept fr
     assert.ok(error.code === "NOT_YET" && error.best.ageMs >= 150, `${error.code} ${error.best?.ageMs}`);
     return true;
   });
+  page.dispose();
+});
+
+test("a read answers at once and again, and falls back to the weaker levels that it names", async () => {
+  await servers[0].edit(() => servers[0].root.seen.add("twice")).acked("all", { within: 30_000 });
+  const page = make({ voters });
+  const read = () => page.root.seen.has("twice");
+  const quorum = (fallback, ms) => page.readAt("quorum", { within: 10, ms, fallback }, read);
+  await assert.rejects(quorum(["bounded", "linearizable"], 600_000), code("NOT_YET"));
+  await assert.rejects(quorum(["bounded"]), code("OUT_OF_RANGE"));
+  assert.equal((await quorum(["bounded", "eventual"], 600_000)).value, false);
+  const { token } = await servers[0].readAt("eventual", soon, () => {});
+  await assert.rejects(page.session(token).read("quorum", { within: 10, fallback: ["eventual"] }, read), code("NOT_YET"));
+
+  const [atOnce, sure] = page.readTwice("bounded", { ms: 600_000, within: 30_000 }, read);
+  assert.deepEqual(atOnce, { value: false, achieved: ["eventual"], ageMs: null });
+  const cuts = servers.map((server) => link(page, server));
+  assert.equal((await sure).value, true);
+  cuts.forEach((cut) => cut());
+  const { value, achieved, ageMs } = await quorum(["bounded"], 600_000);
+  assert.deepEqual([value, achieved.includes("quorum")], [true, false]);
+  assert.ok(ageMs > 0 && page.health().voters.ageMs > 0);
+  await assert.rejects(quorum(["bounded"], 1), code("NOT_YET"));
   page.dispose();
 });

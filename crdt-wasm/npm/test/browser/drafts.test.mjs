@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 
-import { schema as usual } from "../help.mjs";
+import { schema as usual, until } from "../help.mjs";
 import { LONG, useVoters } from "./voters.mjs";
 
 const schema = { ...usual, body: t.text(), todo: t.list(t.struct({ title: t.text() })) };
@@ -74,4 +74,48 @@ test("a function that does what a commit cannot do commits nothing", async () =>
   }
   await assert.rejects(doc.edit(() => [doc.commit(() => {}, LONG)]).value[0], { code: "ASYNC_EDIT" });
   await assert.rejects(doc.commit(() => (doc.root.stock.increment(), doc.dispose()), LONG), { code: "DISPOSED" });
+});
+
+for (const rows of [10, 1_000]) {
+  test(`large maps and the order of lists forget a draft that was undone (${rows} rows)`, async () => {
+    const large = { large: true };
+    const schema = { cells: t.lwwMap(large), owners: t.red(t.lwwMap(large)), boards: t.map(t.list(t.counter()), large), tags: t.orSet() };
+    const options = { schema, documentId: `caches ${rows}` };
+    const doc = cluster.at(0, options.documentId, options);
+    const { cells, owners, boards, tags } = doc.root;
+    const list = boards.get("held");
+    doc.edit(() => {
+      for (let at = 0; at < rows; at++) cells.set(`${at}`, at);
+      for (let at = 1; at < 9; at++) list.push((item) => item.increment(at));
+    });
+    const view = ({ root, snapshot }) => JSON.stringify([snapshot(), root.boards.keys(), root.cells.size, root.boards.get("held").ids()]);
+    const check = () => assert.equal(view(doc), view(cluster.keep(createDoc({ ...options, initial: doc.encode() }))));
+    const steps = [
+      () => list.move(list.at(-1).id, 0),
+      (n) => (list.remove(1), list.insert(2).increment(n)),
+      (n) => (cells.delete(`${n}`), cells.set(`new ${n}`, n)),
+      (n) => (boards.delete(`${n - 1}`), boards.get(`${n}`).push().increment()),
+      (n) => (tags.delete(n - 1), tags.add(n)),
+      (n) => (boards.clear(), [1, 2, 3].forEach((by) => list.push().increment(by + n))),
+    ];
+    // The first edit of a draft begins on the snapshots that others hold. So each step is the first one once.
+    for (const [n, step] of steps.entries()) {
+      const edit = () => (step(n), view(doc), steps[0](), owners.set("last", n), view(doc));
+      await assert.rejects(doc.commit(() => (edit(), assert.fail("no")), LONG), { message: "no" });
+      check();
+      assert.equal(await doc.commit(edit, LONG), view(doc));
+      check();
+      step(n + 1);
+    }
+    assert.equal(doc.snapshot().owners.get("last"), steps.length - 1);
+  });
+}
+
+test("a page behind one relay is well, and its window opens again", async () => {
+  const doc = cluster.at(0, "window", { window: 1, keepFresh: 1_000 });
+  for (let round = 0; round < 3; round++) {
+    await until(() => doc.health().isWell);
+    doc.root.stock.increment();
+    assert.throws(() => doc.root.stock.increment(), { code: "UNAVAILABLE" });
+  }
 });

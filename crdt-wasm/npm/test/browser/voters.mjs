@@ -15,8 +15,8 @@ export function useVoters(schema) {
     /** Disposes of a document after the test. */
     keep: (doc) => (docs.push(doc), doc),
     /** A document that is linked with one relay. */
-    at(relay, documentId) {
-      const doc = cluster.keep(createDoc({ schema, documentId, voters: cluster.voters }));
+    at(relay, documentId, options) {
+      const doc = cluster.keep(createDoc({ schema, documentId, voters: cluster.voters, ...options }));
       doc.connect(webSocket(cluster.relays[relay].url));
       return doc;
     },

@@ -96,7 +96,7 @@ const code: CrdtErrorCode = new CrdtError("SCHEMA", "").code;
 switch (code) {
   case "NOT_READY": case "DISPOSED": case "POISONED": case "WASM_BLOCKED": case "BAD_BYTES": case "UNSUPPORTED_FORMAT":
   case "TOO_LARGE": case "BAD_VALUE": case "OUT_OF_RANGE": case "SCHEMA": case "WRONG_DOCUMENT": case "ASYNC_EDIT":
-  case "NOT_YET": case "UNKNOWN": case "UNAVAILABLE": case "STORAGE": case "UNAUTHORIZED": case "PLATFORM":
+  case "NOT_YET": case "UNKNOWN": case "UNAVAILABLE": case "STORAGE": case "STORE_STALLED": case "UNAUTHORIZED": case "PLATFORM":
     break;
   default: {
     const none: never = code;

@@ -1,0 +1,106 @@
+// A replica that cannot do its work says so: a full window, voters out of reach, and a store that hangs.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { openDoc } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { portPair } from "crdt-wasm/testing";
+
+import { make, schema, until } from "./help.mjs";
+
+const voters = ["11", "22", "33"].map((byte) => byte.repeat(16));
+const link = (...docs) => portPair().slice(0, 2).map((port, at) => docs[at].connect(port));
+
+/** A server with the id of a voter. Each write waits for `disk`. */
+async function server(at, options, disk = () => {}) {
+  const kept = await memoryStore().open("a document");
+  const append = async (rows) => (await disk(), kept.append(rows));
+  const open = async () => ({ ...kept, id: Buffer.from(voters[at], "hex"), sole: true, append });
+  return openDoc({ schema, documentId: "a document", store: { open }, ...options });
+}
+
+test("a full window refuses edits until most voters have caught up, and never cuts an edit", async () => {
+  const doc = make({ voters, window: 2 });
+  doc.root.tags.add("a");
+  doc.edit(() => [..."bcd"].forEach((tag) => doc.root.tags.add(tag)));
+  assert.throws(() => doc.root.tags.add("e"), { code: "UNAVAILABLE", message: /window/ });
+  link(doc, await server(0, { voters }));
+  await until(() => doc.status.snapshot().unacked === 0);
+  assert.equal(doc.health().takesEdits, false, "one of three is too few");
+  link(doc, await server(1, { voters }));
+  await until(() => doc.health().takesEdits);
+  doc.root.tags.add("f");
+  assert.deepEqual(doc.snapshot().tags, [..."abcdf"]);
+  for (const window of [0, -1, 1.5, NaN]) assert.throws(() => make({ window }), { code: "OUT_OF_RANGE" });
+});
+
+for (const [name, options] of [["as a voter", { voters }], ["without voters", {}]]) {
+  test(`the window of a server waits for one other server: ${name}`, async () => {
+    const [doc, other] = [await server(0, { ...options, window: 1 }), await server(1, options)];
+    link(doc, other);
+    doc.root.stock.increment();
+    await until(() => doc.status.snapshot().unacked === 0 && doc.health().isWell);
+    doc.root.stock.increment();
+    assert.equal(doc.health().isWell, false);
+    await until(() => doc.health().isWell);
+  });
+}
+
+test("a write that was refused shows in no snapshot", async () => {
+  const doc = make({ voters: [voters[0]], window: 1 });
+  const { tags, names } = doc.root;
+  const write = (key) => doc.edit(() => (tags.add(key), names.set(key, 1)));
+  write("a");
+  doc.snapshot();
+  for (const refused of [() => tags.add("x"), () => tags.delete("a"), () => names.delete("a")]) assert.throws(refused, { code: "UNAVAILABLE" });
+  link(doc, await server(0));
+  await until(() => doc.health().takesEdits);
+  write("b");
+  assert.deepEqual([tags.snapshot(), names.snapshot()], [["a", "b"], { a: 1, b: 1 }]);
+});
+
+test("health says who is linked, and whether most voters are", async () => {
+  const alone = { isWell: true, takesEdits: true, isStalled: false, violations: 0, linked: [], voters: null };
+  assert.deepEqual(make().health(), alone);
+  const doc = await server(0, { voters });
+  assert.deepEqual(doc.health(), { ...alone, isWell: false, voters: { votes: true, reached: 1, majority: 2, ageMs: null } });
+  const links = link(doc, await server(1, { voters }));
+  await until(() => doc.health().isWell);
+  assert.deepEqual(doc.health().linked, [voters[1]]);
+  links.forEach((one) => one.close());
+  assert.equal(doc.health().isWell, false);
+});
+
+test("calls with a time end when the store hangs, and work again when it answers", { timeout: 60_000 }, async (context) => {
+  let [disk, answer, ahead] = [undefined, undefined, 0];
+  const now = performance.now.bind(performance);
+  context.mock.method(performance, "now", () => now() + ahead);
+  const doc = await server(0, {}, () => disk);
+  const [session, soon] = [doc.session(), { within: 20 }];
+  await doc.edit(() => doc.root.stock.increment()).stored;
+  ahead += 60_000;
+  assert.equal(doc.health().isStalled, false, "a store with nothing to do");
+
+  disk = new Promise((resolve) => (answer = resolve));
+  const { stored, acked } = doc.edit(() => doc.root.stock.increment());
+  await new Promise(setImmediate);
+  assert.equal(doc.health().isStalled, false);
+  ahead += 9_900;
+  const calls = [
+    doc.readAt("eventual", soon, () => 1),
+    doc.until(() => true, soon),
+    session.read("eventual", soon, () => 1),
+    session.edit(() => doc.root.title.set("stands"), soon),
+    session.token(),
+  ];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: "STORE_STALLED" })));
+  await assert.rejects(acked(1, soon), { code: "UNKNOWN" });
+  assert.deepEqual([doc.health().isStalled, doc.health().isWell], [true, false]);
+
+  answer();
+  await stored;
+  assert.equal(doc.health().isWell, true);
+  const elsewhere = make().session(await session.token());
+  await assert.rejects(elsewhere.read("eventual", soon, () => 1), { code: "NOT_YET" }, "the token names the edit");
+  await doc.dispose();
+});

@@ -1,0 +1,69 @@
+//! How far a document's own edits may run ahead of the others.
+//!
+//! The rule is that of `Config::window`. That option would refuse a write in the middle of a batch, because each write is
+//! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
+
+use crdt_sync::crdt_core::DotSet;
+use crdt_sync::{Ack, Call, Outcome};
+
+use crate::replica::Doc;
+
+const ASK_AGAIN_MS: u64 = 5_000;
+
+pub(crate) struct Window {
+    writes_max: u64,
+    /// The own writes that most voters have confirmed.
+    confirmed: DotSet,
+    /// The question that they have not answered yet, and what it is about.
+    asked: Option<(Call, DotSet)>,
+}
+
+impl Window {
+    pub(crate) fn new(writes_max: u64) -> Self {
+        Self { writes_max, confirmed: DotSet::new(), asked: None }
+    }
+
+    /// Takes the answer to a call, and says whether the call was the window's own.
+    pub(crate) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
+        let Some((_, dots)) = self.asked.take_if(|(asked, _)| *asked == call) else { return false };
+        if matches!(outcome, Outcome::Acked(_)) {
+            self.confirmed = dots;
+        }
+        true
+    }
+}
+
+impl Doc {
+    pub(crate) fn is_window_full(&self) -> bool {
+        self.window.as_ref().is_some_and(|window| self.unconfirmed(window) >= window.writes_max)
+    }
+
+    fn unconfirmed(&self, window: &Window) -> u64 {
+        let own = self.replica.written();
+        let lacking = |known: &DotSet| own.difference(known).len();
+        let others = self.replica.active().filter(|(id, _)| *id != self.replica.id());
+        let Some(voters) = &self.replica.config().voters else {
+            return others.map(|(_, known)| lacking(known)).max().unwrap_or(0);
+        };
+        // What linked voters have said counts, too: the store remembers that over a restart.
+        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(has)).collect();
+        each.extend(self.replica.votes().then_some(0));
+        let holds_for_most = |most: &u64| each.iter().filter(|one| *one <= most).count() >= voters.majority();
+        each.iter().copied().filter(holds_for_most).fold(lacking(&window.confirmed), u64::min)
+    }
+
+    /// Asks the voters to confirm new writes, one question at a time. Voters behind a relay say nothing unless they are asked.
+    pub(crate) fn move_window(&mut self) {
+        let is_due = |window: &Window| window.asked.is_none() && self.unconfirmed(window) > 0;
+        if self.replica.config().voters.is_none() || !self.window.as_ref().is_some_and(is_due) {
+            return;
+        }
+        let own = self.replica.written();
+        let call = self.replica.acknowledge(&own, Ack::Majority, self.by(ASK_AGAIN_MS), self.now);
+        if let (Ok(call), Some(window)) = (call, &mut self.window) {
+            window.asked = Some((call, own));
+        }
+        self.settle();
+        self.write_events();
+    }
+}
