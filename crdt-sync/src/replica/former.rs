@@ -40,7 +40,8 @@ impl<S: DotStore> Replica<S> {
                 self.pending.meta = true;
             }
         }
-        let is_shown = former.met.iter().any(|met| former.witnesses.contains(met));
+        // Other voters count although they are new: a voter may be restarted before it has met anybody.
+        let is_shown = !former.met.is_empty();
         let enough = voters.map_or(0, |voters| voters.ids().len() - voters.majority() + 1);
         if is_shown && former.met.iter().filter(|met| votes(met)).count() >= enough {
             // What it has promised and accepted is in no repair.
@@ -126,12 +127,15 @@ impl<S: DotStore> Replica<S> {
     /// the machine: it is taken, with its vote, once enough voters have brought what they have.
     pub(crate) fn stand_as(&mut self, id: ReplicaId) {
         let was_used = self.received.last(id) > 0 || self.roster.retired().contains_key(&id);
-        if self.writer.id() == id || self.former.is_some() || was_used {
+        let is_standing = self.former.as_ref().is_some_and(|former| former.replica == id);
+        if self.writer.id() == id || is_standing || was_used {
             return;
         }
         let others = self.config.voters.iter().flat_map(|voters| voters.ids()).filter(|voter| **voter != id);
         let witnesses = others.copied().collect();
-        self.former = Some(crate::FormerId { replica: id, last: 0, witnesses, since: Vec::new(), met: Vec::new() });
+        // Any other former id is from before it was made a voter, and nobody misses it.
+        let since = self.former.take().map(|former| former.since).unwrap_or_default();
+        self.former = Some(crate::FormerId { replica: id, last: 0, witnesses, since, met: Vec::new() });
         self.pending.meta = true;
     }
 
@@ -139,5 +143,25 @@ impl<S: DotStore> Replica<S> {
     pub(crate) fn stands(&self) -> bool {
         let names = [Some(self.id()), self.former.as_ref().map(|former| former.replica)];
         self.config.voters.as_ref().is_some_and(|voters| names.iter().flatten().any(|name| voters.contains(*name)))
+    }
+}
+
+#[cfg(all(test, feature = "relay"))]
+mod tests {
+    use super::*;
+    use crate::{Config, Loaded, MemoryStorage, ScopeId, Storage as _, Voters};
+
+    #[test]
+    fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {
+        let (config, id) = (Config::new(ScopeId::named("old")), ReplicaId::from_u128);
+        let open = |loaded, config, fresh| {
+            Replica::<crdt_core::OrSet<u8>>::open(loaded, config, id(fresh), [0; 32], Now::default()).unwrap()
+        };
+        let mut store = MemoryStorage::new();
+        store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
+        let voters = Voters::new([1, 2, 3].map(id)).ok();
+        let mut replica = open(Loaded { restarted: true, ..store.load().unwrap() }, Config { voters, ..config }, 71);
+        replica.stand_as(id(1));
+        assert!(replica.stands());
     }
 }

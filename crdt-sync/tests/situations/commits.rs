@@ -452,3 +452,15 @@ fn a_proposal_that_went_out_in_a_datagram_is_never_said_to_be_dropped() {
         );
     }
 }
+
+/// Each server is opened once for its id, and then starts in a new container. None knew a peer that could confirm its id.
+#[test]
+fn voters_that_are_restarted_before_they_have_met_get_their_votes() {
+    let mut net = scope(3, &[]);
+    (0..3).for_each(|at| net.reboot(at, net.replicas[at].1.clone(), 70 + at as u128));
+    MESH.iter().for_each(|(a, b)| net.link(*a, *b));
+    net.pass(30_000);
+    let call = claim(&mut net, 0, "ada", 5_000);
+    net.pass(5_000);
+    assert!(matches!(answer(&mut net, 0, call), Some(Outcome::Committed(_))));
+}
