@@ -52,9 +52,10 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// have. [`Event::RolledBack`](crate::Event::RolledBack) reports missing commits.
 ///
 /// **Snapshots of volumes and machines** bring both files back together. So the store also notes each commit in the
-/// computer's memory (on Linux, in `/dev/shm`), and a volume that was put back is found out in the same way. That note is
-/// missing after a restart of the computer, in a new container, and on other systems. Then the replica writes under a
-/// fresh id until a peer has confirmed that no edit is missing; see
+/// computer's memory: on Linux in `/dev/shm`, or in the folder that the variable `CRDT_SYNC_MEMOS` names, which must not be
+/// put back with the store. A volume that was put back in place is then found out in the same way. That memo is missing
+/// after a restart of the computer, in a new container, on another device, and on other systems. Then, and after a jump of
+/// the wall clock, the replica writes under a fresh id until a peer has confirmed that no edit is missing; see
 /// [`Replica::take_former_id`](crate::Replica::take_former_id).
 ///
 /// **What nobody can notice in time.** A replica reuses the identifiers of edits that a snapshot lacks
@@ -136,7 +137,7 @@ impl RedbStorage {
         self.commits = commits;
         self.marker.committed(commits)?;
         if let (Some(memo), Some([_, marker])) = (&self.memo, self.marker.numbers()) {
-            memo.write(Written { marker, commits });
+            memo.write(Written::now(marker, commits));
         }
         Ok(())
     }
@@ -149,6 +150,7 @@ impl RedbStorage {
                 let commits_missing = loaded.commits_missing.max(last.commits - self.commits);
                 Loaded { marker: None, commits_missing, ..loaded }
             }
+            Some(last) if last.has_clock_jumped() => Loaded { restarted: true, ..loaded },
             // A kill may fall between a commit and its memo.
             Some(last) if numbers.contains(&last.marker) && self.commits - last.commits <= 1 => loaded,
             _ => Loaded { restarted: true, ..loaded },

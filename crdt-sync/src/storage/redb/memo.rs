@@ -16,8 +16,6 @@ use std::{fs, io};
 #[derive(Debug)]
 pub(super) struct Memo {
     link: PathBuf,
-    /// When the computer was started, in seconds since 1970.
-    started: u64,
 }
 
 /// How far a store was written.
@@ -26,29 +24,40 @@ pub(super) struct Written {
     /// The number that the opening drew for the marker.
     pub(super) marker: u64,
     pub(super) commits: u64,
+    /// When the computer was started by the wall clock of that moment, in seconds since 1970.
+    started: u64,
 }
 
 /// Two readings of the computer's start may differ by this many seconds.
 const STARTED_SLACK: u64 = 2;
 
-impl Memo {
-    /// Returns `None` if the system has no place for memos.
-    pub(super) fn of(store: &Path) -> Option<Self> {
-        Some(Self { link: link_of(store)?, started: started()? })
+impl Written {
+    pub(super) fn now(marker: u64, commits: u64) -> Self {
+        Self { marker, commits, started: started().unwrap_or(0) }
     }
 
     /// A virtual machine that is put back with its memory brings an old memo along. Once its wall clock is right again, it
-    /// seems to have been started later than the memo says. Such a memo does not count.
+    /// seems to have been started later than the memo says.
+    pub(super) fn has_clock_jumped(self) -> bool {
+        started().is_some_and(|started| started.abs_diff(self.started) > STARTED_SLACK)
+    }
+}
+
+impl Memo {
+    /// Returns `None` if the system has no place for memos.
+    pub(super) fn of(store: &Path) -> Option<Self> {
+        link_of(store).map(|link| Self { link })
+    }
+
     pub(super) fn read(&self) -> Option<Written> {
         let text = fs::read_link(&self.link).ok()?;
         let mut numbers = text.to_str()?.split('-').map(|number| number.parse::<u64>().ok());
-        let (marker, commits, started) = (numbers.next()??, numbers.next()??, numbers.next()??);
-        (started.abs_diff(self.started) <= STARTED_SLACK).then_some(Written { marker, commits })
+        Some(Written { marker: numbers.next()??, commits: numbers.next()??, started: numbers.next()?? })
     }
 
     /// Call this after a commit, and before anybody hears of that commit.
-    pub(super) fn write(&self, Written { marker, commits }: Written) {
-        if replace_link(&self.link, &format!("{marker}-{commits}-{}", self.started)).is_err() {
+    pub(super) fn write(&self, Written { marker, commits, started }: Written) {
+        if replace_link(&self.link, &format!("{marker}-{commits}-{started}")).is_err() {
             // An old memo would vouch for an old store.
             self.forget();
         }
@@ -69,7 +78,8 @@ fn started() -> Option<u64> {
 fn link_of(store: &Path) -> Option<PathBuf> {
     use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
     let user = fs::metadata("/proc/self").ok()?.uid();
-    let folder = PathBuf::from(format!("/dev/shm/crdt-sync-{user}"));
+    let memory = std::env::var_os("CRDT_SYNC_MEMOS").unwrap_or_else(|| "/dev/shm".into());
+    let folder = Path::new(&memory).join(format!("crdt-sync-{user}"));
     let _ = fs::DirBuilder::new().mode(0o700).create(&folder);
     // Any user could have made a folder of that name.
     fs::symlink_metadata(&folder)
@@ -138,8 +148,10 @@ mod tests {
             memo.write(written);
             assert_eq!(is_trusted(&path), trusted, "{story}");
         }
-        Memo { started: memo.started - 60, link: memo.link.clone() }.write(third);
+        memo.write(Written { started: third.started - 60, ..third });
         assert!(!is_trusted(&path), "a virtual machine was put back with its memory");
+        memo.write(Written { started: third.started - 60, commits: third.commits + 2, ..third });
+        assert_eq!(RedbStorage::open(&path).unwrap().load().unwrap().commits_missing, 2, "no clock hides a roll-back");
         memo.forget();
         assert!(!is_trusted(&path), "it is opened in a new container");
     }
