@@ -146,7 +146,8 @@ pub enum NodeError {
     /// kept or lost.
     StoreFailed(String),
     /// The store has written nothing for [`store_stalled_after`](crate::Timing::store_stalled_after), so the call has stopped
-    /// waiting for it. An edit or a commit of that call may still take effect. The node recovers when the store does.
+    /// waiting for it. If the call has made an edit, that edit stands: do not make it again. The node refuses further edits
+    /// as [`Busy`](EditError::Busy) until the store answers.
     StoreStalled,
     /// The node is closed.
     Closed,

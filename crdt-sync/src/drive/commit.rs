@@ -134,7 +134,7 @@ impl<S: Data> Node<S> {
     ///
     /// The closure sees the data with every commit that was answered before. It may run several times, so it must have no
     /// other effect. If it returns an error, nothing changes. The result is there when the commit is on the disks of most
-    /// [voters](crate::Config::voters), and on that of this node.
+    /// [voters](crate::Config::voters), and on that of this node unless it is [stalled](NodeError::StoreStalled).
     ///
     /// This protects data that is written by commits alone. An [`edit`](Self::edit) waits for nobody, so what edits write may
     /// change at the same time. Declare the data as [`Red`](crdt_core::Red), and such edits are refused.
@@ -190,7 +190,7 @@ impl<S: Data> Node<S> {
                 calls.expect(call)
             });
             match followed.map_err(CommitError::Node)?.outcome().await {
-                Outcome::Committed(_) => core.show().await.map(|()| true).map_err(CommitError::Node),
+                Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
                 Outcome::Passed | Outcome::NoMajority { .. } => Ok(false),
                 Outcome::Closed => Err(CommitError::Node(core.end())),
                 _ => Err(CommitError::Unknown { call: commit }),
@@ -210,7 +210,7 @@ impl<S: Data> Session<S> {
         f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
     ) -> Later<'a, Result<R, CommitError<E>>> {
         let by = self.node.core.now().steady + within;
-        Later::new(async move {
+        later_in_span!("commit", [], async move {
             let (core, inner) = (&self.node.core, &mut self.inner);
             let arrived = core.ask(|replica, calls, now| {
                 let mut need = inner.needs_to_read();
@@ -242,6 +242,15 @@ impl<S: Data> Core<S> {
     async fn show(&self) -> Result<(), NodeError> {
         let ticket = self.ask(|replica, _, _| replica.shown_with())?;
         self.reach(ticket).await
+    }
+
+    /// The same after a commit. Most voters have it on disk, so it stands although this disk hangs. An error would make
+    /// its caller commit once more.
+    async fn show_commit(&self) -> Result<(), NodeError> {
+        match self.show().await {
+            Err(NodeError::StoreStalled) => Ok(()),
+            shown => shown,
+        }
     }
 
     /// Whether most voters are linked.
@@ -299,7 +308,7 @@ async fn decide<S: Data, R, E>(
         };
         match answering.outcome().await {
             Outcome::Committed(own) => {
-                core.show().await.map_err(CommitError::Node)?;
+                core.show_commit().await.map_err(CommitError::Node)?;
                 return Ok((value, Some(own)));
             }
             Outcome::Passed => (times, is_up_to_date) = (times + 1, false),

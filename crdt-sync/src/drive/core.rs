@@ -425,6 +425,10 @@ impl<S: Data> Core<S> {
             if machine.closed {
                 return Ok(Err(NodeError::Closed));
             }
+            // Whoever tries again after an error would else make the same edit many times.
+            if self.durable.read(|durable| durable.is_stalled) {
+                return Ok(Err(NodeError::Refused(EditError::Busy)));
+            }
             let returned = Cell::new(false);
             let edit = || f(&mut machine.replica, now, &returned).map_err(NodeError::Refused);
             let outcome = catch_unwind(AssertUnwindSafe(edit));

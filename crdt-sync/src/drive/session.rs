@@ -141,7 +141,7 @@ impl<S: Data> Session<S> {
     }
 }
 
-/// An edit of a session was not made. Nothing has changed.
+/// An edit of a session has failed. Nothing has changed, unless the store has failed or stalled.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum WriteError {

@@ -227,11 +227,11 @@ fn calls_show_nothing_and_end_while_the_disk_hangs_and_work_again_afterwards() {
     let found = node.until(SOON, |set| set.iter().next().cloned()).wait();
     assert!(matches!(found, Err(ReadError::Node(NodeError::StoreStalled))), "{found:?}");
     let edited = session.edit(SOON, |set| set.insert("tea")).wait();
-    assert!(matches!(edited, Err(WriteError::Node(NodeError::StoreStalled))), "{edited:?}");
+    assert!(matches!(edited, Err(WriteError::Node(NodeError::Refused(crdt_sync::EditError::Busy)))), "{edited:?}");
     assert!(matches!(session.token().wait(), Err(NodeError::StoreStalled)));
 
     drop(go_on);
-    node.edit(|set| set.insert("jam")).wait().unwrap();
+    super::soon(|| node.read_at(Level::eventual(), SOON, |_| ()).wait().is_ok());
     assert!(session.edit(LONG, |set| set.insert("rice")).wait().unwrap());
-    assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 4);
+    assert_eq!(session.read(Level::eventual(), LONG, |set| set.len()).wait().unwrap().value, 2);
 }
