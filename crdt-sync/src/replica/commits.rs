@@ -460,6 +460,10 @@ impl<S: DotStore> Replica<S> {
 
     fn conclude(&mut self, proposal: &Proposal<S>, fate: Fate, now: Now) {
         let proposals = &mut self.order.proposals;
+        // Whoever was asked last has done its work, although its answer may be lost.
+        if let (Fate::Chosen, Some((link, _))) = (fate, proposal.last_told) {
+            proposals.unanswered.remove(&link);
+        }
         match proposal.origin {
             Origin::Here { waiting: Some(call), .. } => self.answer_commit(call, fate, proposal.record.own, now),
             Origin::Here { name, waiting: None } => {
