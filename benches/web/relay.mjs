@@ -101,10 +101,11 @@ if (role === "others") {
   let messages = 0;
   // What nobody takes in can't be counted: it is measured for as long.
   if (bare) client.socket().onmessage = () => messages++;
-  const start = process.cpuUsage();
-  await (bare ? sleep((length - WARM_SECONDS) * 1_000) : arrived(upTo(length)));
+  const [before, start] = [client.count(), process.cpuUsage()];
+  // It sleeps meanwhile: to look at the count again and again would be measured, too.
+  await sleep((length - WARM_SECONDS) * 1_000);
   const { user, system } = process.cpuUsage(start);
-  const edits = upTo(length) - upTo(WARM_SECONDS);
+  const edits = (bare ? upTo(length) : client.count()) - before;
   const among = bare ? `, in ${messages} messages` : "";
   console.log(`${name}: ${((user + system) / edits).toFixed(1)} µs of processor for each of ${edits} edits that arrived${among}`);
   process.exit();

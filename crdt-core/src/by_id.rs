@@ -8,8 +8,8 @@ use smallvec::SmallVec;
 use crate::ReplicaId;
 use crate::sort::Sort as _;
 
-/// Up to this many rows a scan beats a hash table.
-const SCANNED_ROWS_MAX: usize = 8;
+/// Up to this many rows a scan beats a hash table. WebAssembly has no wide multiplication, so the hash costs more there.
+const SCANNED_ROWS_MAX: usize = if cfg!(crdt_small) { 32 } else { 8 };
 
 /// One row per replica. One row needs no allocation; a few are scanned; many are found by a keyed hash, since ids
 /// come from outside and may be chosen to collide.

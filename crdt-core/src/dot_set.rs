@@ -191,6 +191,12 @@ impl DotSet {
         self.rows().map(|(replica, runs)| (replica, runs.prefix())).collect()
     }
 
+    /// Returns the highest counter of any dot in the set, or 0 if there are none.
+    #[must_use]
+    pub fn highest(&self) -> u64 {
+        self.rows.iter().fold(0, |highest, (_, runs)| highest.max(runs.last().unwrap_or(0)))
+    }
+
     /// Returns the highest counter of a replica's dots in the set, or 0 if there are none.
     #[must_use]
     pub fn last(&self, replica: ReplicaId) -> u64 {

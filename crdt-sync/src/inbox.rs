@@ -40,7 +40,7 @@ pub(crate) fn missing_cause<S: DotStore>(record: &Record<S>, received: &DotSet, 
         }
     }
     match mode {
-        Mode::Causal => record.after.difference(received).iter().next(),
+        Mode::Causal if !record.after.is_subset(received) => record.after.difference(received).iter().next(),
         _ => None,
     }
 }

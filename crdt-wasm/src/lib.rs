@@ -10,6 +10,8 @@ mod edit;
 mod events;
 mod handle;
 mod health;
+#[cfg(target_arch = "wasm32")]
+mod memory;
 mod merge;
 mod read;
 mod replica;
@@ -19,8 +21,3 @@ mod table;
 mod window;
 
 pub use seam::*;
-
-/// Four kilobytes smaller than the standard one.
-#[cfg(target_arch = "wasm32")]
-#[global_allocator]
-static ALLOCATOR: talc::wasm::WasmDynamicTalc = talc::wasm::new_wasm_dynamic_allocator();

@@ -34,7 +34,7 @@ impl<S: DotStore> Delta<S> {
     /// `own`.
     pub fn read_from(own: DotSet, from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
         let retired = from.few_dots()?;
-        if !own.intersection(&retired).is_empty() {
+        if !own.is_disjoint(&retired) {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
         let (entries, live) = match first_of(&own) {
@@ -58,7 +58,7 @@ impl<S: DotStore> Delta<S> {
 }
 
 fn first_of(own: &DotSet) -> Option<Dot> {
-    own.runs().next().and_then(|(replica, first, _)| Dot::new(replica, first))
+    own.only_run().or_else(|| own.runs().next()).and_then(|(replica, first, _)| Dot::new(replica, first))
 }
 
 impl<S: DotStore> Entries<S> {

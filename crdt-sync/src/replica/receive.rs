@@ -114,6 +114,9 @@ impl<S: DotStore> Replica<S> {
     /// Refuses counters absurdly far above all that is known of their replicas: one forged dot must not end an id's
     /// life.
     pub(super) fn check_jump(&self, dots: &DotSet) -> Result<(), FrameError> {
+        if dots.highest() <= self.config.limits.counter_jump_max {
+            return Ok(());
+        }
         dots.runs().try_for_each(|(replica, _, last)| self.check_last(replica, last))
     }
 
