@@ -6,7 +6,10 @@ use crdt_core::{Dot, DotSet, DotStore, Moves, ReplicaId};
 
 use super::{Held, Moved, Pending, Replica};
 use crate::repair::LogIndex;
-use crate::{Durability, Event, LogRecord, Message, Now, Own, Payload, PeerId, Persist, Record, Ticket};
+use crate::{
+    Answer, Durability, Event, LinkKind, LogRecord, Message, Now, Own, Payload, PeerId, Persist, Record, SlotMessage,
+    Ticket, Verdict,
+};
 
 /// How far ahead of the clock the stored bound on timestamps is set, so that it is seldom written.
 const TIME_AHEAD_MS: u64 = 10_000;
@@ -263,11 +266,19 @@ impl<S: DotStore> Replica<S> {
             self.ready.push_back((to, message));
             return;
         }
-        // Questions in datagrams are repeated until they are answered, so they would pile up behind a slow disk.
-        let is_repeated = matches!(message, Message::Ask(_) | Message::Answer(_) | Message::Slot(_));
-        let is_full = peer.held > self.config.limits.link_bytes_max + QUESTIONS_BYTES_MAX;
-        if is_full && is_repeated && peer.kind == crate::LinkKind::Datagram {
-            return;
+        // Questions come again until they are answered, so they and their answers would pile up behind a slow disk.
+        if peer.held > self.config.limits.link_bytes_max + QUESTIONS_BYTES_MAX {
+            match message {
+                Message::Answer(answer) if !answer.frontier.is_empty() => {
+                    let busy = Answer { verdict: Verdict::Busy, frontier: DotSet::new(), ..answer };
+                    return self.send(to, Message::Answer(busy));
+                }
+                // These are sent only once on a stream.
+                Message::Ask(_) | Message::Slot(SlotMessage::Propose { .. } | SlotMessage::Proposed { .. })
+                    if peer.kind == LinkKind::Stream => {}
+                Message::Ask(_) | Message::Slot(_) => return,
+                _ => {}
+            }
         }
         let len = len_of(&message, &self.log);
         peer.held += len;
