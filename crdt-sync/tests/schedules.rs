@@ -55,6 +55,19 @@ fn sessions_keep_their_promises_while_they_roam() {
     assert!(runs < 1_000 || moves.min(waits).min(refusals).min(disk_waits) >= runs / 10, "the runs met too little");
 }
 
+/// Each of these broke a promise once, among hundreds of thousands that did not.
+#[test]
+fn rare_schedules_stay_green() {
+    for (seed, story) in [
+        (19_622, "a copy of a datagram won the slot for a proposal that was said to be dropped"),
+        (326_489, "the questions of a minute arrived at once, and their answers piled up behind the disk"),
+        (402_270, "a push overtook the change of its sender's id, and passed for durable there"),
+    ] {
+        let outcome = run::<Household>(&Schedule::draw(seed, &Plan::from_environment(1)));
+        outcome.unwrap_or_else(|violation| panic!("{story}: {violation}"));
+    }
+}
+
 #[test]
 fn the_same_schedule_puts_out_the_same_bytes() {
     let plan = Plan::from_environment(0);

@@ -172,8 +172,11 @@ impl<S: DotStore> Replica<S> {
         // One that lends its counters on trust shows its own records before they are on its disk.
         let leases = self.peers.get(&from).and_then(|peer| peer.open.as_ref());
         let leases = leases.filter(|open| open.features & Open::LEASES != 0).map(|open| open.replica);
+        // A datagram may be from before or after it took another id, so there any record may be its own.
+        let is_ordered = self.peers.get(&from).is_some_and(|peer| peer.kind == LinkKind::Stream);
+        let is_on_its_disk = |own: &crate::Own| leases.is_none_or(|leaser| is_ordered && leaser != own.replica);
         let mut shown = DotSet::new();
-        for own in records.iter().map(|record| record.own).filter(|own| leases != Some(own.replica)) {
+        for own in records.iter().map(|record| record.own).filter(is_on_its_disk) {
             shown.insert_run(own.replica, own.first, own.last);
         }
         self.note_peer_has(from, &shown, now);
