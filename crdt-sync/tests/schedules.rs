@@ -62,6 +62,7 @@ fn rare_schedules_stay_green() {
         (19_622, "a copy of a datagram won the slot for a proposal that was said to be dropped"),
         (326_489, "the questions of a minute arrived at once, and their answers piled up behind the disk"),
         (402_270, "a push overtook the change of its sender's id, and passed for durable there"),
+        (574_554, "a rescued store proposed a commit although it lacked an earlier one"),
     ] {
         let outcome = run::<Household>(&Schedule::draw(seed, &Plan::from_environment(1)));
         outcome.unwrap_or_else(|violation| panic!("{story}: {violation}"));

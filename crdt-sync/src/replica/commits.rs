@@ -217,6 +217,10 @@ impl<S: DotStore> Replica<S> {
         if self.config.voters.is_none() || self.config.mode != Mode::Causal {
             return Err(EditError::NoOrder);
         }
+        // A rescued store may have a commit without the ones before it, and a closure has to see them all.
+        if !self.slots_to(self.slot()).is_subset(&self.received) {
+            return Err(EditError::Busy);
+        }
         // It comes after all that is here, which others have to have before they accept it.
         self.commit(now);
         let limits = &self.config.limits;

@@ -40,6 +40,9 @@ impl RedbStorage {
     /// peer loses them. Data that only this store had is lost if it was in the damaged part. The replica takes a fresh
     /// id.
     ///
+    /// Until it has synced with a peer, the replica holds edits without their causes. Let it sync before it serves sessions,
+    /// reads at a level, or commits.
+    ///
     /// # Errors
     /// If the store is open, the file is not a store, or the new store can't be written. The damaged file keeps its
     /// name.
