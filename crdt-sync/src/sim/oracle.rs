@@ -299,7 +299,7 @@ impl<S: Enrolled> Oracle<S> {
         }
         if unseen {
             let nodes = &self.nodes[node];
-            for dot in nodes.received.difference(durable).iter() {
+            for dot in nodes.received.difference(durable).iter().filter(|dot| nodes.ids.contains(&dot.replica())) {
                 if self.names.get(&dot) == Some(&Named::Roster) && !self.safe.contains(dot) {
                     self.names.remove(&dot);
                     self.records.remove(&dot);
