@@ -1,6 +1,7 @@
 //! The native side of the market stall: what a replica in a terminal does with what it is told.
 
 use crdt_examples::market::goods::{Stall, first_morning};
+use crdt_examples::market::pair::Pair;
 use crdt_examples::market::{site, terminal};
 use crdt_examples::scratch::Scratch;
 use crdt_sync::drive::Node;
@@ -59,9 +60,11 @@ fn what_is_no_edit_is_refused_and_changes_nothing() {
     assert!(paint.starts_with("no: say one of") && what.starts_with("no: say one of"));
 }
 
-#[test]
-fn a_page_that_was_not_built_is_named() {
+#[tokio::test(flavor = "multi_thread")]
+async fn a_page_that_was_not_built_is_named() {
     let folder = Scratch::new("crdt-no-page").unwrap();
-    let error = site::site(folder.path(), "127.0.0.1:1", "stall", &[], Vec::new()).unwrap_err();
+    let pair = Pair::start(folder.path(), [127, 0, 0, 1].into(), "board".to_owned()).await.unwrap();
+    let error = site::site(folder.path(), "127.0.0.1:1", "stall", &[], Vec::new(), &pair).unwrap_err();
+    pair.close().await.unwrap();
     assert!(error.to_string().contains("index.html"), "{error}");
 }
