@@ -9,7 +9,7 @@ use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, surv
 use crdt_sync::{Durability, Mode};
 
 /// Of these, most are of a struct with something of everything.
-const RUNS: u64 = 10_000;
+const RUNS: u64 = 20_000;
 
 /// A seed from here on is one of a set alone.
 const OF_SETS: u64 = 1 << 63;
@@ -49,7 +49,7 @@ fn roaming(profile: &mut Profile) {
 
 #[test]
 fn sessions_keep_their_promises_while_they_roam() {
-    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS) };
+    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS / 2) };
     let Tally { runs, moves, waits, refusals, disk_waits, .. } = check::<Household>(&plan);
     eprintln!("{runs} runs: {moves} moves, {waits} waits, {refusals} refusals, {disk_waits} waits for the disk");
     assert!(runs < 1_000 || moves.min(waits).min(refusals).min(disk_waits) >= runs / 10, "the runs met too little");
