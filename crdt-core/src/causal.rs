@@ -314,8 +314,8 @@ impl<S: DotStore> Causal<S> {
     ///
     /// Reads each place that the delta touches once before and once after the merge, however many entries are there.
     pub fn merge_changes(&mut self, delta: &Delta<S>) -> Vec<Change> {
-        // Not by path alone: a document may hold stores of two kinds under one name.
-        let mut places = BTreeMap::<(Path, Kind), Touched<S>>::new();
+        // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
+        let mut places = BTreeMap::<(Path, Kind, Vec<Kind>), Touched<S>>::new();
         self.for_each_touched(delta, |turn, entry, path| {
             let touch = |item| {
                 let (_, before) = self.look(entry, item);
@@ -323,18 +323,22 @@ impl<S: DotStore> Causal<S> {
                 let entry = entry.clone();
                 Touched { entry, item, is_arranged: false, before, coming, going, gone: Vec::new() }
             };
+            let mut kinds = Vec::new();
+            S::kinds_of(entry, &mut kinds);
+            let mut lists = (0..kinds.len()).filter(|store| kinds[*store] == Kind::List);
             // An edit in an item may bring the item back, or be the last that was left of it.
             for item in (0..path.len()).filter(|step| matches!(path[*step], Step::Item { .. })) {
-                places.entry((path[..=item].to_vec(), Kind::List)).or_insert_with(|| touch(Some(item)));
+                let around = kinds[..lists.next().unwrap_or(0)].to_vec();
+                places.entry((path[..=item].to_vec(), Kind::List, around)).or_insert_with(|| touch(Some(item)));
             }
-            let kind = S::kind_of(entry);
+            let kind = kinds.pop().unwrap_or(S::KIND);
             if kind == Kind::List {
-                if let Some(item) = places.get_mut(&(path, kind)) {
+                if let Some(item) = places.get_mut(&(path, kind, kinds)) {
                     item.is_arranged = true;
                 }
                 return;
             }
-            let touched = places.entry((path, kind)).or_insert_with(|| touch(None));
+            let touched = places.entry((path, kind, kinds)).or_insert_with(|| touch(None));
             if kind == Kind::Text {
                 match turn {
                     Turn::Comes(dots) => touched.coming.insert_dots(dots),

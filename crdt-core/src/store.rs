@@ -68,9 +68,10 @@ pub trait DotStore: Default + Clone + 'static {
         here
     }
 
-    /// Returns the kind of the innermost store that contains the entry. Together with the path it identifies one place.
-    fn kind_of(_entry: &Self::Entry) -> Kind {
-        Self::KIND
+    /// Adds the kind of each store that contains the entry, from this store to the innermost one. Together with the path
+    /// they identify one place.
+    fn kinds_of(_entry: &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
     }
 
     /// Estimates how many bytes an entry takes with its dot and its path, without encoding it.
@@ -183,8 +184,10 @@ macro_rules! store_around {
             self.$field.graft_from(dots, &from.$field, place)
         }
 
-        fn kind_of(entry: &Self::Entry) -> $crate::Kind {
-            <$inner as $crate::DotStore>::kind_of(entry)
+        fn kinds_of(entry: &Self::Entry, kinds: &mut ::alloc::vec::Vec<$crate::Kind>) {
+            let own = kinds.len();
+            <$inner as $crate::DotStore>::kinds_of(entry, kinds);
+            kinds[own] = <Self as $crate::DotStore>::KIND;
         }
 
         #[inline]

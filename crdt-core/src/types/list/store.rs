@@ -99,8 +99,11 @@ impl<M: Removable> DotStore for Items<M> {
         (here, ItemPlace::Data(data))
     }
 
-    fn kind_of(entry: &Self::Entry) -> Kind {
-        if let What::Data(data) = &entry.what { M::kind_of(data) } else { Self::KIND }
+    fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
+        if let What::Data(data) = &entry.what {
+            M::kinds_of(data, kinds);
+        }
     }
 
     fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {

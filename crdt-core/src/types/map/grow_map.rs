@@ -167,8 +167,9 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         (slot, self.values.at_mut(slot).graft_from(dots, value, place))
     }
 
-    fn kind_of((_, entry): &Self::Entry) -> Kind {
-        V::kind_of(entry)
+    fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
+        V::kinds_of(entry, kinds);
     }
 
     #[inline]

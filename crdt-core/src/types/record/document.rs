@@ -212,8 +212,9 @@ impl<K: Name> DotStore for Nodes<K> {
         (slot, self.nodes.at_mut(slot).graft_from(dots, node, place))
     }
 
-    fn kind_of((_, entry): &Self::Entry) -> Kind {
-        entry.innermost()
+    fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
+        entry.kinds(kinds);
     }
 
     #[inline]

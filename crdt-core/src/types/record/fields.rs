@@ -202,10 +202,13 @@ macro_rules! fields {
                     }
                 }
 
-                fn kind_of(entry: &Entry) -> $crate::Kind {
+                fn kinds_of(entry: &Entry, kinds: &mut $crate::codec::StoreVec<$crate::Kind>) {
                     match entry {
-                        $(Entry::$field(entry) => <$store as $crate::DotStore>::kind_of(entry),)*
-                        Entry::__unknown(entry) => <$crate::Document as $crate::DotStore>::kind_of(entry),
+                        $(Entry::$field(entry) => {
+                            kinds.push($crate::Kind::Record);
+                            <$store as $crate::DotStore>::kinds_of(entry, kinds);
+                        })*
+                        Entry::__unknown(entry) => <$crate::Document as $crate::DotStore>::kinds_of(entry, kinds),
                     }
                 }
 

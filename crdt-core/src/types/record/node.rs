@@ -71,10 +71,10 @@ macro_rules! nodes {
                 }
             }
 
-            /// The kind of the store that it lies in, however deep.
-            pub(super) fn innermost(&self) -> Kind {
+            /// Adds the kind of each store that contains this entry.
+            pub(super) fn kinds(&self, kinds: &mut Vec<Kind>) {
                 match self {
-                    $(NodeEntry::$kind(entry) => <$store as DotStore>::kind_of(entry),)+
+                    $(NodeEntry::$kind(entry) => <$store as DotStore>::kinds_of(entry, kinds),)+
                 }
             }
 
@@ -278,8 +278,8 @@ impl<S: DotStore> DotStore for Box<S> {
         Box::new((**self).graft_from(dots, from, place))
     }
 
-    fn kind_of(entry: &Self::Entry) -> Kind {
-        S::kind_of(entry)
+    fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
+        S::kinds_of(entry, kinds);
     }
 
     fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {

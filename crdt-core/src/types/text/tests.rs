@@ -349,3 +349,17 @@ fn a_letter_that_moves_to_another_text_is_told_in_both() {
         assert_eq!(told, read(state));
     }
 }
+
+/// Replicas may disagree about the kind of a map. Both maps then exist, and their contents have the same paths.
+#[test]
+fn texts_with_one_path_in_two_kinds_of_map_change_apart() {
+    let mut writer = Writer::new(ReplicaId::from_u128(1));
+    let (delta, ()) = Causal::<crate::Document>::new().edit(&mut writer, |document| {
+        document.map("a").text(1).push("abc");
+        document.grow_map("a").text(1).push("xy");
+    });
+    let changes = Causal::<crate::Document>::new().merge_changes(&delta);
+    let mut texts: Vec<_> = changes.iter().map(|change| apply(&change.splices, "")).collect();
+    texts.sort();
+    assert_eq!(texts, ["abc", "xy"]);
+}
