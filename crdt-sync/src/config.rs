@@ -325,14 +325,13 @@ pub struct Limits {
     pub repairs_max: usize,
     /// Bytes of entries that one side prepares for one repair. A later repair sends the rest. Default: 32 MiB.
     ///
-    /// That works only while the dots of the entries that were sent form at most 8,192 runs. If many entries were removed or
-    /// overwritten between them, a larger state fails with [`Event::TooLarge`](crate::Event::TooLarge). Then raise this limit at
-    /// the sender.
+    /// That works while one frame can list the dots of the entries: at most 8,192 runs, or about 400 in a datagram. If more
+    /// entries were removed or overwritten between them, one repair sends them all, up to
+    /// [`staged_bytes_max`](Self::staged_bytes_max). Such a repair starts again if it loses a frame.
     pub part_bytes_max: usize,
     /// Bytes of entries that are kept in memory until a repair ends, and bytes of one parcel. Default: 64 MiB.
     ///
-    /// This bounds the state that a new replica can receive. If it lacks more than this limit and
-    /// [`part_bytes_max`](Self::part_bytes_max) together, the repair fails with
+    /// This bounds the state that a new replica can receive. If it lacks more, the repair may fail with
     /// [`Event::TooLarge`](crate::Event::TooLarge). Entries count with their size on the network, or with a quarter of
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
@@ -359,6 +358,13 @@ pub struct Limits {
     pub skew_ms_max: u64,
     /// Bad frames on one link after which it is closed. Default: 3.
     pub strikes_max: u32,
+}
+
+impl Limits {
+    /// The most bytes of entries that one repair sends.
+    pub(crate) fn repair_bytes_max(&self) -> usize {
+        self.part_bytes_max.max(self.staged_bytes_max)
+    }
 }
 
 impl Default for Limits {

@@ -60,8 +60,7 @@ pub enum Event {
     /// limit allows, here or at the peer. The usual cause is a large state that a new replica has to receive.
     ///
     /// Nothing has changed. New edits are still pushed. Repairs are tried again after ten minutes, or on another link.
-    /// To solve the problem, raise that limit at the replica that receives the data, and
-    /// [`part_bytes_max`](crate::Limits::part_bytes_max) at the one that sends it.
+    /// To solve the problem, raise that limit at both replicas.
     ///
     /// It is also reported, once for each link, if a single entry does not fit a frame of that link. Later edits wait for that
     /// entry, so connect the replicas by a [stream](crate::LinkKind::Stream).

@@ -65,6 +65,9 @@ pub enum LinkKind {
     /// Each entry must fit one [datagram](crate::Limits::datagram_bytes_max), with its keys. A larger one holds up all later edits
     /// on this link, and [`Event::TooLarge`](crate::Event::TooLarge) reports it.
     ///
+    /// A repair that loses a frame is repeated for what is missing. That works for up to about 400 runs of dots; the rest has to
+    /// arrive without a loss. So give a new replica a large state over a stream.
+    ///
     /// A frame does not name its sender. So if another replica takes over an address, a late frame can make peers believe that
     /// it has stored edits which it lacks. QUIC and DTLS drop such frames. With plain UDP, leave the address unused until no
     /// frame can be on its way any more.

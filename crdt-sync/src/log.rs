@@ -38,6 +38,10 @@ impl<S: DotStore> LogIndex for Log<S> {
     fn bytes_of(&self, dots: &DotSet) -> usize {
         self.touching(dots).map(|(_, item)| item.len).sum()
     }
+
+    fn largest_of(&self, dots: &DotSet) -> usize {
+        self.touching(dots).map(|(_, item)| item.len).max().unwrap_or(0)
+    }
 }
 
 /// What the log has of some dots.

@@ -21,6 +21,7 @@
 
 pub(crate) mod carried;
 mod exchange;
+mod fit;
 mod frontier;
 mod leg;
 mod link;
@@ -51,6 +52,9 @@ pub trait LogIndex {
 
     /// The size of the records that these dots lie in, in bytes.
     fn bytes_of(&self, dots: &DotSet) -> usize;
+
+    /// The size of the largest of these records, in bytes.
+    fn largest_of(&self, dots: &DotSet) -> usize;
 }
 
 /// The replica, as a repair sees it at one moment. The open record must be closed.

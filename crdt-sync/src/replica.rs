@@ -64,8 +64,8 @@ use crate::rows::Stored;
 use crate::schedule::Draw;
 use crate::sketch::LiveSketch;
 use crate::{
-    Batch, Config, Event, Fetch, FormerId, Message, Own, PeerId, Persist, Record, RepairId, Standing, Stats, Steady,
-    Ticket, Tier,
+    Batch, Config, Event, Fetch, FormerId, LinkKind, Message, Own, PeerId, Persist, Record, RepairId, Standing, Stats,
+    Steady, Ticket, Tier,
 };
 
 /// A frame to send.
@@ -430,9 +430,18 @@ impl<S: DotStore> Replica<S> {
             let Ok(frame) = link.writer.try_write(&message) else {
                 self.stats.frames_too_large += 1;
                 link.behind = true;
-                // A repair cannot split a single entry, so each later one fails in the same way.
-                if matches!(message, Message::Entries { .. }) && !core::mem::replace(&mut link.is_too_narrow, true) {
-                    self.events.push_back(Event::TooLarge { peer });
+                match message {
+                    // NotInLog makes the peer open a repair. If one is open already, Have makes it ask again soon.
+                    Message::Push(records) if link.kind != LinkKind::Hint => {
+                        let last: DotSet = records.iter().map(|record| record.own.last_dot()).collect();
+                        self.ready.push_front((peer, Message::Have(last.intersection(&self.disk.received))));
+                        self.ready.push_front((peer, Message::NotInLog(last)));
+                    }
+                    // A repair cannot split a single entry, so each later one fails in the same way.
+                    Message::Entries { .. } if !core::mem::replace(&mut link.is_too_narrow, true) => {
+                        self.events.push_back(Event::TooLarge { peer });
+                    }
+                    _ => {}
                 }
                 continue;
             };

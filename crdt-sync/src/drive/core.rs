@@ -155,7 +155,7 @@ impl<S: Data> Core<S> {
                 let Some(link) = machine.links.get(&transmit.peer) else { continue };
                 // Twice what the machine allows itself, beside what one repair may send at once: it keeps below that
                 // for every peer that reads.
-                let waits_max = 2 * self.limits.link_bytes_max + self.limits.part_bytes_max;
+                let waits_max = 2 * self.limits.link_bytes_max + self.limits.repair_bytes_max();
                 let waits = link.push(transmit.frame, waits_max);
                 machine.replica.set_backlog(transmit.peer, waits);
             }

@@ -59,7 +59,7 @@ pub(super) fn choose<S: DotStore>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choi
     #[cfg(any(test, feature = "sim"))]
     if let Some(plan) = view.config.plan
         && rank(*least) <= rank(plan)
-        && (plan != Plan::Log || view.log.holds(&view.received.difference(&theirs.received)))
+        && (plan != Plan::Log || view.can_push(&view.received.difference(&theirs.received)))
         && (rank(plan) != rank(Plan::Sketch) || alphabet.is_some())
     {
         return done(plan);
@@ -109,7 +109,7 @@ fn rank(plan: Plan) -> u8 {
 fn serves_log<S: DotStore>(theirs: &Theirs, entries: u64, retired: u64, bitmap: u64, view: &View<'_, S>) -> bool {
     let missing = told::received_of(view).difference(&theirs.received);
     missing.is_empty()
-        || view.log.holds(&missing)
+        || view.can_push(&missing)
             && view.log.bytes_of(&missing) as u64
                 <= entries + SKETCH_BYTES_PER_DOT.saturating_mul(missing.len().max(retired)).min(bitmap)
 }

@@ -31,17 +31,21 @@ impl<S: DotStore> Sender<'_, S> {
         self.out.push(RepairAction::Send(self.peer, message));
     }
 
-    /// Sends the entries under these dots, which must be live; false if they are more than one repair may copy.
-    pub(super) fn entries(&mut self, dots: &DotSet, view: &View<'_, S>) -> bool {
-        self.entries_within(dots, view.config.limits.part_bytes_max, view)
+    /// Sends the entries under these dots, which must be live, except those that the peer has `kept`. Returns false if they are
+    /// more than one repair may copy.
+    pub(super) fn entries(&mut self, dots: &DotSet, kept: &DotSet, view: &View<'_, S>) -> bool {
+        let limits = &view.config.limits;
+        // The next repair goes on where this one stops only if the peer can list what it got.
+        let bytes_max = if view.can_list(dots) { limits.part_bytes_max } else { limits.repair_bytes_max() };
+        self.entries_within(&dots.difference(kept), bytes_max, view)
     }
 
-    /// The same with a bound of its own.
+    /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
         let mut index = 0;
         let mut bytes = 0;
         for batch in batches(dots) {
-            for (part, len) in parts(view.state.restrict(&batch), room(view)) {
+            for (part, len) in parts(view.state.restrict(&batch), view.room()) {
                 bytes += len;
                 if bytes > bytes_max && index > 0 {
                     return false;
@@ -54,7 +58,7 @@ impl<S: DotStore> Sender<'_, S> {
     }
 
     pub(super) fn cells(&mut self, from: usize, cells: &[Cell], wide: bool, view: &View<'_, S>) {
-        let per_frame = (room(view) / cell_bytes(wide)).max(1);
+        let per_frame = (view.room() / cell_bytes(wide)).max(1);
         for (at, part) in cells.chunks(per_frame).enumerate() {
             let from = u32::try_from(from + at * per_frame).unwrap_or(u32::MAX);
             self.send(Message::Cells { repair: self.repair, from, cells: part.to_vec() });
@@ -63,7 +67,7 @@ impl<S: DotStore> Sender<'_, S> {
 
     pub(super) fn live_set(&mut self, live: &DotSet, view: &View<'_, S>) {
         // A run is at most some 20 bytes; an empty set is said, too.
-        let per_part = (room(view) / 20).clamp(1, RUNS_PER_PART);
+        let per_part = (view.room() / 20).clamp(1, RUNS_PER_PART);
         let runs: Vec<_> = live.runs().collect();
         let parts = runs.chunks(per_part).chain(runs.is_empty().then_some(&[][..]));
         for part in parts {
@@ -74,11 +78,6 @@ impl<S: DotStore> Sender<'_, S> {
             self.send(Message::LiveSet { repair: self.repair, live });
         }
     }
-}
-
-/// Bytes of entries or cells that fit a frame beside its head and new ids.
-fn room<S: DotStore>(view: &View<'_, S>) -> usize {
-    view.frame_bytes_max - (view.frame_bytes_max / 4).min(4_096)
 }
 
 /// The same dots in pieces of bounded size.

@@ -6,9 +6,6 @@ use super::{RepairAction, View};
 use crate::Steady;
 use crate::rows::{self, Rows};
 
-/// A summary offers so many runs of staged dots. The peer sends the entries of further ones again.
-pub(super) const STAGED_RUNS_MAX: usize = 8_192;
-
 /// Entries that came in repairs which did not end, from whichever peer: what a dot names never changes, so an entry is
 /// as good from one as from another. They are no part of the state, and nothing is concluded from their absence.
 #[derive(Clone, Debug)]
@@ -65,7 +62,7 @@ impl<S: DotStore> Staged<S> {
         // Also what is in the state: a whole state in several parts needs it again.
         let fresh = entries.restrict(&entries.own().difference(self.dots()));
         if fresh.entry_count() == 0 {
-            return self.dots().run_count() <= STAGED_RUNS_MAX;
+            return view.can_list(self.dots());
         }
         if self.bytes + bytes > view.config.limits.staged_bytes_max {
             return false;

@@ -81,7 +81,7 @@ fn a_paste_of_a_megabyte_passes_small_frames_and_grows_by_less_than_a_hundredth(
     assert!(duo.bytes + CHECK * duo.frames <= 1_010_000);
 }
 
-/// Some of these fit a frame, and some not even a record. Those in between wait for the next regular repair.
+/// Some of these fit a frame, and some not even a record.
 #[test]
 fn s39_a_run_arrives_wherever_frames_cut_it() {
     for len in (180..200).chain([399, 400, 401, 4_095, 4_096, 4_097]) {
@@ -89,7 +89,7 @@ fn s39_a_run_arrives_wherever_frames_cut_it() {
             Notes::linked(|config| (config.limits.frame_bytes_max, config.limits.record_dots_max) = (512, 400));
         duo.splice(1, [(0..0, "[]")]);
         duo.splice(0, [(1..1, &*"aé語🦀".chars().cycle().take(len).collect::<String>())]);
-        duo.settle(if len > 400 { 300 } else { 20_000 });
+        duo.settle(300);
         assert!(duo.kinds.iter().all(|(.., bytes)| *bytes <= 512));
     }
 }

@@ -223,11 +223,11 @@ fn a_large_state_comes_in_pieces() {
     assert!(state > 3 * 4_000 && sent < 2 * state, "{sent} B for a state of {state}");
 }
 
-/// The newcomer could not name all that it had, so the first part came again, and again.
-#[test]
-fn a_large_state_with_many_holes_is_refused_and_does_not_flood_the_link() {
+/// A writer without a log, whose state has 400 kB in 40,000 runs of dots. A part of a repair has 100 kB.
+fn newcomer_to_many_holes(adapt: impl Fn(&mut Limits)) -> Net {
     let mut net = Net::with(2, |_, mut config| {
         (config.limits.part_bytes_max, config.limits.log_bytes_max) = (100_000, 0);
+        adapt(&mut config.limits);
         config
     });
     net.edit(0, |shop| {
@@ -239,17 +239,75 @@ fn a_large_state_with_many_holes_is_refused_and_does_not_flood_the_link() {
     net.pass(100);
     net.link(0, 1);
     net.pass(20_000);
+    net
+}
+
+/// The newcomer could not list all that it had got, so it never got beyond the first part.
+#[test]
+fn a_large_state_with_many_holes_arrives_once() {
+    let net = newcomer_to_many_holes(|_| {});
+    net.assert_equal();
+    let state = net.replicas[0].0.state().encode().len() as u64;
+    let sent = net.replicas[0].0.stats().sent_by(Tier::Repair).bytes;
+    assert!(sent < 2 * state, "{sent} B for a state of {state}");
+}
+
+#[test]
+fn a_state_with_many_holes_above_the_limits_does_not_flood_the_link() {
+    let net = newcomer_to_many_holes(|limits| limits.staged_bytes_max = 200_000);
     assert_eq!(too_large(&net, 1), 1);
     assert!(net.replicas[0].0.stats().sent_by(Tier::Repair).bytes < 1_000_000);
 }
 
-#[test]
-fn an_entry_that_fits_no_frame_of_a_link_is_reported_once() {
+/// Two replicas on a link that takes frames of 4,096 bytes.
+fn narrow_link() -> Net {
     let mut net = Net::with(2, |at, mut config| {
         config.limits.frame_bytes_max = [1 << 20, 4_096][at];
         config
     });
     net.link(0, 1);
+    net
+}
+
+/// It waited for two periodic repairs: the first one tried to push the record again. The second edit is made at any moment of
+/// the repair that brings the first.
+#[test]
+fn edits_that_fit_no_frame_of_a_link_arrive_within_a_second() {
+    let mut net = narrow_link();
+    net.delay_ms = 20;
+    for gap in (0..200).step_by(20) {
+        for wait in [gap, 1_000] {
+            let tag = |number| format!("{number} of {gap} and {wait}: {}", "x".repeat(100));
+            net.edit(0, |shop| (0..50).for_each(|number| _ = shop.tags().insert(tag(number))));
+            net.pass(wait);
+        }
+        assert!(net.replicas[1].0.state() == net.replicas[0].0.state(), "{gap} ms apart");
+    }
+}
+
+/// The finish listed all removals, and did not fit a frame.
+#[test]
+fn scattered_removals_on_both_sides_cross_a_narrow_link_in_one_repair() {
+    let mut net = Net::with(2, |_, mut config| {
+        (config.limits.frame_bytes_max, config.limits.log_bytes_max) = (2_000, 0);
+        config
+    });
+    net.edit(0, |shop| (0..8_000).for_each(|tag| _ = shop.tags().insert(tag.to_string())));
+    net.link(0, 1);
+    net.pass(1_000);
+    net.cut(0, 1);
+    for at in 0..2 {
+        net.edit(at, |shop| (2 * at..8_000).step_by(4).for_each(|tag| _ = shop.tags().remove(&tag.to_string())));
+    }
+    net.pass(100);
+    net.link(0, 1);
+    net.pass(500);
+    assert!(net.replicas[1].0.state() == net.replicas[0].0.state());
+}
+
+#[test]
+fn an_entry_that_fits_no_frame_of_a_link_is_reported_once() {
+    let mut net = narrow_link();
     net.edit(0, |shop| shop.note().write("x".repeat(10_000)));
     net.pass(120_000);
     assert_eq!(too_large(&net, 0), 1);

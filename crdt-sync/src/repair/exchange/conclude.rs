@@ -11,9 +11,6 @@ use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
 use crate::{CancelReason, Message, Plan, RepairTier};
 
-/// Runs of retired dots that are named; of more a set of live dots is sent instead.
-const NAMED_RUNS_MAX: usize = 8_192;
-
 impl<S: DotStore> Exchange<S> {
     /// Draws the conclusions, if all is here.
     pub(super) fn read(&mut self, work: &mut Work<'_, '_, S>) -> Step {
@@ -51,7 +48,7 @@ impl<S: DotStore> Exchange<S> {
         }
         let missing = received.difference(&theirs.received);
         let joined = received.clone();
-        if missing.is_empty() || work.view.log.holds(&missing) {
+        if missing.is_empty() || work.view.can_push(&missing) {
             let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, work);
             finish.since = missing.difference(&self.told.received);
             self.push(missing, finish, work);
@@ -141,7 +138,8 @@ impl<S: DotStore> Exchange<S> {
             return self.keep_own(tier, work);
         }
 
-        if is_long(&retired, NAMED_RUNS_MAX) {
+        // A set of live dots can be sent in parts.
+        if !view.can_list(&retired) {
             self.told = Arc::new(Told::now(view));
             return match self.tell(&theirs, Plan::LiveSet, None, work) {
                 Ok((_, sketched)) => {
@@ -153,7 +151,7 @@ impl<S: DotStore> Exchange<S> {
         }
         let kept = want.intersection(&theirs.staged);
         let mut to = Sender { peer: work.peer, repair: self.id, out: &mut *work.out };
-        if !to.entries(&want.difference(&kept), view) {
+        if !to.entries(&want, &kept, view) {
             return Step::Cancels(CancelReason::Partial);
         }
         let mut finish = self.finish(kept, &want, check, work);
@@ -231,8 +229,4 @@ fn named<S: DotStore>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
     }
     let _ = (told, view);
     gone
-}
-
-fn is_long(dots: &DotSet, runs_max: usize) -> bool {
-    dots.runs().nth(runs_max).is_some()
 }

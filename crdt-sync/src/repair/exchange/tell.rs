@@ -4,7 +4,6 @@ use crdt_core::{DotSet, DotStore};
 
 use super::super::plan::{Sizes, choose};
 use super::super::send::{Sender, Sketched};
-use super::super::stage::STAGED_RUNS_MAX;
 use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
 use crate::sketch::Alphabet;
@@ -39,7 +38,7 @@ impl<S: DotStore> Exchange<S> {
         // What is staged was not proven to be right, so it is not offered where something was wrong.
         let staged = match plan {
             Plan::Whole => DotSet::new(),
-            _ => bounded(work.staged.dots(), STAGED_RUNS_MAX),
+            _ => work.view.listed(work.staged.dots()),
         };
         self.told.summary(self.id, plan, base, knows, staged, work.view)
     }
@@ -89,7 +88,7 @@ impl<S: DotStore> Exchange<S> {
         let kept = all.intersection(&theirs.staged);
         let (salt, peer, repair) = (work.link.salt, work.peer, self.id);
         let mut to = Sender { peer, repair, out: &mut *work.out };
-        if !to.entries(&all.difference(&kept), view) {
+        if !to.entries(&all, &kept, view) {
             return Err(CancelReason::Partial);
         }
         let mut sketched = None;
@@ -145,13 +144,4 @@ pub(super) fn fits_hello(summary: &SummaryOf) -> bool {
     let runs = |dots: &DotSet| dots.runs().take(HELLO_SUMMARY_BYTES_MAX).count();
     let sets = [&summary.received, &summary.ahead, &summary.frontier, &summary.staged];
     sets.into_iter().map(|dots| RUN_BYTES * runs(dots)).sum::<usize>() <= HELLO_SUMMARY_BYTES_MAX
-}
-
-/// The first dots of a set, in a bounded number of runs.
-fn bounded(dots: &DotSet, runs_max: usize) -> DotSet {
-    let mut some = DotSet::new();
-    for (replica, first, last) in dots.runs().take(runs_max) {
-        some.insert_run(replica, first, last);
-    }
-    some
 }

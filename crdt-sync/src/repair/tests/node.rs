@@ -34,6 +34,10 @@ impl LogIndex for Served {
     fn bytes_of(&self, dots: &DotSet) -> usize {
         self.0.values().filter(|own| !own.intersection(dots).is_empty()).count() * 20
     }
+
+    fn largest_of(&self, _: &DotSet) -> usize {
+        20
+    }
 }
 
 pub(super) struct Node<S: DotStore> {

@@ -189,6 +189,8 @@ fn entries_of_a_cut_repair_do_not_travel_again() {
         for n in 0..2_000u64 {
             set.insert(n << 32);
         }
+        // The live dots form 50 runs, and a summary can just list them.
+        (0..2_000u64).step_by(40).for_each(|n| _ = set.remove(&(n << 32)));
     });
     let mut rounds = 0;
     // Each connection lives for ten messages.
