@@ -79,7 +79,16 @@ impl<S: DotStore> Indexed<S> {
         }
     }
 
-    /// The same for entries that only the edit has seen which wrote them.
+    /// Takes out the entries of dots that are all live, at whatever places. This looks up and hashes the run once, not each dot.
+    #[inline]
+    pub(crate) fn take_out_all(&mut self, dots: DotRun) {
+        match dots.len() {
+            1 => self.take_out(dots.first()),
+            _ => self.live.drain(dots, &mut |dots, place| self.store.prune_run(dots, place)),
+        }
+    }
+
+    /// Like [`take_out_run`](Self::take_out_run), for entries that only the edit has seen which wrote them.
     pub(crate) fn take_back(&mut self, dots: DotRun) {
         if let Some(place) = self.live.remove_run(dots) {
             self.store.take_back(dots, &place);

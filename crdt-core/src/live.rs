@@ -511,6 +511,16 @@ impl<P: Place> Live<P> {
         Some(place)
     }
 
+    /// Takes out dots that are all here, and visits their places.
+    pub(crate) fn drain(&mut self, dots: DotRun, visit: Visit<'_, P>) {
+        let replica = dots.first().replica();
+        let Some(pages) = self.rows.get_mut(replica) else { return };
+        pages.within(replica, run_of(dots), visit);
+        pages.remove_run(run_of(dots));
+        self.len -= dots.len() as usize;
+        self.digest = self.digest.wrapping_sub(dots.digest());
+    }
+
     #[inline]
     pub(crate) fn remove(&mut self, dot: Dot) -> Option<P> {
         let place = self.rows.get_mut(dot.replica())?.remove(dot.counter())?;
@@ -591,7 +601,7 @@ impl<P: Place> Live<P> {
         }
     }
 
-    /// The dots that are live here, were seen there, and are no longer live there.
+    /// The dots that are live here, were seen there, and are no longer live there. The dots of a run may lie at several places.
     pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
         let mut retired = Vec::new();
         for (replica, pages) in self.rows.iter() {
@@ -603,8 +613,9 @@ impl<P: Place> Live<P> {
                 // Equal stretches are skipped before anything is computed for them.
                 if live != page.bits {
                     let seen = mask(seen, page.number);
-                    let gone = core::array::from_fn(|word| seen[word] & !live[word]);
-                    visit_bits(replica, page, gone, &mut |dots, _| retired.push(dots));
+                    let gone = core::array::from_fn(|word| page.bits[word] & seen[word] & !live[word]);
+                    let dot = |at: usize| Dot::known(replica, page.number * PAGE + at as u64);
+                    retired.extend(bit_runs(gone).map(|(first, len)| DotRun::known(dot(first), len as u64)));
                 }
             }
         }
