@@ -144,6 +144,8 @@ pub enum Fault {
     DamageUnnoticed,
     /// A repair takes its slot before the peer has answered. (`Served`.)
     SlotBeforeAnswer,
+    /// The hash of a peer's content is not compared, so two edits under one dot stay unnoticed. (`Told`.)
+    ContentUnread,
 }
 
 /// The faults that are switched on; none by default.

@@ -604,7 +604,7 @@ impl<S: DotStore> Work<'_, '_, S> {
             Some(content) if now < content.made + CONTENT_EVERY => content,
             _ => *self.content.insert(Content { digest: self.view.state.content_digest(), made: now, sum }),
         };
-        content.sum == sum && content.digest != theirs
+        content.sum == sum && content.digest != theirs && !faulty!(self.view.config, ContentUnread)
     }
 
     fn has(&mut self, received: &DotSet) {

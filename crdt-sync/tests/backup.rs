@@ -352,6 +352,7 @@ fn a_volume_that_is_put_back_while_the_computer_runs_loses_no_edit_that_a_peer_h
 
         (0..restarts).for_each(|_| open(&files[0]).close().wait().unwrap());
         let node = open(&files[0]);
+        assert_eq!(node.health().violations.rolled_back, u64::from(restarts == 0), "the first opening tells of it");
         add(&node, "offline");
         meet(&node, &knows_less);
         add(&node, "after");

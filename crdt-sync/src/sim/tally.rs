@@ -101,6 +101,10 @@ tally! {
     equivocations: "equivocations reported", 2;
     /// Runs in which a dot came to name two edits.
     tainted: "runs with a dot made twice after an unnoticed rewind", 3;
+    /// Of those, runs that ended with replicas that differed, until they found it out.
+    reconciled: "runs in which replicas found out that they differ", 0;
+    /// Repairs that found different states where the same was received.
+    divergences: "divergences reported", 0;
     /// Clocks that jumped.
     clock_jumps: "clock jumps", 100;
     /// Clocks reported to be ahead.

@@ -91,6 +91,8 @@ pub enum Check {
     OneAnswer,
     /// Damage is never deletion: a replica counts an entry as removed only if an edit has removed it.
     NotDeleted,
+    /// Where a disk went back unnoticed and replicas differ for that, one of them reports it, and they become equal again.
+    Told,
     /// Links that only introduce themselves take no repair slot from anybody.
     Served,
     /// A store that a replica wrote opens again.

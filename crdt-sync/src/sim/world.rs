@@ -388,6 +388,7 @@ impl<S: Enrolled> World<S> {
             Event::Diverged { peer } => {
                 // A stranger may say whatever it likes.
                 let stranger = self.nodes[node].strangers.contains(&peer);
+                self.tally.divergences += u64::from(!stranger);
                 self.oracle.blind.holds(Check::Peace, stranger || self.oracle.tainted, || {
                     format!("replica {node} reports {event:?}")
                 })?;

@@ -1,7 +1,8 @@
 //! Disks that are copied, and backups that are brought back.
 
 use crate::{at, earn, met, play, put, settle, tags};
-use crdt_sync::sim::{Household, Marker, Profile, Step, Topology, World};
+use crdt_sync::Fault;
+use crdt_sync::sim::{Check, Household, Marker, Profile, Step, Topology, World};
 
 #[test]
 fn a_clone_takes_a_fresh_id_before_its_first_edit() {
@@ -61,6 +62,7 @@ fn a_machine_that_is_put_back_from_an_image_gives_its_id_up_and_loses_no_edit() 
     play(&mut world, [Step::Wait(100), Step::Restore(0, Marker::Matches), Step::Edit(0, earn(1)), Step::Wait(1_000)]);
     play(&mut world, [Step::Edit(0, earn(1))]);
     assert_ne!(at(&world, 0).id(), id);
+    assert_eq!(at(&world, 0).stats().violations.rolled_back, 1);
     settle(&mut world);
     assert_eq!((at(&world, 1).received().last(id), at(&world, 1).state().balance().value()), (2, 4));
     assert_eq!((world.tally().identities_lost, world.tally().tainted), (0, 0), "no dot was made twice");
@@ -141,6 +143,20 @@ fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_
         assert!(tally.identities_lost + tally.equivocations > 0);
         assert_eq!(tags(&world, 0), tags(&world, 1));
     }
+}
+
+/// Both have the same dots, so only the hash of their content shows that they differ.
+#[test]
+fn a_difference_that_nobody_notices_turns_the_check_red() {
+    let settled = |faults: &[Fault]| {
+        let mut profile = Profile::calm(2);
+        profile.config.faults = faults.iter().copied().collect();
+        let mut world = met(profile, 12);
+        play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, put(1))]);
+        play(&mut world, [Step::Wait(100), Step::Cut(0, 1), Step::Restore(0, Marker::Matches), Step::Edit(0, put(2))]);
+        world.settle().map(|()| world.tally().reconciled).map_err(|violation| violation.check)
+    };
+    assert_eq!([settled(&[]), settled(&[Fault::ContentUnread])], [Ok(1), Err(Check::Told)]);
 }
 
 /// What an operator does who puts a disk back: without its marker, nothing of this can happen.

@@ -14,6 +14,8 @@ const REST_MS: u64 = 3_000;
 const RESCUE_MS: u64 = 120_000;
 /// Whoever has proposed a commit asks again by then, and hears what became of it.
 const COMMITS_MS: u64 = 30_000;
+/// A replica tells the hash of its content to one peer at a time. After so many rounds it has told each that differs.
+const CONTENT_ROUNDS: u64 = 40;
 /// What may still go on is given up when nothing is heard for half of this.
 const ANSWER_MS: u64 = 60_000;
 
@@ -77,6 +79,9 @@ impl<S: Enrolled> World<S> {
         self.run(if self.tally.rescues > 0 { RESCUE_MS } else { REST_MS })?;
         self.until_equal()?;
         self.tally.tainted += u64::from(self.oracle.has_reused_dots());
+        if self.oracle.has_reused_dots() && !self.have_equal_bytes() {
+            self.reconcile()?;
+        }
         self.look_closely()?;
         self.oracle.check_history()?;
         let first = self.nodes[0].replica.as_ref().map(|replica| replica.state().encode()).unwrap_or_default();
@@ -86,7 +91,7 @@ impl<S: Enrolled> World<S> {
                 self.oracle.check_removals(number, replica.state())?;
             }
             let bytes = replica.state().encode();
-            Check::Converges.holds(bytes == first || self.oracle.has_reused_dots(), || {
+            Check::Converges.holds(bytes == first, || {
                 format!("replicas 0 and {number} have received the same and hold different bytes")
             })?;
             let (top, own) = (replica.frontier().clone(), self.nodes[0].replica.as_ref().map(|first| first.frontier()));
@@ -101,6 +106,26 @@ impl<S: Enrolled> World<S> {
             self.add_stats(&stats);
         }
         self.check_rest()
+    }
+
+    fn have_equal_bytes(&self) -> bool {
+        let mut bytes = self.nodes.iter().filter_map(|node| Some(node.replica.as_ref()?.state().encode()));
+        let first = bytes.next();
+        bytes.all(|other| Some(other) == first)
+    }
+
+    /// One dot names two edits, and replicas hold different ones. They have to find that out by themselves.
+    fn reconcile(&mut self) -> Result<(), Violation> {
+        let ms_max = CONTENT_ROUNDS * self.profile.config.timing.content_hash_every.as_millis() as u64;
+        let start = self.now;
+        while !self.have_equal_bytes() {
+            Check::Told.holds(self.now - start < ms_max, || format!("replicas still differ after {ms_max} ms"))?;
+            self.run(REST_MS)?;
+            self.until_equal()?;
+        }
+        self.tally.reconciled += 1;
+        let reports = self.tally.equivocations + self.tally.divergences + self.tally.identities_lost;
+        Check::Told.holds(reports > 0, || "replicas differed, and none of them has reported it".into())
     }
 
     fn until_equal(&mut self) -> Result<(), Violation> {
