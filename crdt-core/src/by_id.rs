@@ -93,9 +93,14 @@ impl<R> ById<R> {
         &mut self.rows[at].1
     }
 
-    /// Apart, so that [`entry`](Self::entry) is small enough to be built into its callers.
+    /// Makes room for that many more rows.
+    pub(crate) fn reserve(&mut self, rows: usize) {
+        self.rows.reserve(rows);
+    }
+
+    /// Adds the row of an id that has none, and returns its position. Not inlined, so that [`entry`](Self::entry) can be.
     #[inline(never)]
-    fn push(&mut self, id: ReplicaId, row: R) -> usize {
+    pub(crate) fn push(&mut self, id: ReplicaId, row: R) -> usize {
         let at = self.rows.len();
         self.rows.push((id, row));
         if at >= SCANNED_ROWS_MAX {

@@ -48,6 +48,18 @@ impl DotSet {
         Self { rows: ById::with_seed(seed) }
     }
 
+    /// Makes an empty set with room for the dots of that many replicas.
+    pub(crate) fn with_room(replicas: usize, seed: u64) -> Self {
+        let mut set = Self::with_seed(seed);
+        set.rows.reserve(replicas);
+        set
+    }
+
+    /// Adds the dot of a replica that has none here. This saves the search for its row.
+    pub(crate) fn push(&mut self, dot: Dot) {
+        self.rows.push(dot.replica(), Runs::of(Run { first: dot.counter(), last: dot.counter() }));
+    }
+
     pub(crate) fn seed(&self) -> u64 {
         self.rows.seed()
     }

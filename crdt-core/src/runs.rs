@@ -20,6 +20,10 @@ pub(crate) struct Runs(Ordered<Run>);
 const FEW_OF_MANY: usize = 8;
 
 impl Runs {
+    pub(crate) fn of(run: Run) -> Self {
+        Self(Ordered::of(run))
+    }
+
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()

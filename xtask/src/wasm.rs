@@ -35,11 +35,16 @@ const COMPILER: [&str; 4] = [
     "-Clink-arg=--emit-relocs",
 ];
 
-const OPTIMISER: [&str; 7] = [
+const OPTIMISER: [&str; 11] = [
     "node_modules/binaryen/bin/wasm-opt",
     // The lowest addresses are the far end of the stack.
     "--low-memory-unused",
     "--zero-filled-memory",
+    "-Oz",
+    // Rebuilding all loops and branches saves 0.7 kB, and a merge takes 7 % less time.
+    "--flatten",
+    "--rereloop",
+    "-Oz",
     "-Oz",
     // What these three hold back makes the file shorter, and its download longer.
     "--one-caller-inline-max-function-size=20",

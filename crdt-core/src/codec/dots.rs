@@ -207,7 +207,7 @@ impl Decoder<'_> {
         if count > self.limits.set_runs_max {
             return Err(self.error(DecodeErrorKind::TooManyRuns));
         }
-        let mut set = DotSet::with_seed(self.limits.seed);
+        let mut set = DotSet::with_room(count, self.limits.seed);
         let mut before = None;
         for _ in 0..count {
             let replica = self.replica()?;
@@ -215,8 +215,7 @@ impl Decoder<'_> {
                 return Err(self.error(DecodeErrorKind::NotCanonical));
             }
             let counter = self.varint()?;
-            let counter = self.counter(0, counter)?;
-            set.insert_run(replica, counter, counter);
+            set.push(Dot::known(replica, self.counter(0, counter)?));
         }
         Ok(set)
     }

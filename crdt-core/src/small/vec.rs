@@ -103,8 +103,15 @@ impl<A: Array> OneOrMore<A> {
         self.spill().drain(range)
     }
 
-    pub fn retain(&mut self, keeps: impl FnMut(&mut A::Item) -> bool) {
-        self.spill().retain_mut(keeps);
+    pub fn retain(&mut self, mut keeps: impl FnMut(&mut A::Item) -> bool) {
+        match self {
+            One(item) => {
+                if !keeps(item) {
+                    *self = Self::new();
+                }
+            }
+            More(items) => items.retain_mut(keeps),
+        }
     }
 }
 
@@ -126,6 +133,8 @@ impl<A: Array<Item: Clone>> Clone for OneOrMore<A> {
 impl<A: Array> Deref for OneOrMore<A> {
     type Target = [A::Item];
 
+    // Nearly every step of a merge comes through here, and Node 20 inlines no calls in wasm.
+    #[inline(always)]
     fn deref(&self) -> &[A::Item] {
         match self {
             One(item) => slice::from_ref(item),

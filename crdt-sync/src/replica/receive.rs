@@ -222,8 +222,8 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn take_fresh(&mut self, record: Arc<Record<S>>, from: Option<PeerId>, news: &mut News, now: Now) {
         self.stats.records_fresh += 1;
         self.hear_lent(record.own.replica, now);
-        let mut ready = vec![record];
-        while let Some(record) = ready.pop() {
+        let (mut first, mut ready) = (Some(record), Vec::new());
+        while let Some(record) = first.take().or_else(|| ready.pop()) {
             match missing_cause(&record, &self.received, self.config.mode) {
                 Some(missing) => {
                     let (len, own) = (record.encode().len(), record.own);
@@ -236,9 +236,11 @@ impl<S: DotStore> Replica<S> {
                     self.stats.parked_records_max = self.stats.parked_records_max.max(self.inbox.len());
                 }
                 None => {
-                    let arrived = record.own.to_dot_set();
+                    let own = record.own;
                     self.deliver(record, from, news, now);
-                    ready.extend(self.inbox.ready(&arrived, &self.received, self.config.mode));
+                    if self.inbox.len() > 0 {
+                        ready.extend(self.inbox.ready(&own.to_dot_set(), &self.received, self.config.mode));
+                    }
                 }
             }
         }
@@ -305,8 +307,10 @@ impl<S: DotStore> Replica<S> {
         let moves = self.state.moves_of(&delta);
         let equivocated = self.state.equivocations(&delta);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
-        self.pending.batch.seen.union_with(delta.own());
-        self.pending.batch.seen.union_with(delta.retired());
+        if self.has_disk() {
+            self.pending.batch.seen.union_with(delta.own());
+            self.pending.batch.seen.union_with(delta.retired());
+        }
         let changes = if self.config.report_changes {
             self.merge_changes(&delta)
         } else {

@@ -50,7 +50,7 @@ impl SketchKey {
             xxh3_64_with_seed(&bytes, self.0)
         };
         let run = |(replica, first, last)| hash(replica, last).wrapping_sub(hash(replica, first - 1));
-        dots.runs().map(run).fold(0, u64::wrapping_add)
+        dots.only_run().map_or_else(|| dots.runs().map(run).fold(0, u64::wrapping_add), run)
     }
 
     /// A hash of a set. Unlike a [`sum`](Self::sum), it cannot be put together from those of its parts. Costs the runs.

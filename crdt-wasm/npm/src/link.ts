@@ -5,6 +5,7 @@ import { type Field, START_SNAPSHOT } from "./field.js";
 import { disposable, later, steady } from "./host.js";
 import { Listeners } from "./listeners.js";
 import { Happened, type Machine } from "./machine.js";
+import { largeRoom } from "./room.js";
 import { ok, seam } from "./wasm.js";
 
 /** The state of a link. */
@@ -144,11 +145,13 @@ export class Links {
     wire.close = port.open((frame) => {
       if (!this.#wires.has(number)) return;
       if (frame === null) {
-        // Its last word is mostly why.
+        // The last frame often says why the link ends.
         machine.quietly(() => machine.poll());
         return this.#gone(number);
       }
-      // What it says is judged there; a frame that breaks the rules comes back as an event.
+      // A socket's frames come from the event loop, where the stack is empty. Other ports may be called from deep inside the application.
+      if (!port.server) largeRoom();
+      // Rust checks the frame. One that breaks the rules comes back as an event.
       machine.quietly(() => machine.receive(number, frame.length > FRAME_BYTES_MAX ? BROKEN : frame, tell));
     });
     link.update();

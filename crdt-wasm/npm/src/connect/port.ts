@@ -19,7 +19,8 @@ export interface Port {
   open(receive: (frame: Uint8Array | null) => void): (refused?: boolean) => void;
   /**
    * Whether the other end is a permanent server. A page that cannot store a replica id borrows one from it, and gives it back
-   * when it closes. The server also asks the voters for the page, and is trusted to give their answers.
+   * when it closes. The server also asks the voters for the page, and is trusted to give their answers. Such a port must deliver
+   * frames from the event loop, as a socket does.
    */
   readonly server?: boolean;
   /** Whether the other end is another tab of the same user. Sessions are shared with it; see `doc.session`. */
