@@ -109,6 +109,23 @@ fn memory_is_bounded_by_the_length_of_the_input() {
         assert_bounded::<Causal<OrSet<String>>>(&bytes, PER_BYTE_MAX);
     }
 
+    // Texts and lists that claim many branches, and those that have one for each element.
+    for kind in [16, 17] {
+        for claim in [&[0xff, 0xff, 0x7f][..], &[0xe8, 0x07]] {
+            assert_bounded::<Causal<Document>>(
+                &frame(0, &[&SEEN, &[14, 1, 0, kind, 1, 1], claim, &rest]),
+                PER_BYTE_MAX,
+            );
+        }
+    }
+    let mut branching = Causal::<Document>::new();
+    let _ = branching.edit(&mut Writer::new(ReplicaId::from_u128(1)), |document| {
+        (0..2_000).for_each(|_| document.text("text").insert(0, "x"));
+        (0..2_000).for_each(|_| drop(document.list("list").insert(0)));
+    });
+    assert_bounded::<Causal<Document>>(&branching.encode(), 256);
+    assert_bounded::<Delta<Document>>(&branching.to_delta().encode(), 256);
+
     // Sets of dots: rows, and holes.
     for body in [&[0xff, 0xff, 0][..], &[1, 0, 1, 0xff, 0x7f]] {
         for form in [3, 4, 5] {

@@ -11,8 +11,8 @@ use std::time::Duration;
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{
     BoundedCounter, Causal, Counter, DecodeError, DecodeErrorKind, Delta, Document, Dot, DotRun, DotSet, DotStore,
-    Edit, EditError, GCounter, Kind, LwwMap, Merge, MvRegister, Observed, OrMap, OrSet, Path, PnCounter, Removable,
-    ReplicaId, RwSet, Text, Timestamp, Value, Writer,
+    Edit, EditError, GCounter, Kind, List, LwwMap, Merge, MvRegister, Observed, OrMap, OrSet, Path, PnCounter,
+    Removable, ReplicaId, RwSet, Text, Timestamp, Value, Writer,
 };
 use growth::timed;
 use replica::{Replica, done};
@@ -513,6 +513,18 @@ fn s38_branches_at_one_place_are_read_and_merged_at_their_cost() {
         let (bytes, mut merged) = (all.to_delta().encode(), Causal::<Text>::new());
         let (_, took) = timed(|| merged.merge(Delta::<Text>::decode(&bytes).unwrap()));
         assert_eq!(merged, all);
+        took
+    });
+}
+
+#[test]
+fn s38_concurrent_moves_of_one_item_are_read_and_merged_at_their_cost() {
+    is_even("moves of one item", 2_000, |count| {
+        let mut base = Replica::<List<Counter>>::new(0);
+        let _ = base.edit(|list| (0..3).for_each(|_| drop(list.push())));
+        let moves: Vec<_> = (1..=count).map(|n| base.fork(n.into()).edit(|list| list.move_to(0, 2)).encode()).collect();
+        let ((), took) = timed(|| moves.iter().for_each(|bytes| done(base.merge(&Delta::decode(bytes).unwrap()))));
+        assert_eq!(base.state.len(), 3);
         took
     });
 }

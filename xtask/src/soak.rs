@@ -7,7 +7,7 @@ use crate::fuzz::{fuzz_each, number};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds};
 use crate::test::storm_with;
-use crate::{costs, mutants, tools, web};
+use crate::{bench, costs, mutants, tools, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -33,6 +33,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("laws: every short history", short_histories),
             Step::new("laws: long histories", long_histories),
             Step::new("texts and lists", move || sequences(of_a_million)),
+            Step::new("recorded editing", traces),
             Step::new("codec", codec),
             Step::new("counted costs", costs::count),
             Step::new("schedules", move || schedules("no_schedule", of_a_million)),
@@ -93,6 +94,14 @@ fn sequences(seconds_max: u64) -> Result<Verdict, Failure> {
         command
     };
     as_many_as_fit(suite, seconds_max, "histories")
+}
+
+/// Replays the recorded editing in the folder that `CRDT_TRACES` names, and checks the texts.
+fn traces() -> Result<Verdict, Failure> {
+    let Ok(folder) = std::env::var("CRDT_TRACES") else {
+        return Ok(Verdict::Skipped("no traces: set CRDT_TRACES, as benches/README.md describes".into()));
+    };
+    bench::bench(&["traces".into(), folder]).map(|()| Verdict::Passed)
 }
 
 /// A hundred thousand edge states of each type, and short strings one byte longer.

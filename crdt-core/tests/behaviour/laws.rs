@@ -56,6 +56,7 @@ crdt_core::law_suite! {
     map_of_maps_of_maps_of_sets: Store<OrMap<u8, OrMap<u16, OrMap<u8, OrSet<u32>>>>>;
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
+    map_of_lists_of_texts: Store<OrMap<bool, List<Text>>>;
     map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;

@@ -500,6 +500,15 @@ fn s38_a_million_branches_on_each_other() {
     }
 }
 
+/// Formatting has its place in the bytes already. This version must refuse it, not drop it.
+#[test]
+fn a_text_with_marks_is_refused() {
+    let mut bytes = Replica::<Text>::new(1).edit(|text| text.push("bold")).encode();
+    let marks = bytes.windows(6).position(|bytes| bytes == b"\0\x04bold").expect("no marks, and then the text");
+    bytes[marks] = 1;
+    assert_eq!(Delta::<Text>::decode(&bytes).unwrap_err().kind, DecodeErrorKind::Unknown(1));
+}
+
 /// Two replicas write under one id by mistake: one dot, two letters in two places. Everybody keeps the same one.
 #[test]
 fn an_id_used_twice_does_not_tear_texts_apart() {

@@ -119,8 +119,21 @@ fn history(seed: u64) {
     let mut writers = writers::<3>();
     let mut states = [(); 3].map(|()| Causal::<Counts>::with_seed(seed));
     let mut inboxes = [(); 3].map(|()| Vec::<Delta<Counts>>::new());
+    // Sometimes all start with items that hang so deep that writers have to climb.
+    if let Some(depth) = [31, 32, 64, 128].get(chance.below(64)) {
+        let dot = |counter| Dot::known(ReplicaId::from_u128(9), counter);
+        let branch = nested(*depth, 0, dot(1));
+        for dot in (1..=3).map(dot) {
+            let item = Delta::of_entry(dot, ItemEntry { item: Name::new(&branch, dot), what: What::Inserted });
+            states.iter_mut().for_each(|state| _ = state.merge(&item));
+        }
+    }
     for _ in 0..10 + chance.below(40) {
         let at = chance.below(3);
+        if chance.below(20) == 0 {
+            // A restart forgets where removed items were.
+            states[at] = Causal::decode(&states[at].encode()).unwrap();
+        }
         if chance.below(3) < 2 {
             let before = states[at].encode();
             let failed = states[at].try_edit(&mut writers[at], |list| {

@@ -24,10 +24,19 @@ impl Chance {
     }
 }
 
-/// The seeds of random histories: so many, or as many as `SEQUENCE_HISTORIES` says.
+/// The seeds of random histories: so many, or as many as `SEQUENCE_HISTORIES` says. They start at `SEQUENCE_SEED`, or at 0.
 pub(crate) fn seeds(usual: u64) -> Range<u64> {
-    let asked = std::env::var("SEQUENCE_HISTORIES").ok().map(|count| count.parse().expect("a number of histories"));
-    0..asked.unwrap_or(if cfg!(miri) { 2 } else { usual })
+    let asked = |name| std::env::var(name).ok().map(|number| number.parse::<u64>().expect("a number"));
+    let first = asked("SEQUENCE_SEED").unwrap_or(0);
+    first..first + asked("SEQUENCE_HISTORIES").unwrap_or(if cfg!(miri) { 2 } else { usual })
+}
+
+impl Sequence {
+    /// Does to the oldest graves what more than [`GRAVES_MAX`] removals would do.
+    pub(crate) fn forget_oldest(&mut self, graves: usize) {
+        let oldest: Vec<Span> = self.graves.drain(..graves.min(self.graves.len())).collect();
+        oldest.into_iter().for_each(|grave| self.forget(grave));
+    }
 }
 
 /// Whether one order of all elements, removed ones too, has each pair as it was seen. That is the strong list specification

@@ -37,17 +37,31 @@ struct Replica {
     writer: Writer,
     /// What it has not heard of.
     inbox: Vec<Delta<Text>>,
+    /// Its characters at the last check.
+    dots: Vec<Dot>,
     /// All characters that it has seen side by side.
     neighbours: BTreeSet<(Dot, Dot)>,
 }
 
 impl Replica {
+    /// The characters stand in the order of their names, written out.
     fn check(&mut self) {
         self.state.validate().unwrap();
-        assert_eq!(by_names(&self.state), self.state.to_string());
-        let mut dots = Vec::new();
-        self.state.visit(&mut |run, _| dots.extend(run.iter()));
-        self.neighbours.extend(dots.windows(2).map(|pair| (pair[0], pair[1])));
+        let (mut dots, mut before) = (Vec::with_capacity(self.state.len()), Vec::new());
+        self.state.visit(&mut |run, slot| {
+            let branch = self.state.known().branch(slot);
+            let mut name = written_out(branch, branch.index_of(run.first()).unwrap());
+            assert!(before < name);
+            name.last_mut().unwrap().0 += run.len() as u32 - 1;
+            before = name;
+            dots.extend(run.iter());
+        });
+        // Pairs before and behind the change were noted at an earlier check.
+        let (now, then) = (dots.windows(2), self.dots.windows(2));
+        let start = now.clone().zip(then.clone()).take_while(|(now, then)| now == then).count();
+        let end = now.clone().rev().zip(then.rev()).take_while(|(now, then)| now == then).count();
+        self.neighbours.extend(now.clone().take(now.len() - end).skip(start).map(|pair| (pair[0], pair[1])));
+        self.dots = dots;
     }
 
     /// Its own edit does what the same edit does to a plain string.
@@ -89,23 +103,33 @@ impl Replica {
     }
 }
 
+/// Mostly nothing. Sometimes a word that hangs so deep that writers have to climb.
+fn base(chance: &mut Chance) -> Delta<Text> {
+    let Some(depth) = [31, 32, 64, 128].get(chance.below(64)) else { return Delta::new() };
+    let mut writer = Writer::new(ReplicaId::from_u128(9));
+    let entry = TextEntry { branch: nested(*depth, 0, Dot::known(writer.id(), 1)), text: Piece::of("a deep word") };
+    Causal::<Text>::new().edit(&mut writer, |text| text.put(entry)).0
+}
+
 fn history(seed: u64) {
     let mut chance = Chance::new(seed);
-    let count = 2 + chance.below(3);
+    let (count, base) = (2 + chance.below(3), base(&mut chance));
     let mut replicas: Vec<Replica> = (1..=count as u128)
         .map(|id| Replica {
             state: Causal::with_seed(seed),
             writer: Writer::new(ReplicaId::from_u128(id)),
             inbox: Vec::new(),
+            dots: Vec::new(),
             neighbours: BTreeSet::new(),
         })
         .collect();
+    replicas.iter_mut().for_each(|replica| replica.merge(&base));
     for _ in 0..10 + chance.below(50) {
         let at = chance.below(count);
         let replica = &mut replicas[at];
         let len = replica.state.len();
         let mut deltas = Vec::new();
-        match chance.below(10) {
+        match chance.below(11) {
             0..5 => {
                 let index = if chance.below(3) == 0 { len } else { chance.below(len + 1) };
                 let letter = ['a', 'b', 'é', '😀', 'x', 'y', 'z', '\n'][chance.below(8)];
@@ -137,6 +161,9 @@ fn history(seed: u64) {
                 assert!(matches!(failed, Err(EditError::OutOfBounds { at: usize::MAX, .. })));
                 assert_eq!(replica.state.encode(), before);
             }
+            // It forgets where removed characters were: all of them by a restart, or the oldest ones.
+            8 if chance.below(2) == 0 => replica.state = Causal::decode(&replica.state.encode()).unwrap(),
+            8 => replica.state.held.store.sequence_mut().forget_oldest(1 + chance.below(3)),
             _ => (0..=chance.below(8)).for_each(|_| replica.hear(&mut chance)),
         }
         replica.check();
@@ -157,11 +184,11 @@ fn history(seed: u64) {
         assert_eq!(replica.state.encode(), bytes, "seed {seed}");
     }
     let read = Causal::<Text>::decode(&bytes).unwrap();
-    assert_eq!((read.to_string(), by_names(&read)), (replicas[0].state.to_string(), by_names(&replicas[0].state)));
+    assert_eq!([read.to_string(), by_names(&read)], [(); 2].map(|()| replicas[0].state.to_string()));
     assert_eq!(read, replicas[0].state);
 }
 
-/// No causal order, repeats, halves in reverse, failed edits: replicas agree, in text and in bytes, and the order is what
+/// No causal order, repeats, halves in reverse, failed edits, restarts, deep places: replicas agree, in text and in bytes, and the order is what
 /// the names alone say. No two characters ever change their order.
 #[test]
 fn replicas_agree_whatever_arrives_when() {

@@ -1,9 +1,9 @@
-//! Texts over links that break, between replicas that crash. A plain `Causal` that merges each delta says what must come out.
+//! Texts and lists over links that break, between replicas that crash. A plain `Causal` that merges each delta says what must come out.
 
-use crdt_sync::crdt_core::{Causal, Merge, OrMap, ReplicaId, Text};
+use crdt_sync::crdt_core::{Causal, Counter, DotStore, Edit, List, Merge, OrMap, ReplicaId, Text};
 use crdt_sync::{MemoryStorage, Plan, RepairTier, Replica, Storage};
 
-use super::Notes;
+use super::Duo;
 
 /// Random numbers that are the same in each run.
 struct Chance(u64);
@@ -16,7 +16,7 @@ impl Chance {
 }
 
 /// Stores all batches, and hands over up to so many frames.
-fn deliver(duo: &mut Notes, stores: &mut [MemoryStorage; 2], mut frames: usize) {
+fn deliver<S: DotStore>(duo: &mut Duo<S>, stores: &mut [MemoryStorage; 2], mut frames: usize) {
     let now = duo.now();
     loop {
         for (replica, store) in duo.replicas.iter_mut().zip(stores.iter_mut()) {
@@ -42,30 +42,51 @@ fn deliver(duo: &mut Notes, stores: &mut [MemoryStorage; 2], mut frames: usize) 
 
 #[test]
 fn no_edit_of_a_text_is_lost_or_comes_back_when_links_break_and_replicas_crash() {
+    histories::<OrMap<String, Text>>(|notes, chance| {
+        let mut minutes = notes.entry("minutes");
+        let (start, most) = (chance.below(minutes.len() + 1), [2, 2, 40, 1_500][chance.below(4)]);
+        let end = minutes.len().min(start + chance.below(most) / 2);
+        let text: String = "aé語🦀 ".chars().cycle().take(chance.below(most)).collect();
+        minutes.splice(start..end, &text);
+    });
+}
+
+#[test]
+fn no_edit_of_a_list_is_lost_or_comes_back_when_links_break_and_replicas_crash() {
+    histories::<List<Counter>>(|list: &mut Edit<'_, List<Counter>>, chance| {
+        for _ in 0..=[0, 0, 5, 60][chance.below(4)] {
+            let (len, at) = (list.len(), chance.below(list.len() + 1));
+            match chance.below(6) {
+                0 if at < len => list.move_to(at, chance.below(len)),
+                1 if at < len => list.at(at).add(1),
+                2 => list.remove(at..len.min(at + 3)),
+                _ => list.insert(at).add(2),
+            }
+        }
+    });
+}
+
+fn histories<S: DotStore>(edit: impl Fn(&mut S::Cursor<'_>, &mut Chance)) {
     let mut by_sketch = 0;
     for seed in 0..16 {
         let mut chance = Chance(seed);
-        let mut duo = Notes::of(|config| {
+        let mut duo = Duo::<S>::of(|config| {
             config.limits.frame_bytes_max = 2_048;
             if seed % 2 == 0 {
                 (config.limits.log_bytes_max, config.limits.log_memory_bytes_max) = (0, 0);
-                // Texts that are so short would be sent whole.
+                // States that are so small would be sent whole.
                 config.plan = Some(Plan::Edges);
             }
         });
         let mut stores = [MemoryStorage::new(), MemoryStorage::new()];
-        let mut expected = Causal::<OrMap<String, Text>>::new();
+        let mut expected = Causal::<S>::new();
         duo.up();
         for step in 0..150 {
             duo.ms += 100;
             let (here, now) = (chance.below(2), duo.now());
             let replica = &mut duo.replicas[here];
             let before = replica.state().summary();
-            let len = replica.state().get("minutes").map_or(0, Text::len);
-            let (start, most) = (chance.below(len + 1), [2, 2, 40, 1_500][chance.below(4)]);
-            let end = len.min(start + chance.below(most) / 2);
-            let text: String = "aé語🦀 ".chars().cycle().take(chance.below(most)).collect();
-            replica.edit(now, |notes| notes.entry("minutes").splice(start..end, &text)).unwrap();
+            replica.edit(now, |data| edit(data, &mut chance)).unwrap();
             replica.flush(now);
             expected.merge(replica.state().diff(&before));
             duo.replicas.iter_mut().for_each(|replica| replica.handle_timeout(now));
@@ -84,7 +105,6 @@ fn no_edit_of_a_text_is_lost_or_comes_back_when_links_break_and_replicas_crash()
             }
         }
         duo.up();
-        // A record that fits no frame waits for the next regular repair.
         for _ in 0..60 {
             deliver(&mut duo, &mut stores, usize::MAX);
             duo.ms += 1_000;
