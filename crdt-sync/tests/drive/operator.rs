@@ -221,6 +221,18 @@ async fn sigterm_ends_it_in_order() {
     assert!(!call(&["documents", "delete", "board", "--config", config]).status.success());
 }
 
+#[tokio::test]
+async fn the_level_of_the_log_decides_whether_visits_are_in_it() {
+    for (level, is_logged) in [("info", true), ("warn", false)] {
+        let folder = tempfile::tempdir().unwrap();
+        let program = Program::start(&configure(folder.path(), &format!("[log]\nlevel = '{level}'")));
+        drop(entered(&program.address, None, "board").await);
+        program.signal("TERM");
+        let (_, _, log) = program.end();
+        assert_eq!(log.contains("client entered"), is_logged, "{level}: {log}");
+    }
+}
+
 /// The log, `check`, `rescue` and `salvage` lead from a damaged document to one that is whole again.
 #[tokio::test]
 async fn a_damaged_document_is_told_and_rescued_with_the_program_that_is_there() {

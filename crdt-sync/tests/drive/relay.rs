@@ -252,6 +252,19 @@ async fn a_document_whose_replica_failed_or_was_closed_is_opened_anew() {
     assert_eq!(third.node().read_causal(crdt_core::Causal::encode), member.read_causal(crdt_core::Causal::encode));
 }
 
+/// SIGTERM does this, too. Nobody has waited for the edit, and its batch is still open.
+#[tokio::test]
+async fn closing_a_relay_writes_its_last_batch() {
+    let folder = tempfile::tempdir().unwrap();
+    let first = relay(folder.path(), "").await;
+    let guest = first.relay.document("board").await.unwrap();
+    drop(guest.node().edit(|document| document.counter("votes").add(7)));
+    first.relay.close().await.unwrap();
+    let second = relay(folder.path(), "").await;
+    let guest = second.relay.document("board").await.unwrap();
+    assert_eq!(guest.node().read(|document| document.counter("votes").map(Counter::value)), Some(7));
+}
+
 #[tokio::test]
 async fn a_relay_that_was_closed_opens_nothing_any_more() {
     let folder = tempfile::tempdir().unwrap();
