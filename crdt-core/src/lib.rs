@@ -53,8 +53,8 @@
 //! Replicas that have seen the same edits hold the same value and encode it to the same bytes, whatever order the edits
 //! arrived in. An edit is lost only where the documentation of its type says so, as in a last-writer-wins register.
 //!
-//! This holds as long as no two writers share an id. If they do, merging whole states can leave replicas different; see
-//! [`Causal::equivocations`].
+//! Each writer needs an id of its own, so take a new one after you restore a backup. If two writers share an id, merging
+//! whole states can leave replicas different; see [`Causal::equivocations`].
 //!
 //! The crate reads no clock and does no I/O. It draws random numbers only in [`ReplicaId::random`].
 #![no_std]

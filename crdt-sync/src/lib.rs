@@ -88,10 +88,11 @@
 //!   moment loses no edit that was reported as stored.
 //! * In the default [`Mode::Causal`], every replica applies an edit only after all edits that it was based on. Each
 //!   replica reads its own edits at once.
-//! * Replicas that have received the same records hold the same state, byte for byte. No edit is lost, unless its
-//!   data type discards it in a conflict, and none is applied twice. A replica that returns after any length of time does not bring removed data back.
-//! * A damaged store is refused, and what it lacks is never taken for removed. A restored store takes a new id. The docs of
-//!   `RedbStorage` name the restores that it cannot detect: those can lose edits.
+//! * Replicas that have received the same records hold the same state, byte for byte. A merge applies each edit once,
+//!   and drops one only where its data type says so. A replica that returns after any time does not bring removed data back.
+//! * A replica refuses to open a damaged store, and never treats missing data as removed. `RedbStorage::rescue` starts an
+//!   empty store that peers fill.
+//! * A restored store takes a new id. The docs of `RedbStorage` name the restores that it cannot detect: those can lose edits.
 //! * Input from peers uses bounded memory and never causes a panic. Members of a scope are trusted not to forge each
 //!   other's dots.
 #![forbid(unsafe_code)]

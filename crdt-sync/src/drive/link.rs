@@ -52,7 +52,7 @@ impl Outgoing {
         self.queue.update(|queue| queue.refusal = queue.refusal.or(Some(refusal)));
     }
 
-    /// What is queued is still sent, and nothing after it: the last word is mostly why.
+    /// Sends what is queued, and nothing after it. The last frame often says why the link ends.
     pub(super) fn close(&self) {
         self.queue.update(|queue| queue.closed = true);
     }

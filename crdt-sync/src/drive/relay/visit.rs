@@ -1,4 +1,4 @@
-//! One connection, from its first byte to the last word.
+//! One connection, from its first byte to its close frame.
 
 use std::future::{pending, ready};
 use std::io;
