@@ -24,7 +24,8 @@ pub trait Enrolled: DotStore + Debug {
     /// The specification, which uses nothing of the implementation.
     type Spec: Specification;
 
-    /// Whether two changes may have the same path. This is so if several stores can be under one name.
+    /// Whether two changes may have the same path. This is so if several stores can be under one name. A store that holds
+    /// others passes on what they say.
     const SHARES_PATHS: bool = false;
 
     /// Makes the edit `op`.

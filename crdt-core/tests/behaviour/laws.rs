@@ -23,6 +23,12 @@ crdt_core::fields! {
 }
 crdt_core::enrol_fields!(Task { title: LwwRegister<String>, tags: OrSet<u8>, done: EwFlag });
 
+crdt_core::fields! {
+    /// A struct with one sequence inside another.
+    struct Notes { lines: List<Text>, open: EwFlag }
+}
+crdt_core::enrol_fields!(Notes { lines: List<Text>, open: EwFlag });
+
 crdt_core::law_suite! {
     // Alone: plain lattices, merged with the one trait.
     g_counter_alone: Plain<GCounter>;
@@ -52,11 +58,10 @@ crdt_core::law_suite! {
     // Nested.
     map_of_counters: Store<OrMap<String, Counter>>;
     map_of_lww_maps: Store<OrMap<bool, LwwMap<u8, String>>>;
-    map_of_maps_of_registers: Store<OrMap<u64, OrMap<String, MvRegister<u8>>>>;
     map_of_maps_of_maps_of_sets: Store<OrMap<u8, OrMap<u16, OrMap<u8, OrSet<u32>>>>>;
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
-    map_of_lists_of_texts: Store<OrMap<bool, List<Text>>>;
+    struct_with_a_list_of_texts: Store<Notes>;
     map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;

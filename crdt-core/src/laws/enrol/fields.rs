@@ -10,6 +10,8 @@ macro_rules! enrol_fields {
         impl $crate::laws::Enrolled for $name {
             type Spec = $crate::enrol_fields!(@spec $($store),+);
 
+            const SHARES_PATHS: bool = $(<$store as $crate::laws::Enrolled>::SHARES_PATHS)||+;
+
             fn perform(
                 cursor: &mut <Self as $crate::DotStore>::Cursor<'_>,
                 op: &$crate::laws::StoreOp<Self>,

@@ -12,6 +12,8 @@ use std::prelude::rust_2024::*;
 impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
     type Spec = spec::AddWinsMap<K, V::Spec>;
 
+    const SHARES_PATHS: bool = V::SHARES_PATHS;
+
     fn perform(map: &mut Edit<'_, Self>, op: &MapOp<K, StoreOp<V>>) -> Result<(), Refused> {
         match op {
             MapOp::At(key, inner) => return V::perform(&mut map.entry(key.clone()), inner),
@@ -38,6 +40,8 @@ impl<K: Element + Few, V: Enrolled + Removable> Enrolled for OrMap<K, V> {
 
 impl<K: Element + Few, V: Enrolled> Enrolled for GMap<K, V> {
     type Spec = spec::GrowingMap<K, V::Spec>;
+
+    const SHARES_PATHS: bool = V::SHARES_PATHS;
 
     fn perform(map: &mut Edit<'_, Self>, AtKey(key, inner): &AtKey<K, StoreOp<V>>) -> Result<(), Refused> {
         V::perform(&mut map.at(key.clone()), inner)
