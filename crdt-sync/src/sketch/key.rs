@@ -50,7 +50,11 @@ impl SketchKey {
             xxh3_64_with_seed(&bytes, self.0)
         };
         let run = |(replica, first, last)| hash(replica, last).wrapping_sub(hash(replica, first - 1));
-        dots.only_run().map_or_else(|| dots.runs().map(run).fold(0, u64::wrapping_add), run)
+        match dots.only_run() {
+            Some(only) => run(only),
+            None if dots.is_empty() => 0,
+            None => dots.runs().map(run).fold(0, u64::wrapping_add),
+        }
     }
 
     /// A hash of a set. Unlike a [`sum`](Self::sum), it cannot be put together from those of its parts. Costs the runs.

@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-use crdt_core::DotSet;
+use crdt_core::{Dot, DotSet};
 
 use super::alphabet::narrow;
 use super::{Alphabet, Mapping, SketchKey, cells_of, take_out};
@@ -152,7 +152,8 @@ impl LiveSketch {
 
 /// Adds each dot `count` times, modulo 256.
 fn put(cells: &mut [Narrow], key: SketchKey, dots: &DotSet, count: u8) {
-    for symbol in dots.iter().map(narrow) {
+    let mut put = |dot| {
+        let symbol = narrow(dot);
         let (place, check) = key.hash(u128::from(symbol), false);
         for index in Mapping::new(place) {
             let Some(cell) = cells.get_mut(index) else { break };
@@ -160,5 +161,11 @@ fn put(cells: &mut [Narrow], key: SketchKey, dots: &DotSet, count: u8) {
             cell.check ^= check;
             cell.count = cell.count.wrapping_add(count);
         }
+    };
+    // Most changes have one dot or none. These need no iterator over the set.
+    match dots.only_run() {
+        Some((replica, first, last)) if first == last => Dot::new(replica, first).into_iter().for_each(put),
+        None if dots.is_empty() => {}
+        _ => dots.iter().for_each(&mut put),
     }
 }

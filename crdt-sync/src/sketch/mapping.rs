@@ -30,8 +30,11 @@ impl Iterator for Mapping {
         };
         self.state = self.state.wrapping_mul(0xda94_2042_e4dd_58b5);
         let step = (last as f64 + 1.5) * (4_294_967_296.0 / (self.state as f64 + 1.0).sqrt() - 1.0);
+        // This rounds up. On x86-64, `ceil` is a call that takes a fifth of the time to put a dot into a sketch.
+        let whole = step as i64;
+        let step = whole as u64 + u64::from((whole as f64) < step);
         // In one of 2⁵⁴ cases the step rounds to nothing: a symbol falls into a cell once.
-        let step = (step.ceil() as u64).max(1);
+        let step = step.max(1);
         let next = usize::try_from((last as u64).checked_add(step)?).ok()?;
         self.index = Some(next);
         Some(next)
