@@ -88,7 +88,7 @@ impl<S: DotStore> Indexed<S> {
         }
     }
 
-    /// Like [`take_out_run`](Self::take_out_run), for entries that only the edit has seen which wrote them.
+    /// Like [`take_out_run`](Self::take_out_run), for entries that the current edit wrote and nobody else has seen.
     pub(crate) fn take_back(&mut self, dots: DotRun) {
         if let Some(place) = self.live.remove_run(dots) {
             self.store.take_back(dots, &place);

@@ -91,7 +91,7 @@ pub enum Check {
     OneAnswer,
     /// Damage is never deletion: a replica counts an entry as removed only if an edit has removed it.
     NotDeleted,
-    /// Where a disk went back unnoticed and replicas differ for that, one of them reports it, and they become equal again.
+    /// Replicas that differ after an unnoticed restore become equal again, and the run has reported a violation.
     Told,
     /// Links that only introduce themselves take no repair slot from anybody.
     Served,

@@ -13,7 +13,7 @@ use std::prelude::rust_2024::*;
 /// Items are named by writer and age. Where they stand is not specified here: it may depend on what a writer still
 /// remembers of removed ones.
 ///
-/// It does not cover a list under a key of a map. There the move of a removed item keeps the key, with an empty list.
+/// It does not cover a list inside an `OrMap`. There the move of a removed item keeps the key, with an empty list.
 #[derive(Debug)]
 pub struct ItemsByAge<V>(PhantomData<V>);
 
