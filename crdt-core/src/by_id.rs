@@ -62,6 +62,7 @@ impl<R> ById<R> {
         }
     }
 
+    #[inline(never)]
     fn position_in(&self, index: &Index, id: ReplicaId) -> Option<usize> {
         index.table.find(hash(id, index.key), |&at| self.rows[at as usize].0 == id).map(|&at| at as usize)
     }

@@ -276,6 +276,7 @@ impl<'a, S: DotStore> Transaction<'a, S> {
     }
 
     /// Why this edit cannot be; asked when the closure has returned, as what it did was in vain.
+    #[inline]
     pub(crate) fn refusal(&mut self) -> Option<EditError> {
         if self.refused.is_none() && self.lacks_a_dot() && !self.take_a_dot() {
             self.refuse(EditError::Exhausted);
@@ -284,6 +285,7 @@ impl<'a, S: DotStore> Transaction<'a, S> {
     }
 
     /// Keeps what was done. There must be no [`refusal`](Self::refusal).
+    #[inline]
     pub(crate) fn commit(mut self) {
         self.taken = None;
     }
@@ -448,12 +450,12 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
         if self.is_blue() && self.has_red(&all) {
             return Transaction::refuse(self, EditError::Red);
         }
-        // What this edit has written leaves nothing but its dots.
-        let own = self.delta.entries.among(&all);
-        self.delta.entries.take_out(&own);
         let held = &mut self.state.held;
-        for dots in own {
-            held.take_back(dots);
+        // What this edit has written leaves nothing but its dots.
+        if !self.delta.own.is_disjoint(&all) {
+            let own = self.delta.entries.among(&all);
+            self.delta.entries.take_out(&own);
+            own.into_iter().for_each(|dots| held.take_back(dots));
         }
         let mut gone = SmallVec::<[DotRun; 4]>::new();
         held.live.among(&all, |dots, place| {

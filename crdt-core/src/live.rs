@@ -189,6 +189,7 @@ impl<P: Place> Places<P> {
     fn insert_off_line(&mut self, bits: &Bits, at: usize, place: P) {
         match self {
             Places::Line { .. } => *self = self.bent(bits, at, place),
+            Places::Stretches(all) if all.last().is_some_and(|last| usize::from(last.0) <= at && last.1 == place) => {}
             Places::Stretches(_) => self.stretch(bits, at, at, place),
             Places::Each(places) => {
                 places.insert(rank(bits, at), place);
@@ -352,8 +353,13 @@ impl<P: Place> Pages<P> {
             if page.bits.iter().zip(bits).any(|(held, new)| held & new != 0) {
                 return false;
             }
+            if let Places::Line { origin, axis: 0 } = &page.places
+                && origin != place
+            {
+                page.places = Places::Stretches(Vec::from([(0, origin.clone())]));
+            }
             match &page.places {
-                Places::Line { origin, axis: 0 } if origin == place => {
+                Places::Line { axis: 0, .. } => {
                     page.bits.iter_mut().zip(bits).for_each(|(held, new)| *held |= new);
                 }
                 Places::Stretches(_) => {
@@ -430,11 +436,18 @@ fn visit_bits<P: Place>(
             bit_runs(chosen).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), origin));
         }
         Places::Stretches(stretches) => {
-            let ends = stretches.iter().skip(1).map(|(first, _)| u64::from(*first) - 1).chain([PAGE - 1]);
-            for ((first, place), last) in stretches.iter().zip(ends) {
-                let here = mask_of(Run { first: u64::from(*first), last }, 0);
-                let here = core::array::from_fn(|word| chosen[word] & here[word]);
-                bit_runs(here).for_each(|(first, len)| visit(DotRun::known(dot(first), len as u64), place));
+            let mut next = 1;
+            for (mut first, len) in bit_runs(chosen) {
+                let end = first + len;
+                while first < end {
+                    let begin_of = |next: usize| stretches.get(next).map_or(usize::MAX, |(at, _)| usize::from(*at));
+                    while begin_of(next) <= first {
+                        next += 1;
+                    }
+                    let until = end.min(begin_of(next));
+                    visit(DotRun::known(dot(first), (until - first) as u64), &stretches[next - 1].1);
+                    first = until;
+                }
             }
         }
         Places::Line { origin, axis } => {

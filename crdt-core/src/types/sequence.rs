@@ -15,7 +15,6 @@
 //! load.rs     puts what was read in order
 //! ```
 
-use alloc::collections::VecDeque;
 use alloc::string::String;
 
 use crate::change::Extent;
@@ -45,11 +44,17 @@ pub(crate) const DEPTH_MAX: u32 = 1_024;
 /// A span is put in by pieces of this many elements, so that no leaf grows much beyond its limit.
 const PIECE: u32 = 256;
 
-/// Of how many removed stretches the places are remembered.
+/// The places of at least so many removed stretches are remembered.
 ///
 /// Only what is typed at such a place before the replicas have heard of each other needs it, so a short memory is enough.
 /// It is not worth asking what all replicas have: with 4 graves, recorded sessions sent at most 2 % less and held 0.7 MB less.
-const GRAVES_MAX: usize = 1_024;
+const GRAVES: usize = 1_024;
+
+/// Graves are forgotten a generation at a time, by one pass over all spans. That is cheaper than a search for each grave.
+const GENERATIONS: u8 = 4;
+
+/// In a long sequence, a generation has one grave for so many elements. This limits what the pass costs for each grave.
+const ELEMENTS_PER_GRAVE: usize = 512;
 
 /// The elements of one text or list.
 ///
@@ -61,13 +66,13 @@ const GRAVES_MAX: usize = 1_024;
 pub(crate) struct Sequence {
     order: Order,
     rope: Rope,
-    /// The oldest first. What came back since is still among them.
-    graves: VecDeque<Span>,
+    /// How many graves the youngest generation has.
+    graves: usize,
 }
 
 impl Sequence {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { order: Order::with_seed(seed), rope: Rope::default(), graves: VecDeque::new() }
+        Self { order: Order::with_seed(seed), rope: Rope::default(), graves: 0 }
     }
 
     pub(crate) fn len(&self) -> Extent {
@@ -90,7 +95,7 @@ impl Sequence {
 
     fn span(&self, dots: DotRun, slot: u32) -> Span {
         let index = self.branch(slot).index_of(dots.first()).expect("a place names the branch of its dots");
-        Span { branch: slot, index, len: dots.len() as u32, dead: false }
+        Span { branch: slot, index, len: dots.len() as u32, age: 0 }
     }
 
     fn dots(&self, span: &Span) -> DotRun {
@@ -98,15 +103,25 @@ impl Sequence {
     }
 
     /// Puts elements into a branch, with their text if they have one.
+    #[inline]
     pub(crate) fn insert(&mut self, dots: DotRun, slot: u32, text: &str) {
         self.put(self.span(dots, slot), text);
     }
 
-    fn put(&mut self, mut span: Span, mut text: &str) {
+    #[inline]
+    fn put(&mut self, span: Span, text: &str) {
         self.order.hold(span.branch, span.len);
+        if !self.rope.type_on(span, text) {
+            self.put_by_name(span, text);
+        }
+    }
+
+    fn put_by_name(&mut self, mut span: Span, mut text: &str) {
         while span.len > 0 {
             let gap = self.rope.seek(&self.order, span.first());
-            let room = match self.rope.after(gap) {
+            let next = self.rope.after(gap);
+            let is_last = next.is_none_or(|(_, next)| !self.order.is_within(next.branch, span.branch));
+            let room = match next {
                 Some((gap, known)) if known.first() == span.first() => {
                     // It was taken out, and comes back.
                     let len = known.len.min(span.len);
@@ -114,12 +129,12 @@ impl Sequence {
                     self.order.release(known.branch, len);
                     continue;
                 }
-                Some((_, known)) if span.len > 1 => self.order.before(known.first(), &span),
+                Some((_, known)) if !is_last => self.order.before(known.first(), &span),
                 _ => span.len,
             };
             let len = room.min(PIECE);
             let (piece, rest) = text.split_at(byte_at(text, span.len as usize, len as usize));
-            self.rope.insert(gap, span.take(len), piece);
+            self.rope.insert(gap, span.take(len), piece, is_last);
             (span, text) = (span.skip(len), rest);
         }
     }
@@ -131,54 +146,20 @@ impl Sequence {
         while left.len > 0 {
             let gap = self.rope.seek(&self.order, left.first());
             let len = self.rope.after(gap).map_or(left.len, |(_, known)| known.len.min(left.len));
-            self.rope.remove(gap, len, remember);
+            self.graves += usize::from(self.rope.remove(gap, len, remember));
             left = left.skip(len);
         }
-        if remember {
-            self.bury(Span { dead: true, ..span });
-        } else {
+        if !remember {
             self.order.release(slot, span.len);
+        } else if self.graves > (GRAVES / usize::from(GENERATIONS)).max(self.len().len / ELEMENTS_PER_GRAVE) {
+            self.age();
         }
     }
 
-    fn bury(&mut self, span: Span) {
-        // Whoever deletes letter by letter leaves one grave.
-        match self.graves.back_mut() {
-            Some(last) if last.goes_on_in(&span) => last.len += span.len,
-            Some(last) if span.goes_on_in(last) => *last = Span { len: last.len + span.len, ..span },
-            _ => self.graves.push_back(span),
-        }
-        if self.graves.len() > GRAVES_MAX
-            && let Some(oldest) = self.graves.pop_front()
-        {
-            self.forget(oldest);
-        }
-    }
-
-    /// Forgets where removed elements were, as far as that is still remembered.
-    fn forget(&mut self, mut span: Span) {
-        let slot = span.branch;
-        if self.order.branch(slot).is_none() {
-            return;
-        }
-        self.order.hold(slot, 1);
-        while span.len > 0 {
-            let gap = self.rope.seek(&self.order, span.first());
-            let len = match self.rope.after(gap) {
-                Some((gap, known)) if known.first() == span.first() => {
-                    let len = known.len.min(span.len);
-                    if known.dead {
-                        self.rope.remove(gap, len, false);
-                        self.order.release(slot, len);
-                    }
-                    len
-                }
-                Some((_, known)) => self.order.before(known.first(), &span),
-                None => span.len,
-            };
-            span = span.skip(len);
-        }
-        self.order.release(slot, 1);
+    /// Begins a new generation of graves, and forgets the oldest one.
+    pub(crate) fn age(&mut self) {
+        self.graves = 0;
+        self.rope.age(GENERATIONS, |grave| self.order.release(grave.branch, grave.len));
     }
 
     /// Visits elements where they stand now, piece by piece: what is before them, and their text.
@@ -215,7 +196,12 @@ impl Sequence {
     /// The dots of elements by their index, in the order of the elements. There must be that many.
     pub(crate) fn dots_at(&self, index: usize, elements: usize) -> SmallVec<[DotRun; 1]> {
         let mut dots = SmallVec::new();
-        self.visit_range(index, elements, |_, span| dots.push(self.dots(&span)));
+        self.visit_range(index, elements, |gap, span| {
+            if dots.is_empty() {
+                self.rope.point_at(gap);
+            }
+            dots.push(self.dots(&span));
+        });
         dots
     }
 
@@ -225,7 +211,7 @@ impl Sequence {
             return;
         }
         let mut left = elements as u32;
-        for (gap, span) in self.rope.spans_after(self.rope.gap_before(index)).filter(|(_, span)| !span.dead) {
+        for (gap, span) in self.rope.spans_after(self.rope.gap_before(index)).filter(|(_, span)| !span.is_dead()) {
             let part = span.take(span.len.min(left));
             visit(gap, part);
             left -= part.len;
@@ -238,7 +224,7 @@ impl Sequence {
 
     /// The elements from an index on. There must be that many.
     pub(crate) fn points_from(&self, index: usize) -> impl Iterator<Item = Point> {
-        let spans = self.rope.spans_after(self.rope.gap(index)).map(|(_, span)| span).filter(|span| !span.dead);
+        let spans = self.rope.spans_after(self.rope.gap(index)).map(|(_, span)| span).filter(|span| !span.is_dead());
         spans.flat_map(|Span { branch, index, len, .. }| (index..index + len).map(move |index| Point { branch, index }))
     }
 
@@ -258,7 +244,7 @@ impl Sequence {
 
     /// Puts in an element without text.
     pub(crate) fn show(&mut self, Point { branch, index }: Point) {
-        self.put(Span { branch, index, len: 1, dead: false }, "");
+        self.put(Span { branch, index, len: 1, age: 0 }, "");
     }
 
     /// Takes out an element. If `remember` is set, its place is remembered for a while.
@@ -317,10 +303,10 @@ impl Sequence {
     }
 
     fn live(&self) -> impl Iterator<Item = Span> {
-        self.rope.spans_after(Gap::default()).map(|(_, span)| span).filter(|span| !span.dead)
+        self.rope.spans_after(Gap::default()).map(|(_, span)| span).filter(|span| !span.is_dead())
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        self.order.heap_bytes() + self.rope.heap_bytes() + self.graves.capacity() * size_of::<Span>()
+        self.order.heap_bytes() + self.rope.heap_bytes()
     }
 }

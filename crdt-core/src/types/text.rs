@@ -165,13 +165,6 @@ impl Text {
         self.sequence.as_ref().expect("a text with entries has a sequence")
     }
 
-    fn branch_at(&self, index: usize, next: Dot) -> (Branch, Range<usize>) {
-        match &self.sequence {
-            Some(sequence) => sequence.branch_at(index, next),
-            None => Sequence::with_seed(0).branch_at(0, next),
-        }
-    }
-
     fn dots_at(&self, range: Range<usize>) -> SmallVec<[DotRun; 1]> {
         match &self.sequence {
             Some(sequence) if !range.is_empty() => sequence.dots_at(range.start, range.len()),
@@ -225,11 +218,13 @@ impl Edit<'_, Text> {
             return self.refuse(EditError::OutOfBounds { at: start.max(end), len });
         }
         // The new text is put in while the old one is there, so it gets a place before all that others do behind that.
-        let gone = self.view().map(|text| text.dots_at(start..end)).unwrap_or_default();
+        let gone = if start < end { self.view().map(|text| text.dots_at(start..end)) } else { None };
         if !text.is_empty() {
             self.put_text(start..end, text);
         }
-        gone.into_iter().for_each(|dots| self.retire_run(dots));
+        if let Some(gone) = &gone {
+            self.retire_runs(gone);
+        }
     }
 
     /// Removes all text that this replica has seen. Returns how many characters there were.
@@ -253,8 +248,10 @@ impl Edit<'_, Text> {
     fn put_text(&mut self, old: Range<usize>, text: &str) {
         let piece = Piece::of(text);
         let Some(next) = self.next_dot(piece.len().into()) else { return self.refuse(EditError::Exhausted) };
-        let empty = Text::default();
-        let (branch, misplaced) = self.view().unwrap_or(&empty).branch_at(old.start, next);
+        let (branch, misplaced) = match self.view().and_then(|text| text.sequence.as_deref()) {
+            Some(sequence) => sequence.branch_at(old.start, next),
+            None => Sequence::with_seed(0).branch_at(0, next),
+        };
         if !misplaced.is_empty() {
             self.put_anew(&branch, misplaced, old, text);
         } else if Sequence::keeps_apart(&branch, piece.len()) {
@@ -282,9 +279,8 @@ impl Edit<'_, Text> {
 impl Piece {
     /// It must not be empty.
     fn of(text: &str) -> Self {
-        let mut chars = text.chars();
-        match (chars.next(), chars.next()) {
-            (Some(only), None) => Self::One(only),
+        match text.chars().next() {
+            Some(only) if only.len_utf8() == text.len() => Self::One(only),
             _ => Self::Run(text.into(), u32::try_from(text.chars().count()).unwrap_or(u32::MAX)),
         }
     }
@@ -323,6 +319,7 @@ impl DotStore for Text {
         u64::from(entry.text.len())
     }
 
+    #[inline]
     fn graft(&mut self, dot: Dot, entry: TextEntry) -> u32 {
         let dots = DotRun::known(dot, Self::span(&entry));
         let sequence = self.sequence_mut();

@@ -93,9 +93,10 @@ impl Branch {
 
     /// The branch in which the element of a dot stands. It is this one, unless somebody has put a copied entry in under a
     /// new dot. Then it hangs on the first element of this one.
-    pub(crate) fn fit_for(&self, dot: Dot) -> Self {
+    #[inline]
+    pub(crate) fn fit_for(self, dot: Dot) -> Self {
         match self.index_of(dot) {
-            Some(_) => self.clone(),
+            Some(_) => self,
             None => self.beside(0, dot),
         }
     }
@@ -141,7 +142,7 @@ pub(crate) struct Name {
 impl Name {
     /// The element that a dot makes in a branch.
     pub(crate) fn new(branch: &Branch, dot: Dot) -> Self {
-        let branch = branch.fit_for(dot);
+        let branch = branch.clone().fit_for(dot);
         let index = branch.index_of(dot).unwrap_or(0);
         Self { branch, index }
     }

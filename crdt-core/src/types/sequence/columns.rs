@@ -211,7 +211,7 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if len == 0 || end > u64::from(u32::MAX) || head.counter() + (end - 1) > COUNTER_MAX {
                 return Err(from.error(DecodeErrorKind::Counter));
             }
-            spans.push(Span { branch: number as u32, index: first as u32, len: len as u32, dead: false });
+            spans.push(Span { branch: number as u32, index: first as u32, len: len as u32, age: 0 });
         }
     }
     let mut sequence = Sequence::with_seed(from.seed());

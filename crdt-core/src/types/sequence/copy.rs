@@ -28,7 +28,7 @@ impl Sequence {
         if let Some(end) = end {
             let mut order = Order::with_seed(0);
             let (first, end) = (enter(&mut order, first), enter(&mut order, end));
-            len = order.before(end, &Span { branch: first.branch, index: first.index, len, dead: false });
+            len = order.before(end, &Span { branch: first.branch, index: first.index, len, age: 0 });
         }
         let branch = self.find(&first.branch).expect("an element is in a known branch");
         let at = self.index_of(Point { branch, index: first.index });

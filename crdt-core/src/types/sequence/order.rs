@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use foldhash::fast::FixedState;
 use hashbrown::HashTable;
-use hashbrown::hash_table::Entry;
 
+use super::DEPTH_MAX;
 use super::branch::{Branch, Hook};
 use super::rope::Span;
 use crate::small::SmallVec;
@@ -36,6 +36,7 @@ pub(crate) struct Point {
 pub(crate) struct Order {
     nodes: Vec<Node>,
     free: Vec<u32>,
+    /// Finds the branches that hang on a slot, except the one in the very next slot. So the single path of a delta needs no table.
     table: HashTable<u32>,
     /// The branch that was looked up last. Most edits go on there.
     recent: u32,
@@ -96,7 +97,7 @@ impl Order {
 
     /// How many branches there are.
     pub(crate) fn len(&self) -> usize {
-        self.table.len()
+        self.nodes.len() - 1 - self.free.len()
     }
 
     #[cfg_attr(crdt_small, inline(always))]
@@ -127,10 +128,13 @@ impl Order {
     /// The slot of a branch. If it is new here, it gets one, as does all above it that is new.
     ///
     /// Something must [`hold`](Self::hold) it then.
+    #[inline]
     pub(crate) fn enter(&mut self, branch: &Branch) -> u32 {
-        if self.branch(self.recent).is_some_and(|recent| recent.is(branch)) {
-            return self.recent;
-        }
+        let is_recent = self.branch(self.recent).is_some_and(|recent| recent.is(branch));
+        if is_recent { self.recent } else { self.enter_other(branch) }
+    }
+
+    fn enter_other(&mut self, branch: &Branch) -> u32 {
         self.make_room(branch.depth() as usize);
         let is_deep = branch.depth() > 2 * LANDMARKS_APART;
         let mut slot = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
@@ -172,7 +176,10 @@ impl Order {
     pub(crate) fn make_room(&mut self, branches: usize) {
         if self.slots() == 1 {
             self.nodes.reserve_exact(branches);
-            self.table = HashTable::with_capacity(branches);
+            // So many are no single path.
+            if branches > DEPTH_MAX as usize {
+                self.table = HashTable::with_capacity(branches);
+            }
         }
     }
 
@@ -205,30 +212,28 @@ impl Order {
         let mut slot = if is_deep { self.landmark_above(branch) } else { self.shared_with_recent(branch) };
         let mut way = way_down(self.depth(slot), branch);
         while let Some(branch) = way.pop() {
-            let known = |other: &u32| {
-                let node = self.node(*other);
-                node.above == slot && node.branch.as_ref().is_some_and(|known| known.hangs_like(branch))
-            };
-            slot = *self.table.find(hash(self.seed, slot, branch), known).ok_or((slot, branch))?;
+            slot = self.known_child(slot, branch).ok_or((slot, branch))?;
         }
         Ok(slot)
     }
 
-    /// The slot of a branch that hangs on the one in slot `above`.
+    fn known_child(&self, above: u32, branch: &Branch) -> Option<u32> {
+        let is_it = |slot: &u32| {
+            let node = self.nodes.get(*slot as usize).filter(|node| node.above == above);
+            node.and_then(|node| node.branch.as_ref()).is_some_and(|known| known.hangs_like(branch))
+        };
+        if is_it(&(above + 1)) {
+            return Some(above + 1);
+        }
+        if self.table.is_empty() { None } else { self.table.find(hash(self.seed, above, branch), is_it).copied() }
+    }
+
+    /// The slot of a branch that hangs on the one in slot `above`. If it is new here, it gets one.
     pub(crate) fn child(&mut self, above: u32, branch: &Branch) -> u32 {
+        if let Some(slot) = self.known_child(above, branch) {
+            return slot;
+        }
         let Self { nodes, free, table, seed, .. } = self;
-        let known = |slot: &u32| {
-            let node = &nodes[*slot as usize];
-            node.above == above && node.branch.as_ref().is_some_and(|known| known.hangs_like(branch))
-        };
-        let rehash = |slot: &u32| {
-            let node = &nodes[*slot as usize];
-            node.branch.as_ref().map_or(0, |branch| hash(*seed, node.above, branch))
-        };
-        let room = match table.entry(hash(*seed, above, branch), known, rehash) {
-            Entry::Occupied(found) => return *found.get(),
-            Entry::Vacant(room) => room,
-        };
         // What is above it is there already, and need not be kept a second time.
         let up = &nodes[above as usize];
         let shares = match (branch.above(), &up.branch) {
@@ -251,7 +256,13 @@ impl Order {
                 nodes.len() as u32 - 1
             }
         };
-        room.insert(slot);
+        if slot != above + 1 {
+            let hash_of = |slot: &u32| {
+                let node = &nodes[*slot as usize];
+                node.branch.as_ref().map_or(0, |branch| hash(*seed, node.above, branch))
+            };
+            table.insert_unique(hash_of(&slot), slot, hash_of);
+        }
         slot
     }
 
@@ -265,9 +276,10 @@ impl Order {
         self.nodes[slot as usize].uses -= elements;
         while slot != ROOT && self.node(slot).uses == 0 {
             let above = self.above(slot);
-            let hash = hash(self.seed, above, self.known(slot));
-            let found = self.table.find_entry(hash, |other| *other == slot);
-            found.unwrap_or_else(|_| unreachable!("every branch is in the table")).remove();
+            if slot != above + 1 {
+                let found = self.table.find_entry(hash(self.seed, above, self.known(slot)), |other| *other == slot);
+                found.unwrap_or_else(|_| unreachable!("such a branch is in the table")).remove();
+            }
             self.nodes[slot as usize].branch = None;
             self.free.push(slot);
             self.nodes[above as usize].uses -= 1;

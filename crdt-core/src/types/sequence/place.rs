@@ -37,16 +37,22 @@ impl Sequence {
     /// allowed, there is only room further up. Then the writer has to insert these elements anew, together with the others.
     pub(crate) fn branch_at(&self, elements: usize, next: Dot) -> (Branch, Range<usize>) {
         let Self { order, rope, .. } = self;
+        let may_go_on = |branch: &&Branch| {
+            branch.depth() < VERY_DEEP && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
+        };
+        if let Some(branch) = rope.open_branch(elements).and_then(|slot| order.branch(slot)).filter(may_go_on) {
+            return (branch.clone(), elements..elements);
+        }
         let gap = rope.gap(elements);
+        rope.point_at(gap);
         let before = if elements > 0 { rope.before(gap) } else { Point { branch: ROOT, index: 0 } };
-        if let Some(branch) = order.branch(before.branch)
-            && branch.depth() < VERY_DEEP
-            && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
-        {
+        if let Some(branch) = order.branch(before.branch).filter(may_go_on) {
             let taken_back = |dot: Dot| dot.counter() + TAKEN_BACK > next.counter();
             let own = |branch: u32, index| branch == before.branch && taken_back(order.known(branch).dot(index));
-            let follows =
-                rope.spans_after(gap).map(|(_, span)| span).find(|span| !(span.dead && own(span.branch, span.index)));
+            let follows = rope
+                .spans_after(gap)
+                .map(|(_, span)| span)
+                .find(|span| !(span.is_dead() && own(span.branch, span.index)));
             if follows.is_none_or(|span| !order.is_within(span.branch, before.branch)) {
                 return (branch.clone(), elements..elements);
             }

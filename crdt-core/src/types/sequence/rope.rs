@@ -1,6 +1,7 @@
 //! What a sequence holds, in order.
 
 use core::cmp::Ordering;
+use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -24,22 +25,27 @@ pub(crate) struct Span {
     pub(crate) branch: u32,
     pub(crate) index: u32,
     pub(crate) len: u32,
-    /// Whether the elements were removed. Then only their place is left, and no reader sees them.
-    pub(crate) dead: bool,
+    /// 0 for elements that a reader sees. For removed ones, the generation of their grave, counted from the youngest.
+    pub(crate) age: u8,
 }
 
 impl Span {
+    /// Whether the elements were removed. Then only their place is left.
+    pub(crate) fn is_dead(&self) -> bool {
+        self.age > 0
+    }
+
     pub(crate) fn first(&self) -> Point {
         Point { branch: self.branch, index: self.index }
     }
 
     /// How many elements a reader sees.
     fn shown(&self) -> usize {
-        if self.dead { 0 } else { self.len as usize }
+        if self.is_dead() { 0 } else { self.len as usize }
     }
 
     pub(crate) fn goes_on_in(&self, after: &Self) -> bool {
-        self.branch == after.branch && self.dead == after.dead && self.index + self.len == after.index
+        self.branch == after.branch && self.age == after.age && self.index + self.len == after.index
     }
 
     /// What is left of it without its first elements.
@@ -62,6 +68,31 @@ pub(crate) struct Rope {
     blocks: Vec<Block>,
     len: Extent,
     recent: Recent,
+    finger: Finger,
+}
+
+/// The span at which the next search by name begins. Searches check what they find there, so any value is safe.
+///
+/// A writer finds its place by index, and then changes the sequence by name, as a merge does. It can only read while it looks
+/// for its place. So this is an atomic number.
+#[derive(Default)]
+struct Finger(AtomicUsize);
+
+impl Finger {
+    fn get(&self) -> Gap {
+        let packed = self.0.load(Relaxed);
+        Gap { block: packed >> 16, leaf: packed >> 8 & 0xff, span: packed & 0xff, offset: 0 }
+    }
+
+    fn set(&self, gap: Gap) {
+        self.0.store(gap.block << 16 | gap.leaf << 8 | gap.span, Relaxed);
+    }
+}
+
+impl Clone for Finger {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
 }
 
 /// The start of a span shortly before the last change. The next change is mostly there, too.
@@ -73,6 +104,19 @@ struct Recent {
     /// How many elements a reader sees before the leaf, and in the leaf before the span.
     before_leaf: usize,
     before_span: usize,
+    tail: Option<Tail>,
+}
+
+/// The end of the last insert, if nothing of its branch stands behind it. Whoever types on needs no search then.
+#[derive(Clone, Copy)]
+struct Tail {
+    /// The span that ends there, in the recent leaf.
+    span: usize,
+    /// Where it ends in the text of the leaf.
+    byte: usize,
+    /// How many elements a reader sees up to there.
+    elements: usize,
+    branch: u32,
 }
 
 /// It has at least one leaf.
@@ -135,6 +179,15 @@ impl Leaf {
         }
     }
 
+    /// Appends all of the next leaf.
+    fn absorb(&mut self, next: &Self) {
+        let seam = self.spans.len().saturating_sub(1);
+        self.spans.extend_from_slice(&next.spans);
+        self.text.push_str(&next.text);
+        self.len += next.len;
+        self.join(seam);
+    }
+
     /// Takes out the second half.
     fn halve(&mut self) -> Self {
         let at = if self.spans.len() > SPANS_MAX {
@@ -184,13 +237,39 @@ impl Rope {
 
     /// The gap before an element, if it is known, or else where it belongs.
     pub(crate) fn seek(&self, order: &Order, to: Point) -> Gap {
-        let begins = |span: &Span| order.compare(span.first(), to) != Ordering::Greater;
-        if let Some((gap, span)) = self.recent_span(to)
-            && (gap.offset < span.len || self.after(gap).is_none_or(|(_, next)| !begins(&next)))
-        {
-            return gap;
+        self.seek_near(order, to).unwrap_or_else(|| self.seek_far(order, to))
+    }
+
+    /// Tells the next search by name where to begin.
+    pub(crate) fn point_at(&self, gap: Gap) {
+        self.finger.set(gap);
+    }
+
+    /// Looks at the finger, and at the spans of the same branch in its leaf. Numbers are much cheaper to compare than names.
+    #[inline]
+    fn seek_near(&self, order: &Order, to: Point) -> Option<Gap> {
+        let near = self.finger.get();
+        let spans = &self.leaf(near)?.spans;
+        let is_before = |span: &Span| span.branch == to.branch && span.index <= to.index;
+        let reaches = |span: &Span| is_before(span) && to.index - span.index <= span.len;
+        let span = if reaches(spans.get(near.span)?) { Some(near.span) } else { spans.iter().rposition(is_before) };
+        let gap = match span {
+            Some(span) => Gap { span, offset: (to.index - spans[span].index).min(spans[span].len), ..near },
+            None => Some(Gap { offset: order.before(to, &spans[near.span]), ..near }).filter(|gap| gap.offset > 0)?,
+        };
+        match self.after(gap) {
+            Some((gap, next)) if next.first() == to => Some(gap),
+            // What follows a branch and does not hang on it stands behind all of it.
+            Some((_, next)) if span.is_some() && !order.is_within(next.branch, to.branch) => Some(gap),
+            Some((_, next)) if gap.offset == spans[gap.span].len && order.compare(next.first(), to).is_lt() => None,
+            _ => Some(gap),
         }
-        let (block, leaf) = match self.recent_for(begins) {
+    }
+
+    #[inline(never)]
+    fn seek_far(&self, order: &Order, to: Point) -> Gap {
+        let begins = |span: &Span| order.compare(span.first(), to) != Ordering::Greater;
+        let (block, leaf) = match self.near_leaf(begins) {
             Some(recent) => recent,
             None => {
                 let block = self.blocks.partition_point(|block| begins(&block.leaves[0].spans[0])).saturating_sub(1);
@@ -223,21 +302,9 @@ impl Rope {
         self.extent_before(Gap { block, leaf, span, offset }).len
     }
 
-    /// Where an element stands among those of its branch near the last change. This compares numbers, which takes
-    /// far less than to compare names.
-    fn recent_span(&self, to: Point) -> Option<(Gap, Span)> {
-        let Recent { block, leaf, .. } = self.recent;
-        let spans = &self.blocks.get(block)?.leaves.get(leaf)?.spans;
-        let is_before = |span: &Span| span.branch == to.branch && span.index <= to.index;
-        let near = spans.len().min(self.recent.span + 4);
-        let span = spans[..near].iter().rposition(is_before)?;
-        let offset = (to.index - spans[span].index).min(spans[span].len);
-        Some((Gap { block, leaf, span, offset }, spans[span]))
-    }
-
-    /// The leaf of the last change, if what is sought is there.
-    fn recent_for(&self, begins: impl Fn(&Span) -> bool) -> Option<(usize, usize)> {
-        let Recent { block, leaf, .. } = self.recent;
+    /// The leaf of the finger, if what is sought is there.
+    fn near_leaf(&self, begins: impl Fn(&Span) -> bool) -> Option<(usize, usize)> {
+        let Gap { block, leaf, .. } = self.finger.get();
         let leaves = &self.blocks.get(block)?.leaves;
         let next = leaves.get(leaf + 1).or_else(|| self.blocks.get(block + 1).map(|block| &block.leaves[0]));
         let is_here = begins(&leaves.get(leaf)?.spans[0]) && next.is_none_or(|next| !begins(&next.spans[0]));
@@ -250,7 +317,7 @@ impl Rope {
         if elements == 0 {
             return gap;
         }
-        let Recent { block, leaf, span, before_leaf, before_span } = self.recent;
+        let Recent { block, leaf, span, before_leaf, before_span, .. } = self.recent;
         if elements > before_leaf && elements - before_leaf <= self.blocks[block].leaves[leaf].len.len {
             (gap.block, gap.leaf, elements) = (block, leaf, elements - before_leaf);
             if elements > before_span {
@@ -356,12 +423,14 @@ impl Rope {
 
     /// Notes that a change is about to be made at a gap. Returns how many elements a reader sees before it in its leaf.
     fn approach(&mut self, gap: Gap) -> usize {
+        self.finger.set(gap);
         let (recent, leaves) = (&mut self.recent, &self.blocks[gap.block].leaves);
         if (recent.block, recent.leaf) != (gap.block, gap.leaf) {
             let blocks: usize = self.blocks[..gap.block].iter().map(|block| block.len.len).sum();
             let before_leaf = leaves[..gap.leaf].iter().fold(blocks, |sum, leaf| sum + leaf.len.len);
             *recent = Recent { block: gap.block, leaf: gap.leaf, before_leaf, ..Recent::default() };
         }
+        recent.tail = None;
         // It points one span earlier: the change may join the two, and then only the earlier one still starts where it did.
         let (spans, to) = (&leaves[gap.leaf].spans, gap.span.saturating_sub(1));
         while recent.span > to {
@@ -398,8 +467,34 @@ impl Rope {
         }
     }
 
-    /// Puts a span into a gap.
-    pub(crate) fn insert(&mut self, gap: Gap, span: Span, text: &str) {
+    /// The branch that the last insert went into, if that ended after so many elements and nothing of the branch follows.
+    #[inline]
+    pub(crate) fn open_branch(&self, elements: usize) -> Option<u32> {
+        self.recent.tail.filter(|tail| tail.elements == elements).map(|tail| tail.branch)
+    }
+
+    /// Appends a span to the last insert. Returns false if it does not go on there, or if the leaf has no room.
+    #[inline]
+    pub(crate) fn type_on(&mut self, span: Span, text: &str) -> bool {
+        let Recent { block, leaf, tail: Some(tail), .. } = &mut self.recent else { return false };
+        let block = &mut self.blocks[*block];
+        let leaf = &mut block.leaves[*leaf];
+        let last = &mut leaf.spans[tail.span];
+        if !last.goes_on_in(&span) || leaf.len.len + span.shown() > ELEMENTS_MAX {
+            return false;
+        }
+        let len = extent(span.shown(), text);
+        last.len += span.len;
+        leaf.text.insert_str(tail.byte, text);
+        (tail.byte, tail.elements) = (tail.byte + text.len(), tail.elements + len.len);
+        leaf.len += len;
+        block.len += len;
+        self.len += len;
+        true
+    }
+
+    /// Puts a span into a gap. `is_last` says that nothing of its branch, and nothing that hangs on that, stands behind the gap.
+    pub(crate) fn insert(&mut self, gap: Gap, span: Span, text: &str, is_last: bool) {
         let len = extent(span.shown(), text);
         self.len += len;
         if self.blocks.is_empty() {
@@ -410,14 +505,13 @@ impl Rope {
         let block = &mut self.blocks[gap.block];
         block.len += len;
         let leaf = &mut block.leaves[gap.leaf];
-        leaf.text.insert_str(leaf.byte_at(before), text);
+        let byte = leaf.byte_at(before);
+        leaf.text.insert_str(byte, text);
         leaf.len += len;
-        let whole = leaf.spans[gap.span];
+        let (whole, mut at) = (leaf.spans[gap.span], gap.span);
         if gap.offset == whole.len && whole.goes_on_in(&span) {
-            leaf.spans[gap.span].len += span.len;
-            leaf.join(gap.span);
+            leaf.spans[at].len += span.len;
         } else {
-            let mut at = gap.span;
             if gap.offset > 0 {
                 at += 1;
                 if gap.offset < whole.len {
@@ -426,18 +520,22 @@ impl Rope {
                 }
             }
             leaf.spans.insert(at, span);
-            leaf.join(at);
         }
+        leaf.join(at);
+        self.finger.set(Gap { span: at, ..gap });
+        let elements = self.recent.before_leaf + before + len.len;
+        self.recent.tail = is_last.then_some(Tail { span: at, byte: byte + text.len(), elements, branch: span.branch });
         self.settle(gap);
     }
 
-    /// Takes out elements that follow a gap in its span. If `remember` is set, their place stays.
-    pub(crate) fn remove(&mut self, gap: Gap, elements: u32, remember: bool) {
+    /// Takes out elements that follow a gap in its span. If `remember` is set, their place stays. Returns whether that
+    /// makes a new grave: whoever deletes letter by letter leaves only one.
+    pub(crate) fn remove(&mut self, gap: Gap, elements: u32, remember: bool) -> bool {
         let first = self.approach(gap);
         let block = &mut self.blocks[gap.block];
         let leaf = &mut block.leaves[gap.leaf];
         let whole = leaf.spans[gap.span];
-        if !whole.dead {
+        if !whole.is_dead() {
             let (start, end) = (leaf.byte_at(first), leaf.byte_at(first + elements as usize));
             let len = extent(elements as usize, &leaf.text[start..end]);
             leaf.text.drain(start..end);
@@ -445,21 +543,29 @@ impl Rope {
             block.len -= len;
             self.len -= len;
         }
-        let gone = Span { dead: true, ..whole.skip(gap.offset).take(elements) };
+        let gone = Span { age: 1, ..whole.skip(gap.offset).take(elements) };
         let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
-        leaf.spans.remove(gap.span);
-        for (part, stays) in [(after, after.len > 0), (gone, remember), (before, before.len > 0)] {
-            if stays {
-                leaf.spans.insert(gap.span, part);
+        let (spans, at) = (&mut leaf.spans, gap.span);
+        let mut is_new = false;
+        if remember && before.len > 0 && after.len == 0 && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next)) {
+            // The backspace key.
+            spans[at] = before;
+            spans[at + 1] = gone.take(elements + spans[at + 1].len);
+        } else {
+            let parts = [(after, after.len > 0), (gone, remember), (before, before.len > 0)];
+            let mut parts = parts.iter().filter(|(_, stays)| *stays).map(|(part, _)| *part);
+            match parts.next() {
+                Some(last) => spans[at] = last,
+                None => _ = spans.remove(at),
             }
+            parts.for_each(|part| spans.insert(at, part));
+            // Neighbours that were kept apart may belong together now.
+            let apart = spans.len();
+            (at.saturating_sub(1)..apart.min(at + 2)).rev().for_each(|at| leaf.join(at));
+            is_new = remember && leaf.spans.len() == apart;
         }
-        // Neighbours that were kept apart may belong together now.
-        (gap.span.saturating_sub(1)..gap.span + 2).rev().for_each(|at| {
-            if at < leaf.spans.len() {
-                leaf.join(at);
-            }
-        });
         self.settle(gap);
+        is_new
     }
 
     /// Gives each element its character, where they were put in without. There must be as many.
@@ -486,6 +592,9 @@ impl Rope {
         let leaf = &mut leaves[gap.leaf];
         if leaf.is_full() {
             let half = leaf.halve();
+            if let Some(span) = self.finger.get().span.checked_sub(leaf.spans.len()) {
+                self.finger.set(Gap { leaf: gap.leaf + 1, span, ..gap });
+            }
             self.recent = Recent::default();
             leaves.insert(gap.leaf + 1, half);
             if leaves.len() > LEAVES_MAX {
@@ -504,13 +613,30 @@ impl Rope {
             && leaves[gap.leaf].has_few(next)
         {
             let next = leaves.remove(gap.leaf + 1);
-            let leaf = &mut leaves[gap.leaf];
-            let seam = leaf.spans.len() - 1;
-            leaf.spans.extend(next.spans);
-            leaf.text.push_str(&next.text);
-            leaf.len += next.len;
-            leaf.join(seam);
+            leaves[gap.leaf].absorb(&next);
         }
+    }
+
+    /// Makes all graves one generation older. Takes out those that had a generation above `oldest`, and passes them to `forget`.
+    pub(crate) fn age(&mut self, oldest: u8, mut forget: impl FnMut(&Span)) {
+        self.recent = Recent::default();
+        self.blocks.retain_mut(|Block { leaves, .. }| {
+            for leaf in leaves.iter_mut() {
+                for at in (0..leaf.spans.len()).rev() {
+                    let span = &mut leaf.spans[at];
+                    if span.age > oldest {
+                        forget(&leaf.spans.remove(at));
+                    } else if span.is_dead() {
+                        span.age += 1;
+                    } else {
+                        leaf.join(at);
+                    }
+                }
+            }
+            leaves.retain(|leaf| !leaf.spans.is_empty());
+            leaves.dedup_by(|next, leaf| leaf.has_few(next).then(|| leaf.absorb(next)).is_some());
+            !leaves.is_empty()
+        });
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {

@@ -31,14 +31,6 @@ pub(crate) fn seeds(usual: u64) -> Range<u64> {
     first..first + asked("SEQUENCE_HISTORIES").unwrap_or(if cfg!(miri) { 2 } else { usual })
 }
 
-impl Sequence {
-    /// Does to the oldest graves what more than [`GRAVES_MAX`] removals would do.
-    pub(crate) fn forget_oldest(&mut self, graves: usize) {
-        let oldest: Vec<Span> = self.graves.drain(..graves.min(self.graves.len())).collect();
-        oldest.into_iter().for_each(|grave| self.forget(grave));
-    }
-}
-
 /// Whether one order of all elements, removed ones too, has each pair as it was seen. That is the strong list specification
 /// (Attiya et al., *Specification and Complexity of Collaborative Text Editing*, 2016).
 pub(crate) fn fit_one_order(pairs: &BTreeSet<(Dot, Dot)>) -> bool {
@@ -275,21 +267,22 @@ fn a_typist_who_goes_on_stays_in_one_branch() {
 #[test]
 fn the_places_of_removed_elements_are_remembered_for_a_while() {
     let mut author = Author::new(1);
-    let removals = GRAVES_MAX + 300;
+    let removals = 3 * GRAVES;
     // Branches of one letter each, as each is typed before the others.
     for _ in 0..2 * removals {
         author.type_at(0, "x");
     }
     let all = author.sequence.order.len();
-    for left in (0..removals).rev() {
+    for (done, left) in (1..).zip((0..removals).rev()) {
         author.remove(2 * left, 1);
+        // The latest removals stand first.
+        let spans = author.sequence.rope.spans_after(author.sequence.rope.gap(2 * left)).map(|(_, span)| span);
+        let kept = spans.step_by(2).take_while(Span::is_dead).count();
+        assert!((done.min(GRAVES)..=GRAVES + GRAVES / 3).contains(&kept), "{kept} of {done}");
     }
-    assert_eq!((author.sequence.graves.len(), author.sequence.len().len), (GRAVES_MAX, removals));
-    let dead = author.sequence.rope.spans_after(Gap::default()).filter(|(_, span)| span.dead).count();
-    assert_eq!(dead, GRAVES_MAX);
     // What hangs on nothing is gone.
     author.remove(0, removals);
-    for _ in 0..2 * GRAVES_MAX {
+    for _ in 0..2 * GRAVES {
         author.type_at(0, "y");
         author.remove(0, 1);
     }
@@ -321,7 +314,7 @@ fn removed_elements_come_back_to_their_place() {
         author.hear(&Typed { branch: branch.clone(), dots: *dots, text });
     }
     assert_eq!(author.text(), "abcXdef", "{gone:?}");
-    assert!(author.sequence.rope.spans_after(Gap::default()).all(|(_, span)| !span.dead));
+    assert!(author.sequence.rope.spans_after(Gap::default()).all(|(_, span)| !span.is_dead()));
 }
 
 /// Automerge-classic #395: z writes a passage, x writes another one before it, and y one at the same place without having

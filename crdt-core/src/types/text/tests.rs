@@ -163,7 +163,7 @@ fn history(seed: u64) {
             }
             // It forgets where removed characters were: all of them by a restart, or the oldest ones.
             8 if chance.below(2) == 0 => replica.state = Causal::decode(&replica.state.encode()).unwrap(),
-            8 => replica.state.held.store.sequence_mut().forget_oldest(1 + chance.below(3)),
+            8 => (0..=chance.below(5)).for_each(|_| replica.state.held.store.sequence_mut().age()),
             _ => (0..=chance.below(8)).for_each(|_| replica.hear(&mut chance)),
         }
         replica.check();
