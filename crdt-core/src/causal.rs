@@ -467,6 +467,14 @@ impl<S: DotStore> Causal<S> {
         xxhash_rust::xxh3::xxh3_128(&self.encode())
     }
 
+    /// Forgets where removed text and list items stood, and frees that memory. The value and its bytes stay as they are.
+    ///
+    /// These places keep what is typed here apart from what others type there before they hear of the removal. So call this
+    /// when all replicas have all edits; crdt-sync does. It takes one pass over the keys and the runs of text.
+    pub fn forget_removed(&mut self) {
+        self.held.store.forget_removed();
+    }
+
     /// Estimates the heap memory in use, in bytes.
     #[must_use]
     pub fn heap_bytes(&self) -> usize {

@@ -145,7 +145,9 @@ pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
 pub(crate) type Piece = (Extent, Extent, String);
 
 /// What turns a text into another one, if these pieces are taken out of the first one and those are in the second.
-pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>) -> Vec<Splice> {
+///
+/// If `may_stay` is set, a piece can be in both lists only because another dot shows it now. That is no change.
+pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>, may_stay: bool) -> Vec<Splice> {
     gone.order_by_key(|(at, ..)| at.len);
     new.order_by_key(|(at, ..)| at.len);
     let (mut gone, mut new) = (gone.into_iter().peekable(), new.into_iter().peekable());
@@ -159,7 +161,9 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>) -> Vec<Splice> 
         after += kept;
         let mut splice =
             Splice { at: after, removed: Extent::default(), inserted: Extent::default(), text: String::new() };
-        while let Some((_, len, _)) = gone.next_if(|piece| piece.0 == before) {
+        let mut removed = String::new();
+        while let Some((_, len, text)) = gone.next_if(|piece| piece.0 == before) {
+            removed.push_str(&text);
             splice.removed += len;
             before += len;
         }
@@ -168,6 +172,8 @@ pub(crate) fn splices(mut gone: Vec<Piece>, mut new: Vec<Piece>) -> Vec<Splice> 
             splice.text.push_str(&text);
             after += len;
         }
-        splices.push(splice);
+        if !may_stay || splice.text != removed {
+            splices.push(splice);
+        }
     }
 }

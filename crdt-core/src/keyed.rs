@@ -145,6 +145,11 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         self.keys.iter().map(|(slot, key)| (slot, (key, &self.items[slot as usize])))
     }
 
+    /// All values, also those that were left in free slots.
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
+        self.items.iter_mut()
+    }
+
     /// All pairs, by key.
     pub(crate) fn sorted(&self) -> Vec<(&K, &V)>
     where

@@ -137,6 +137,9 @@ pub trait DotStore: Default + Clone + 'static {
         self.prune_run(dots, place);
     }
 
+    /// Forgets where removed elements of texts and lists stood. A store that holds others passes this on to all of them.
+    fn forget_removed(&mut self) {}
+
     /// Returns a copy of the entry of a dot.
     fn entry(&self, dot: Dot, place: &Self::Place) -> Self::Entry;
 
@@ -151,7 +154,9 @@ pub trait DotStore: Default + Clone + 'static {
     fn observe(&self, entry: &Self::Entry, path: &mut Path) -> Observed;
 
     /// Calls `visit` for each piece of a text or list that dots at one place stand for: with what is before the piece,
-    /// its length and its text. Any other store has no such pieces.
+    /// its length and its text. It skips characters that another dot covers. Any other store has no such pieces.
+    ///
+    /// A store that passes this on must also pass on [`undo`](Self::undo), which finds the dots that cover each other.
     fn locate(&self, _dots: DotRun, _place: &Self::Place, _visit: &mut dyn FnMut(Extent, Extent, &str)) {}
 
     /// Tells a [`History`](crate::History) how to undo the removal of an entry. `now` is this store in the state, and `removed`
@@ -226,6 +231,10 @@ macro_rules! store_around {
 
         fn take_back(&mut self, dots: $crate::DotRun, place: &Self::Place) {
             self.$field.take_back(dots, place);
+        }
+
+        fn forget_removed(&mut self) {
+            self.$field.forget_removed();
         }
 
         fn locate(

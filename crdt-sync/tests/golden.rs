@@ -298,7 +298,7 @@ mod another_language {
     /// One of each kind of store; a document has maps whose values are of several kinds.
     #[test]
     fn a_decoder_in_another_language_reads_every_kind_of_store() {
-        let kinds: [(&str, Dots); 18] = [
+        let kinds: [(&str, Dots); 19] = [
             ("g-counter", dots::<GCounter>),
             ("pn-counter", dots::<PnCounter>),
             ("bounded-counter", dots::<BoundedCounter>),
@@ -313,6 +313,7 @@ mod another_language {
             ("rw-set", dots::<RwSet<Value>>),
             ("lww-map", dots::<LwwMap<Value, Value>>),
             ("text", dots::<crdt_core::Text>),
+            ("text-that-was-restored", dots::<crdt_core::Text>),
             ("list", dots::<crdt_core::DocumentList>),
             ("list-with-kept-items", dots::<crdt_core::DocumentList>),
             ("record", dots::<Document>),

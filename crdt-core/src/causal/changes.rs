@@ -4,9 +4,10 @@ use alloc::vec::Vec;
 
 use super::Causal;
 use crate::change::{self, Change, Observed, Path, Piece, Step};
+use crate::edit::history::Task;
 use crate::small::BTreeMap;
 use crate::sort::Sort as _;
-use crate::{Delta, DotRun, DotSet, DotStore, Kind, Merge};
+use crate::{Delta, DotRun, DotSet, DotStore, Kind, Merge, Undoing};
 
 /// A place that a merge may change, as it was before.
 struct Touched<S: DotStore> {
@@ -20,6 +21,8 @@ struct Touched<S: DotStore> {
     coming: DotSet,
     going: DotSet,
     gone: Vec<Piece>,
+    /// Restored characters can share their places with others. A reader may see these instead, before or after.
+    sharers: Option<DotSet>,
 }
 
 /// Dots that share a place, and what a merge does with their entries there.
@@ -42,12 +45,13 @@ impl<S: DotStore> Causal<S> {
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<(Path, Kind, Vec<Kind>), Touched<S>>::new();
+        let mut going_max = None;
         self.for_each_touched(delta, |turn, entry, path| {
             let touch = |item| {
                 let (_, before) = self.look(entry, item);
                 let (coming, going) = (DotSet::new(), DotSet::new());
                 let entry = entry.clone();
-                Touched { entry, item, is_arranged: false, before, coming, going, gone: Vec::new() }
+                Touched { entry, item, is_arranged: false, before, coming, going, gone: Vec::new(), sharers: None }
             };
             let mut kinds = Vec::new();
             S::kinds_of(entry, &mut kinds);
@@ -66,21 +70,31 @@ impl<S: DotStore> Causal<S> {
             }
             let touched = places.entry((path, kind, kinds)).or_insert_with(|| touch(None));
             if kind == Kind::Text {
-                match turn {
-                    Turn::Comes(dots) => touched.coming.insert_dots(dots),
-                    Turn::Goes(dots) => touched.going.insert_dots(dots),
+                let (all, dots) = match turn {
+                    Turn::Comes(dots) => (&mut touched.coming, dots),
+                    Turn::Goes(dots) => (&mut touched.going, dots),
                 };
+                all.insert_dots(dots);
+                let retired = || self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>();
+                let going = *going_max.get_or_insert_with(|| retired() + delta.entry_count());
+                let mut asked = Undoing { rivals: touched.sharers.take(), ..Undoing::new(Task::Share { dots, going }) };
+                S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
+                touched.sharers = asked.rivals;
             }
         });
         for touched in places.values_mut() {
+            if let Some(sharers) = &touched.sharers {
+                touched.coming.union_with(&sharers.difference(&touched.going));
+                touched.going.union_with(sharers);
+            }
             touched.gone = self.pieces(&touched.going);
         }
         self.merge(delta);
         let mut unseen = Vec::new();
-        let changes =
-            places.into_values().filter_map(|Touched { entry, item, is_arranged, before, coming, gone, .. }| {
+        let changes = places.into_values().filter_map(
+            |Touched { entry, item, is_arranged, before, coming, gone, sharers, .. }| {
                 let (path, after) = self.look(&entry, item);
-                let splices = change::splices(gone, self.pieces(&coming));
+                let splices = change::splices(gone, self.pieces(&coming), sharers.is_some_and(|dots| !dots.is_empty()));
                 // The path of an element ends with its own step. The path of a flag ends with the step above it.
                 let above = match before {
                     Observed::Absent => &path[..path.len().saturating_sub(1)],
@@ -93,7 +107,8 @@ impl<S: DotStore> Causal<S> {
                 // An item that was only edited is where it was.
                 let may_differ = item.is_none() || is_arranged || before != after;
                 may_differ.then_some(Change { path, before, after, splices })
-            });
+            },
+        );
         let mut changes = changes.collect();
         change::leave_out_unchanged(&mut changes);
         (changes, unseen)

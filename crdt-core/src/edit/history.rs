@@ -52,7 +52,7 @@ pub use undoing::Undoing;
 ///
 /// | data | undo |
 /// |---|---|
-/// | text | removed text comes back at its place |
+/// | text | removed text comes back at its place, with its anchors and around what others typed inside |
 /// | list | a removed item comes back at its place, with its id and content. An inserted item goes, unless others wrote in it. Nothing comes back into an item that another edit removed |
 /// | register, flag, element of a set, key of an `LwwMap`, place of a moved item | the old value comes back with its old timestamp, unless another edit has changed that value since |
 /// | `Counter`, `PnCounter` | takes back the amount |
@@ -60,12 +60,10 @@ pub use undoing::Undoing;
 /// | `GCounter`, `GSet`, `BoundedCounter`, `Red` | **none**: others rely on these edits. The history leaves them out |
 ///
 /// **Limits.** A copy is a new write:
-/// - If two writers remove the same data concurrently and both undo that, text and the amounts of a `Counter` are there twice.
-///   Items, elements and keys are there once.
+/// - If two writers remove the same data concurrently and both undo that, the amounts of a `Counter` are there twice.
+///   Text, items, elements and keys are there once, so the later undo may change nothing that a reader sees.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
-/// - Anchors inside a removed passage lead to the start of its copy. So does text that others typed there, if it arrives only
-///   after the undo.
 /// - The history of another writer does not know the copy, so it cannot undo its own write of the original any more.
 ///
 /// **Cost.** The history holds what its steps removed, in memory only. An undo takes time in the size of its step, and in the

@@ -9,12 +9,14 @@
 //! order.rs    compares them
 //! rope.rs     holds the elements, and finds the one at an index
 //! place.rs    chooses a name for what a writer inserts
-//! copy.rs     chooses a name for what an undo puts back
+//! copy.rs     chooses a name for a move that an undo puts back
+//! restored.rs text that an undo puts back
 //! anchor.rs   positions that stay
 //! columns.rs  the bytes
 //! load.rs     puts what was read in order
 //! ```
 
+use alloc::boxed::Box;
 use alloc::string::String;
 
 use crate::change::Extent;
@@ -28,14 +30,16 @@ mod copy;
 mod load;
 mod order;
 mod place;
+mod restored;
 mod rope;
 #[cfg(test)]
 pub(crate) mod tests;
 
 pub use anchor::{Anchor, Side};
 pub(crate) use branch::{Branch, Name};
-use order::Order;
 pub(crate) use order::Point;
+use order::{Order, ROOT};
+use restored::Covered;
 use rope::{Gap, Rope, Span, byte_at};
 
 /// How deep branches may hang on each other. A writer stays above that; see [`Sequence::branch_at`].
@@ -47,7 +51,6 @@ const PIECE: u32 = 256;
 /// The places of at least so many removed stretches are remembered.
 ///
 /// Only what is typed at such a place before the replicas have heard of each other needs it, so a short memory is enough.
-/// It is not worth asking what all replicas have: with 4 graves, recorded sessions sent at most 2 % less and held 0.7 MB less.
 const GRAVES: usize = 1_024;
 
 /// Graves are forgotten a generation at a time, by one pass over all spans. That is cheaper than a search for each grave.
@@ -60,19 +63,39 @@ const ELEMENTS_PER_GRAVE: usize = 512;
 ///
 /// It also remembers for a while where elements were that are gone. Somebody who has not heard of the removal may be typing
 /// there, and what is typed here must not get mixed with that. This memory is no part of the value or of its bytes. It
-/// only helps a writer to choose a place, and losing it breaks nothing. It is lost when most of a long text was removed,
-/// as what is left is then put into a fresh store. An edit that is rolled back may add to it, or push old places out.
+/// only helps a writer to choose a place, and losing it breaks nothing. It is dropped when all replicas have all edits, and
+/// when most of a long text was removed, as what is left is then put into a fresh store. An edit that is rolled back may add to it, or push old places out.
 #[derive(Clone)]
 pub(crate) struct Sequence {
     order: Order,
     rope: Rope,
     /// How many graves the youngest generation has.
     graves: usize,
+    /// None until restored text was put in.
+    covered: Option<Box<Covered>>,
+}
+
+/// What the rope has at the first places of a span.
+struct Meeting {
+    gap: Gap,
+    /// For how many elements this holds.
+    len: u32,
+    /// What stands at these places, if anything does.
+    known: Option<Span>,
+    /// Whether nothing of their branch stands there or follows, and nothing that hangs on it.
+    is_last: bool,
+}
+
+impl Meeting {
+    /// Whether the rope has these elements themselves. They must be in the sequence.
+    fn shows(&self, piece: &Span) -> bool {
+        self.known.is_some_and(|known| known.restored == piece.restored)
+    }
 }
 
 impl Sequence {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { order: Order::with_seed(seed), rope: Rope::default(), graves: 0 }
+        Self { order: Order::with_seed(seed), rope: Rope::default(), graves: 0, covered: None }
     }
 
     pub(crate) fn len(&self) -> Extent {
@@ -95,11 +118,11 @@ impl Sequence {
 
     fn span(&self, dots: DotRun, slot: u32) -> Span {
         let index = self.branch(slot).index_of(dots.first()).expect("a place names the branch of its dots");
-        Span { branch: slot, index, len: dots.len() as u32, age: 0 }
+        self.placed(Span::new(Point { branch: slot, index }, dots.len() as u32))
     }
 
     fn dots(&self, span: &Span) -> DotRun {
-        DotRun::known(self.branch(span.branch).dot(span.index), u64::from(span.len))
+        DotRun::known(self.dot(self.owned(span).first()), u64::from(span.len))
     }
 
     /// Puts elements into a branch, with their text if they have one.
@@ -110,87 +133,120 @@ impl Sequence {
 
     #[inline]
     fn put(&mut self, span: Span, text: &str) {
-        self.order.hold(span.branch, span.len);
+        self.order.hold(span.owner(), span.len);
         if !self.rope.type_on(span, text) {
             self.put_by_name(span, text);
         }
     }
 
     fn put_by_name(&mut self, mut span: Span, mut text: &str) {
+        if span.restored != ROOT {
+            self.covered.get_or_insert_default();
+        }
         while span.len > 0 {
-            let gap = self.rope.seek(&self.order, span.first());
-            let next = self.rope.after(gap);
-            let is_last = next.is_none_or(|(_, next)| !self.order.is_within(next.branch, span.branch));
-            let room = match next {
-                Some((gap, known)) if known.first() == span.first() => {
-                    // It was taken out, and comes back.
-                    let len = known.len.min(span.len);
+            let Meeting { gap, len, known, is_last } = self.meet(&span);
+            let len = len.min(PIECE);
+            let (piece, rest) = text.split_at(byte_at(text, span.len as usize, len as usize));
+            match known {
+                None => self.rope.insert(gap, span.take(len), piece, is_last),
+                Some(known) if self.covers(&known, &span) => self.cover(span.take(len), piece),
+                Some(known) => {
+                    if known.is_dead() || known.restored == span.restored {
+                        // It was taken out, and comes back.
+                        self.order.release(known.owner(), len);
+                    } else {
+                        self.cover(known.take(len), &String::from(self.rope.text_of(gap, len)));
+                    }
                     self.rope.remove(gap, len, false);
-                    self.order.release(known.branch, len);
                     continue;
                 }
-                Some((_, known)) if !is_last => self.order.before(known.first(), &span),
-                _ => span.len,
-            };
-            let len = room.min(PIECE);
-            let (piece, rest) = text.split_at(byte_at(text, span.len as usize, len as usize));
-            self.rope.insert(gap, span.take(len), piece, is_last);
+            }
             (span, text) = (span.skip(len), rest);
+        }
+    }
+
+    /// Looks what the rope has at the first places of a span.
+    #[inline]
+    fn meet(&self, span: &Span) -> Meeting {
+        let gap = self.rope.seek(&self.order, span.first());
+        match self.rope.after(gap).filter(|(_, next)| self.order.is_within(next.branch, span.branch)) {
+            None => Meeting { gap, len: span.len, known: None, is_last: true },
+            Some((gap, next)) if next.first() == span.first() => {
+                Meeting { gap, len: next.len.min(span.len), known: Some(next), is_last: false }
+            }
+            Some((_, next)) => Meeting { gap, len: self.order.before(next.first(), span), known: None, is_last: false },
+        }
+    }
+
+    /// Visits a span piece by piece, each with what the rope has there.
+    fn visit_pieces(&self, mut span: Span, visit: &mut dyn FnMut(Span, &Meeting)) {
+        while span.len > 0 {
+            let meeting = self.meet(&span);
+            visit(span.take(meeting.len), &meeting);
+            span = span.skip(meeting.len);
         }
     }
 
     /// Takes elements out. If `remember` is set, their place is remembered for a while.
     pub(crate) fn remove(&mut self, dots: DotRun, slot: u32, remember: bool) {
-        let span = self.span(dots, slot);
-        let mut left = span;
-        while left.len > 0 {
-            let gap = self.rope.seek(&self.order, left.first());
-            let len = self.rope.after(gap).map_or(left.len, |(_, known)| known.len.min(left.len));
-            self.graves += usize::from(self.rope.remove(gap, len, remember));
-            left = left.skip(len);
-        }
-        if !remember {
-            self.order.release(slot, span.len);
-        } else if self.graves > (GRAVES / usize::from(GENERATIONS)).max(self.len().len / ELEMENTS_PER_GRAVE) {
-            self.age();
-        }
-    }
-
-    /// Begins a new generation of graves, and forgets the oldest one.
-    pub(crate) fn age(&mut self) {
-        self.graves = 0;
-        self.rope.age(GENERATIONS, |grave| self.order.release(grave.branch, grave.len));
-    }
-
-    /// Visits elements where they stand now, piece by piece: what is before them, and their text.
-    pub(crate) fn locate(&self, dots: DotRun, slot: u32, visit: &mut dyn FnMut(Extent, Extent, &str)) {
         let mut left = self.span(dots, slot);
         while left.len > 0 {
-            let gap = self.rope.seek(&self.order, left.first());
-            let len = self.rope.after(gap).map_or(left.len, |(_, known)| known.len.min(left.len));
-            let text = self.rope.text_of(gap, len);
-            visit(self.rope.extent_before(gap), rope::extent(len as usize, text), text);
-            left = left.skip(len);
+            let meeting = self.meet(&left);
+            let piece = left.take(meeting.len);
+            if meeting.shows(&piece) {
+                self.order.hold(piece.branch, if remember { piece.len } else { 0 });
+                self.graves += usize::from(self.rope.remove(meeting.gap, piece.len, remember));
+                self.uncover(piece);
+            } else {
+                self.remove_covered(piece);
+            }
+            self.order.release(slot, piece.len);
+            left = left.skip(piece.len);
         }
+        if self.graves > (GRAVES / usize::from(GENERATIONS)).max(self.len().len / ELEMENTS_PER_GRAVE) {
+            self.age(GENERATIONS);
+        }
+    }
+
+    /// Begins a new generation of graves, and keeps only so many of the others.
+    pub(crate) fn age(&mut self, kept: u8) {
+        self.graves = 0;
+        self.rope.age(kept, |grave| self.order.release(grave.branch, grave.len));
+    }
+
+    /// Visits those elements that a reader sees, piece by piece: what is before them, and their text.
+    pub(crate) fn locate(&self, dots: DotRun, slot: u32, visit: &mut dyn FnMut(Extent, Extent, &str)) {
+        self.visit_pieces(self.span(dots, slot), &mut |piece, meeting| {
+            if meeting.shows(&piece) {
+                let text = self.rope.text_of(meeting.gap, piece.len);
+                visit(self.rope.extent_before(meeting.gap), rope::extent(piece.len as usize, text), text);
+            }
+        });
+    }
+
+    /// Visits the text of elements in one branch, piece by piece.
+    pub(crate) fn visit_text(&self, dots: DotRun, slot: u32, visit: &mut dyn FnMut(&str)) {
+        self.visit_pieces(self.span(dots, slot), &mut |piece, meeting| {
+            if meeting.shows(&piece) {
+                visit(self.rope.text_of(meeting.gap, piece.len));
+            } else {
+                visit(&self.covered_text(piece));
+            }
+        });
     }
 
     /// The text of elements in one branch.
     pub(crate) fn text_of(&self, dots: DotRun, slot: u32) -> String {
         let mut text = String::new();
-        let mut left = self.span(dots, slot);
-        while left.len > 0 {
-            let gap = self.rope.seek(&self.order, left.first());
-            let len = self.rope.after(gap).map_or(left.len, |(_, known)| known.len.min(left.len));
-            text.push_str(self.rope.text_of(gap, len));
-            left = left.skip(len);
-        }
+        self.visit_text(dots, slot, &mut |piece| text.push_str(piece));
         text
     }
 
     /// The character of an element.
     pub(crate) fn character(&self, dot: Dot, slot: u32) -> char {
-        let gap = self.rope.seek(&self.order, self.span(dot.into(), slot).first());
-        self.rope.text_of(gap, 1).chars().next().expect("each element of a text has a character")
+        let mut character = None;
+        self.visit_text(dot.into(), slot, &mut |text| character = text.chars().next());
+        character.expect("each element of a text has a character")
     }
 
     /// The dots of elements by their index, in the order of the elements. There must be that many.
@@ -200,6 +256,8 @@ impl Sequence {
             if dots.is_empty() {
                 self.rope.point_at(gap);
             }
+            // These go first, or they would come to light in between.
+            self.covered_at(span).for_each(|dot| dots.push(dot.into()));
             dots.push(self.dots(&span));
         });
         dots
@@ -243,8 +301,8 @@ impl Sequence {
     }
 
     /// Puts in an element without text.
-    pub(crate) fn show(&mut self, Point { branch, index }: Point) {
-        self.put(Span { branch, index, len: 1, age: 0 }, "");
+    pub(crate) fn show(&mut self, place: Point) {
+        self.put(Span::new(place, 1), "");
     }
 
     /// Takes out an element. If `remember` is set, its place is remembered for a while.
@@ -270,9 +328,12 @@ impl Sequence {
 
     /// Gives the elements their characters, where they were put in without. False if there are more or fewer.
     pub(crate) fn fill(&mut self, text: &str) -> bool {
-        let fits = text.chars().count() == self.len().len;
+        let all = text.chars().count();
+        let fits = all == self.len().len + self.covered_len();
         if fits {
-            self.rope.fill(text);
+            let (shown, covered) = text.split_at(byte_at(text, all, self.len().len));
+            self.rope.fill(shown);
+            self.fill_covered(covered);
         }
         fits
     }
@@ -292,14 +353,14 @@ impl Sequence {
         self.rope.texts()
     }
 
-    /// Visits all elements that a reader sees, in order.
+    /// Visits all elements: first those that a reader sees, in order.
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        self.live().for_each(|span| visit(self.dots(&span), span.branch));
+        self.visit_owned(&mut |span| visit(DotRun::known(self.dot(span.first()), span.len.into()), span.branch));
     }
 
     /// How many runs the elements form.
     pub(crate) fn runs(&self) -> usize {
-        self.live().count()
+        self.live().count() + self.covered_len()
     }
 
     fn live(&self) -> impl Iterator<Item = Span> {
@@ -307,6 +368,6 @@ impl Sequence {
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        self.order.heap_bytes() + self.rope.heap_bytes()
+        self.order.heap_bytes() + self.rope.heap_bytes() + self.covered_len() * restored::COVERED_BYTES
     }
 }

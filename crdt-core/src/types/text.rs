@@ -26,10 +26,12 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// | remove a passage ∥ type inside it | the typed text stays, alone |
 /// | remove a passage ∥ remove a part of it | the passage is gone |
 /// | replace a word ∥ type behind it | both, in this order |
+/// | [undo](crate::History) a removal ∥ undo the same removal | the text is back, once |
 ///
 /// Passages can get mixed in two rare cases: if they are typed backwards at a place that was edited very often, and if one
 /// writer has forgotten a removal at that place which the other one has not seen yet. A replica remembers its last 1,024
-/// removals, and only in memory.
+/// removals, only in memory. [`forget_removed`](crate::Causal::forget_removed) drops them, and so does removing most of a
+/// long text.
 ///
 /// ```
 /// use crdt_core::{Causal, Merge, ReplicaId, Text, Writer};
@@ -58,7 +60,9 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// In those sessions that made 70 to 290 bytes for a letter. The name grows if each edit goes into the middle of the
 /// one before: to about 1 kB after a hundred such edits, and to 3 kB after two thousand.
 ///
-/// After some ten thousand such edits, names have no room to grow. Then an edit replaces a part of the text around it by a
+/// A character that several writers have put back by an undo takes 72 more bytes of memory for each further writer.
+///
+/// After some ten thousand edits into the middle, names have no room to grow. Then an edit replaces a part of the text around it by a
 /// copy. If another replica changes that part at the same time, its change applies to the old characters: what it removes
 /// stays in the copy. If both replicas make a copy, that part is there twice.
 ///
@@ -229,7 +233,9 @@ impl Edit<'_, Text> {
 
     /// Removes all text that this replica has seen. Returns how many characters there were.
     pub fn clear(&mut self) -> usize {
-        self.retire_all()
+        let len = self.len();
+        self.retire_all();
+        len
     }
 
     /// Returns the number of characters.
@@ -344,7 +350,9 @@ impl DotStore for Text {
             Piece::One(only) => only.len_utf8(),
             Piece::Run(text, _) => text.len(),
         };
-        let fits = levels > 0 && entry.branch.depth() < DEPTH_MAX && entry.text.len() <= RUN_MAX;
+        let fits = levels > 0
+            && (entry.branch.depth() < DEPTH_MAX || entry.branch.is_restored())
+            && entry.text.len() <= RUN_MAX;
         fits.then_some(Self::STORE_WEIGHT + BRANCH_WEIGHT * entry.branch.depth() as usize + text)
     }
 
@@ -380,14 +388,29 @@ impl DotStore for Text {
     }
 
     fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
-        let (Task::Copy { dots, next }, Some(removed)) = (undoing.task, removed.map(Self::known)) else { return };
-        let first = Name::new(&entry.branch, dots.first());
-        // A copy ends where other text stands inside the original, or may come back there.
-        let follows = now.and_then(|text| text.sequence.as_ref()?.next_after(&first));
-        let (at, len) = removed.row_from(&first, dots.len().min(RUN_MAX.into()) as u32, follows.as_ref());
-        let last = Name { index: first.index + len - 1, ..first };
-        entry.branch = last.branch_of_copy(next, &|| [follows.clone(), removed.next_after(&last)]);
-        entry.text = Piece::of(&removed.slice(at, len as usize));
+        match (undoing.task, now.and_then(|text| text.sequence.as_deref()), removed.map(Self::known)) {
+            (Task::Copy { dots, next, since }, now, Some(removed)) => {
+                let slot = removed.find(&entry.branch).expect("the entry is one of the removed ones");
+                let mut dots = DotRun::known(dots.first(), dots.len().min(RUN_MAX.into()));
+                match now.and_then(|now| now.first_restored(dots, &entry.branch, since)) {
+                    Some((0, copy)) => return undoing.rivals = Some([copy].into_iter().collect()),
+                    Some((before, _)) => dots = DotRun::known(dots.first(), before.into()),
+                    None => {}
+                }
+                entry.text = Piece::of(&removed.text_of(dots, slot));
+                entry.branch = Name::new(&entry.branch, dots.first()).restoring(next);
+            }
+            (Task::Share { dots, going }, Some(now), _) => {
+                now.add_sharers(dots, &entry.branch, going, undoing.rivals.get_or_insert_default());
+            }
+            _ => {}
+        }
+    }
+
+    fn forget_removed(&mut self) {
+        if let Some(sequence) = &mut self.sequence {
+            sequence.age(0);
+        }
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
@@ -396,8 +419,10 @@ impl DotStore for Text {
         // Here marks will stand, such as bold.
         to.byte(0);
         for sequence in sequences {
-            to.varint(sequence.texts().map(str::len).sum::<usize>() as u64);
+            let covered = sequence.all_covered_text();
+            to.varint((sequence.texts().map(str::len).sum::<usize>() + covered.len()) as u64);
             sequence.texts().for_each(|text| to.raw(text.as_bytes()));
+            to.raw(covered.as_bytes());
         }
     }
 

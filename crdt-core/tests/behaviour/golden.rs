@@ -228,6 +228,12 @@ fn build() -> Vec<Case> {
     cases.sample::<OrMap<u8, Text>>("or-map-of-texts");
     cases.sample::<List<MvRegister<u64>>>("list");
     cases.sample::<OrMap<u8, List<Text>>>("or-map-of-lists");
+    cases.store::<Text>("text-that-was-restored", |text, number| {
+        let mut history = crdt_core::History::new(1);
+        text.push(&format!("é{number}"));
+        history.record(text, |text| text.remove(..2)).keep();
+        history.undo(text).keep();
+    });
     cases.store::<List<MvRegister<u64>>>("list-with-kept-items", |list, number| {
         let mut history = crdt_core::History::new(1);
         list.push().write(number);

@@ -267,7 +267,8 @@ fn s20_places_are_forgotten_while_somebody_types_there() {
     ours.iter().rev().for_each(|delta| done(b.merge(delta)));
     a.state.validate().unwrap();
     assert_eq!(a.state.encode(), b.state.encode());
-    assert_eq!(a.state.to_string(), "ab+,".repeat(476) + &"ab,+".repeat(1_024));
+    // The oldest generation of 257 is forgotten. At least the last 1,024 places are always kept.
+    assert_eq!(a.state.to_string(), "ab+,".repeat(257) + &"ab,+".repeat(1_243));
 }
 
 #[test]
@@ -452,6 +453,9 @@ fn read(heads: &[u64], rows: &[[u64; 3]], text: &[u8]) -> Result<Delta<Text>, De
     for (number, [above, hook, elements]) in (1..).zip(rows) {
         to.zigzag(number - *above as i64);
         to.varint(*hook);
+        if hook & 1 == 1 {
+            to.zigzag(0);
+        }
         to.varint(*elements);
     }
     to.byte(0);
@@ -487,6 +491,27 @@ fn s38_hostile_bytes() {
     assert_eq!(read(&[1, 2], &[[0, RIGHT, 4], [0, RIGHT, 2]], b"abc").unwrap_err(), DecodeErrorKind::DotTwice);
     assert_eq!(read(&[1], &[[0, RIGHT, 4]], b"a").unwrap_err(), DecodeErrorKind::NotCanonical);
     assert_eq!(read(&[1], &[[0, RIGHT, 2]], &[0xc3]).unwrap_err(), DecodeErrorKind::NotText);
+}
+
+#[test]
+fn s38_hostile_bytes_of_restored_text() {
+    const RIGHT: u64 = 2;
+    const SAME: u64 = 3;
+    let (original, restored) = ([0, RIGHT, 3 << 1], [1, 1 << 2 | SAME, 3 << 1]);
+    let mut text = Causal::<Text>::new();
+    text.merge(read(&[1, 5], &[original, restored], b"aBCDbc").unwrap());
+    assert_eq!((text.to_string().as_str(), text.live_len()), ("aBCD", 6));
+    // Covered letters are missing; the root has no text; nothing hangs on restored text.
+    assert_eq!(read(&[1, 5], &[original, restored], b"aBCD").unwrap_err(), DecodeErrorKind::NotCanonical);
+    assert_eq!(read(&[1], &[[0, SAME, 2]], b"a").unwrap_err(), DecodeErrorKind::NotCanonical);
+    for hook in [RIGHT, SAME] {
+        let read = read(&[1, 5, 9], &[[0, RIGHT, 1], restored, [2, hook, 2]], b"abcd");
+        assert_eq!(read.unwrap_err(), DecodeErrorKind::NotCanonical);
+    }
+    // Places that no original can have.
+    let far = [1, (u64::from(u32::MAX) - 1) << 2 | SAME, 2 << 1];
+    assert_eq!(read(&[1, 5], &[[0, RIGHT, 1], far], b"ab").unwrap_err(), DecodeErrorKind::Counter);
+    assert_eq!(read(&[1, 1 << 48], &[[2, SAME, 4], [0, RIGHT, 1]], b"ab").unwrap_err(), DecodeErrorKind::Counter);
 }
 
 #[test]

@@ -137,7 +137,7 @@ class Reader:
             stores = self.sequences(count)
             if self.byte():
                 raise ValueError("a text with marks")
-            return [[[*dots[at], at, letter] for at, letter in enumerate(self.bytes().decode())] for dots in stores]
+            return [[[*dot, at, letter] for (dot, at), letter in zip(dots, self.bytes().decode())] for dots in stores]
         if kind == 17:
             return self.lists(count)
         sizes = [self.int() for _ in range(count)] if kind == 13 else []
@@ -196,22 +196,29 @@ class Reader:
             above, hook = number - unzigzag(self.int()), self.int()
             steps = unzigzag(self.int()) if hook & 1 else 0
             fraction = int(f"{self.int():040b}"[::-1], 2) if steps & 1 else 0
-            branches[number] = above, (hook >> 2, 1 if hook & 2 else -1, steps >> 1, fraction, head)
+            side = 0 if hook & 3 == 3 and not steps else 1 if hook & 2 else -1
+            branches[number] = above, (hook >> 2, side, steps >> 1, fraction, head)
             size, end = self.int(), 0
             for gap, length in [(self.int(), self.int() + 1) for _ in range(size >> 1)] if size & 1 else [(0, size >> 1)]:
                 end += gap + length
                 elements += [(number, index, (head[0], head[1] + index)) for index in range(end - length, end)]
 
-        def name(element):
-            number, way = element[0], [(element[1], 0)]
+        def name(number, index):
+            above, (first, side, *_) = branches[number]
+            number, way = (number, [(index, 0)]) if side else (above, [(first + index, 0)])
             while number:
                 number, step = branches[number]
                 way.append(step)
-            return way[::-1]
-        return [dot for _, _, dot in sorted(elements, key=name)]
+            return tuple(way[::-1])
+        places = {}
+        for number, index, dot in elements:
+            places.setdefault(name(number, index), []).append(dot)
+        dots = [sorted(places[place]) for place in sorted(places)]
+        covered = sorted((dot, at) for at, here in enumerate(dots) for dot in here[:-1])
+        return [(here[-1], at) for at, here in enumerate(dots)] + covered   # each dot with its position
 
     def lists(self, count):                     # each entry with the position of the element that inserted its item
-        places = [(of, at, dot, self.byte()) for of, dots in enumerate(self.sequences(count)) for at, dot in enumerate(dots)]
+        places = [(of, at, dot, self.byte()) for of, dots in enumerate(self.sequences(count)) for dot, at in dots]
         stores, having = [[] for _ in range(count)], lambda bit: [place[:3] for place in places if place[3] >> bit & 1]
         for of, at, dot in having(0):
             stores[of].append([*dot, at])

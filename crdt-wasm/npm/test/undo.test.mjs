@@ -165,3 +165,21 @@ test("a key that holds only a tombstone comes back by an undo", () => {
   history.undo();
   assert.deepEqual(doc.snapshot(), { m: { k: {} } });
 });
+
+test("two undos of one removal bring the text back once, with its anchors", () => {
+  const docs = [make(), make()];
+  const [a, b] = docs;
+  a.root.body.insert(0, "one two six");
+  meet(a, b);
+  const anchor = a.root.body.anchor(5, "after");
+  for (const doc of docs) {
+    const history = doc.undo({ captureMs: 0 });
+    doc.root.body.delete(2, 7);
+    history.undo();
+  }
+  const splices = [];
+  docs.forEach((doc) => doc.root.body.onSplice((splice) => splices.push(splice)));
+  meet(a, b);
+  assert.deepEqual([docs.map((doc) => doc.root.body.toString()), splices], [["one two six", "one two six"], []]);
+  assert.equal(b.root.body.resolve(anchor), 5);
+});

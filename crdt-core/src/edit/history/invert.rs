@@ -1,7 +1,7 @@
 //! Makes the opposite of an edit.
 
 use super::Task;
-use super::record::{Record, Recorder, Way, first_entry, runs_among, set_of, way_of};
+use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of};
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
 use crate::{Counter, Dot, DotRun, DotSet, DotStore, EditError, ReplicaId};
@@ -85,7 +85,14 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_set(&replaced);
                 done += 1;
             } else {
-                self.ask(Task::Copy { dots, next }, &mut entry, Some(&removed.store));
+                let since = self.first_added().unwrap_or(next);
+                let asked = self.ask(Task::Copy { dots, next, since }, &mut entry, Some(&removed.store));
+                // Several dots of one character come back as one, or they would double with each concurrent undo.
+                if let Some(copy) = asked.rivals.as_ref().and_then(first_of) {
+                    copies.note(first.into(), copy);
+                    done += 1;
+                    continue;
+                }
                 let len = S::span(&entry);
                 copies.note(DotRun::known(first, len), self.next_dot(len).ok_or(EditError::Exhausted)?);
                 self.put(entry);

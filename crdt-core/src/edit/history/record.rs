@@ -84,6 +84,10 @@ pub(super) fn set_of(dots: DotRun) -> DotSet {
     set
 }
 
+pub(super) fn first_of(dots: &DotSet) -> Option<Dot> {
+    dots.runs().next().map(|(replica, first, _)| Dot::known(replica, first))
+}
+
 pub(super) fn first_entry<S: DotStore>(held: &Indexed<S>, dots: DotRun) -> S::Entry {
     held.entry(dots.first()).expect("dots that were found have entries")
 }
@@ -113,9 +117,14 @@ impl<'a, S: DotStore> Recorder<'a, S> {
 
     /// Gives a task to the data type of an entry.
     pub(super) fn ask(&self, task: Task, entry: &mut S::Entry, removed: Option<&S>) -> Undoing {
-        let mut undoing = Undoing { task, rivals: None, items_there: 0, items_gone: 0 };
+        let mut undoing = Undoing::new(task);
         S::undo(entry, self.store(), removed, &mut undoing);
         undoing
+    }
+
+    /// The first dot that the open record has written.
+    pub(super) fn first_added(&self) -> Option<Dot> {
+        first_of(&self.record.added)
     }
 
     pub(super) fn end_record(&mut self) {

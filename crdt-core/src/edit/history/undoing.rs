@@ -6,8 +6,8 @@ use crate::{Dot, DotRun, DotSet, DotStore};
 #[derive(Debug)]
 pub struct Undoing {
     pub(crate) task: Task,
-    /// The dots at the place of the entry, if writes replace each other there.
-    pub(super) rivals: Option<DotSet>,
+    /// The dots at the place of the entry, if writes replace each other or share a place there.
+    pub(crate) rivals: Option<DotSet>,
     /// How many of the list items on the way to the entry are there, and how many are gone.
     pub(crate) items_there: u32,
     pub(crate) items_gone: u32,
@@ -18,14 +18,22 @@ pub(crate) enum Task {
     /// Say what is at the place of the entry now.
     Look,
     /// Turn the removed entry of the first of these dots into a copy for the dot `next`. It may stand for more of them.
-    Copy { dots: DotRun, next: Dot },
+    /// If this undo has put it back already, under a dot from `since` on, name that dot as the rival instead.
+    Copy { dots: DotRun, next: Dot, since: Dot },
     /// Turn a running total that will get this dot into the amount that undoes it.
     Amount(Dot),
     /// Turn an amount into the running total for this dot, and name what that replaces. Name nothing if it overflows.
     Total(Dot),
+    /// Add to the rivals which other characters a reader may see at the places of these, before or after a merge that takes
+    /// out at most `going` dots. Only a text is asked this.
+    Share { dots: DotRun, going: usize },
 }
 
 impl Undoing {
+    pub(crate) fn new(task: Task) -> Self {
+        Self { task, rivals: None, items_there: 0, items_gone: 0 }
+    }
+
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that
     /// are live there now.
     ///

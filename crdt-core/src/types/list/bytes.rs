@@ -76,6 +76,9 @@ impl<M: Removable> Items<M> {
 
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let orders = columns::read(count, from)?;
+        if orders.iter().any(Sequence::has_restored) {
+            return Err(from.error(DecodeErrorKind::NotCanonical));
+        }
         let mut flags = from.raw(orders.iter().map(|order| order.len().len).sum())?;
         if let Some(unknown) = flags.iter().find(|flags| **flags > INSERTED | FULL | MOVED | KEPT) {
             return Err(from.error(DecodeErrorKind::Unknown(*unknown)));

@@ -158,6 +158,13 @@ impl<M: Removable> DotStore for Items<M> {
         self.take_out(dots, place, false);
     }
 
+    fn forget_removed(&mut self) {
+        if let Some(sequence) = &mut self.sequence {
+            sequence.age(0);
+        }
+        self.items.values_mut().for_each(|item| item.data.forget_removed());
+    }
+
     fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> Self::Entry {
         let what = match place {
             ItemPlace::Inserted => What::Inserted,
@@ -210,7 +217,7 @@ impl<M: Removable> DotStore for Items<M> {
             }
             // A second insertion would make another item.
             (What::Inserted | What::Kept, _) => *what = What::Kept,
-            (What::Moved(branch), Task::Copy { dots, next }) => {
+            (What::Moved(branch), Task::Copy { dots, next, .. }) => {
                 let place = Name::new(branch, dots.first());
                 let follows =
                     |list: Option<&Self>| list.filter(|list| !list.is_bottom())?.all_places().next_after(&place);

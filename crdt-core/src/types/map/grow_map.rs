@@ -208,6 +208,10 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         self.drop_if_empty(*slot);
     }
 
+    fn forget_removed(&mut self) {
+        self.values.values_mut().for_each(V::forget_removed);
+    }
+
     fn rights_at<'s, 'e>(&'s self, (key, entry): &'e mut Self::Entry) -> Option<(&'s BoundedCounter, &'e mut Rights)> {
         self.values.get(&*key)?.rights_at(entry)
     }

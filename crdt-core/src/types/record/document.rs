@@ -258,6 +258,10 @@ impl<K: Name> DotStore for Nodes<K> {
         self.drop_if_empty(*slot);
     }
 
+    fn forget_removed(&mut self) {
+        self.nodes.values_mut().for_each(Node::forget_removed);
+    }
+
     fn rights_at<'s, 'e>(&'s self, (name, entry): &'e mut Self::Entry) -> Option<(&'s BoundedCounter, &'e mut Rights)> {
         self.node(&(name.clone(), entry.kind()))?.rights_at(entry)
     }

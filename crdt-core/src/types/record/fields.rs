@@ -265,6 +265,11 @@ macro_rules! fields {
                     }
                 }
 
+                fn forget_removed(&mut self) {
+                    $($crate::DotStore::forget_removed(&mut self.$field);)*
+                    $crate::DotStore::forget_removed(&mut self.__unknown);
+                }
+
                 fn locate(
                     &self,
                     dots: $crate::DotRun,

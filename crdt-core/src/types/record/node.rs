@@ -162,6 +162,12 @@ macro_rules! nodes {
                 }
             }
 
+            pub(super) fn forget_removed(&mut self) {
+                match self {
+                    $(Node::$kind(store) => store.forget_removed(),)+
+                }
+            }
+
             pub(super) fn locate(
                 &self,
                 dots: DotRun,
@@ -314,6 +320,10 @@ impl<S: DotStore> DotStore for Box<S> {
 
     fn take_back(&mut self, dots: DotRun, place: &Self::Place) {
         (**self).take_back(dots, place);
+    }
+
+    fn forget_removed(&mut self) {
+        (**self).forget_removed();
     }
 
     fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {

@@ -13,6 +13,9 @@ use crate::Dot;
 pub(crate) enum Side {
     Left,
     Right,
+    /// The branch holds text that an undo has put back. Its elements stand at the very places of that element and the ones
+    /// that follow; see `restored.rs`. Nothing hangs on such a branch.
+    Same,
 }
 
 /// Where a branch hangs on the one above it. Branches at one place stand in the order of their hooks.
@@ -88,15 +91,31 @@ impl Branch {
     pub(crate) fn index_of(&self, dot: Dot) -> Option<u32> {
         let distance = dot.counter().checked_sub(self.head().counter())?;
         let index = u32::try_from(distance).ok()?;
-        (dot.replica() == self.head().replica() && index < u32::MAX).then_some(index)
+        (dot.replica() == self.head().replica() && index < u32::MAX - self.shift()).then_some(index)
+    }
+
+    /// Whether it holds text that an undo has put back.
+    pub(crate) fn is_restored(&self) -> bool {
+        self.hook().side == Side::Same
+    }
+
+    /// The number of the place at which element 0 stands.
+    fn shift(&self) -> u32 {
+        if self.is_restored() { self.hook().index } else { 0 }
+    }
+
+    /// The place at which an element stands: its own name, or that of its original.
+    pub(crate) fn place(&self, index: u32) -> (&Self, u32) {
+        (self.above().filter(|_| self.is_restored()).unwrap_or(self), self.shift() + index)
     }
 
     /// The branch in which the element of a dot stands. It is this one, unless somebody has put a copied entry in under a
-    /// new dot. Then it hangs on the first element of this one.
+    /// new dot. Then it hangs on the first element of this one, or restores the same text.
     #[inline]
     pub(crate) fn fit_for(self, dot: Dot) -> Self {
         match self.index_of(dot) {
             Some(_) => self,
+            None if self.is_restored() => Self::new(self.above(), *self.hook(), dot),
             None => self.beside(0, dot),
         }
     }

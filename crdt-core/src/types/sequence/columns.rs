@@ -6,6 +6,7 @@
 //! head      := same replica as before: counter − the one before << 1, or else: replicas further << 1 | 1 · counter
 //! above     := own number − that of the branch above (zigzag); branches are numbered from 1 by their heads, the root is 0
 //! hook      := index << 2 | right? << 1 | ranked? · (if ranked: whole steps (zigzag) << 1 | more? · [fraction])
+//!              a branch of restored text is written as a right one that is ranked by 0 steps
 //! elements  := length << 1, if they are one run from number 0, or else: runs << 1 | 1 · (gap · length − 1)*
 //! ```
 //!
@@ -42,7 +43,8 @@ impl<'s> Listed<'s> {
         let order = &sequence.order;
         let (mut slots, mut numbers) = (Vec::with_capacity(order.len()), Vec::new());
         numbers.resize(order.slots(), 0);
-        let mut spans: Vec<(u32, Span)> = sequence.live().map(|span| (0, span)).collect();
+        let mut spans: Vec<(u32, Span)> = Vec::new();
+        sequence.visit_owned(&mut |span| spans.push((0, span)));
         for (_, span) in &spans {
             let mut slot = span.branch;
             while slot != ROOT && numbers[slot as usize] == 0 {
@@ -123,9 +125,10 @@ pub(crate) fn write(sequences: &[&Sequence], to: &mut Encoder<'_>) {
 }
 
 fn write_hook(hook: &Hook, to: &mut Encoder<'_>) {
-    let flags = u64::from(hook.side == Side::Right) << 1 | u64::from(hook.rank != 0);
+    let is_ranked = hook.rank != 0 || hook.side == Side::Same;
+    let flags = u64::from(hook.side != Side::Left) << 1 | u64::from(is_ranked);
     to.varint(u64::from(hook.index) << 2 | flags);
-    if hook.rank != 0 {
+    if is_ranked {
         let (steps, fraction) = (hook.rank.div_euclid(STEP), hook.rank.rem_euclid(STEP));
         to.zigzag(steps << 1 | i64::from(fraction != 0));
         if fraction != 0 {
@@ -139,7 +142,6 @@ fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
     let head = from.varint()?;
     let index = u32::try_from(head >> 2).ok().filter(|index| *index < u32::MAX);
     let index = index.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
-    let side = if head & 2 == 0 { Side::Left } else { Side::Right };
     let mut rank = 0;
     if head & 1 == 1 {
         let steps = from.zigzag()?;
@@ -147,6 +149,11 @@ fn read_hook(from: &mut Decoder<'_>) -> Result<Hook, DecodeError> {
         let whole = (steps >> 1).checked_mul(STEP).and_then(|whole| whole.checked_add(fraction));
         rank = whole.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?;
     }
+    let side = match head & 3 {
+        3 if rank == 0 => Side::Same,
+        2 | 3 => Side::Right,
+        _ => Side::Left,
+    };
     Ok(Hook { index, side, rank })
 }
 
@@ -194,7 +201,16 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
     for (number, head) in (1..).zip(heads) {
         let above = i64::checked_sub(number, from.zigzag()?).and_then(|above| usize::try_from(above).ok());
         let above = above.filter(|above| *above <= heads.len());
-        rows.push((above.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?, read_hook(from)?));
+        let (above, hook) = (above.ok_or_else(|| from.error(DecodeErrorKind::TooLarge))?, read_hook(from)?);
+        rows.push((above, hook));
+        // The numbers of restored text must also fit the branch of its original. The root has no text.
+        let (shift, original) = match (hook.side, above) {
+            (Side::Same, 0) => return Err(from.error(DecodeErrorKind::NotCanonical)),
+            (Side::Same, _) => (u64::from(hook.index), heads[above - 1].counter()),
+            _ => (0, 0),
+        };
+        let end_max =
+            (u64::from(u32::MAX) - shift).min((COUNTER_MAX + 1).saturating_sub(head.counter().max(original + shift)));
         let size = from.varint()?;
         let mut end = 0u64;
         for _ in 0..if size & 1 == 0 { 1 } else { size >> 1 } {
@@ -208,10 +224,10 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             if *elements > from.remaining() as u64 {
                 return Err(from.error(DecodeErrorKind::TooShort));
             }
-            if len == 0 || end > u64::from(u32::MAX) || head.counter() + (end - 1) > COUNTER_MAX {
+            if len == 0 || end > end_max {
                 return Err(from.error(DecodeErrorKind::Counter));
             }
-            spans.push(Span { branch: number as u32, index: first as u32, len: len as u32, age: 0 });
+            spans.push(Span::new(Point { branch: number as u32, index: first as u32 }, len as u32));
         }
     }
     let mut sequence = Sequence::with_seed(from.seed());
@@ -228,19 +244,22 @@ fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result
             }
             way.push(next);
             // If they hang on each other in a circle, this has no end.
-            if way.len() > DEPTH_MAX as usize {
+            if way.len() > DEPTH_MAX as usize + 1 {
                 return Err(from.error(DecodeErrorKind::TooDeep));
             }
             next = rows[next - 1].0;
         };
         while let Some(next) = way.pop() {
             let order = &mut sequence.order;
+            if order.branch(slot).is_some_and(Branch::is_restored) {
+                return Err(from.error(DecodeErrorKind::NotCanonical));
+            }
             let (known, branch) = (order.len(), Branch::new(order.branch(slot), rows[next - 1].1, heads[next - 1]));
             slot = order.child(slot, &branch);
             if order.len() == known {
                 return Err(from.error(DecodeErrorKind::KeyTwice));
             }
-            if order.depth(slot) > DEPTH_MAX {
+            if branch.place(0).0.depth() > DEPTH_MAX {
                 return Err(from.error(DecodeErrorKind::TooDeep));
             }
             slots[next] = Some(slot);

@@ -1,6 +1,6 @@
-//! Where an undo puts the copies of removed elements.
+//! Where an undo puts an item of a list that had been moved there before.
 //!
-//! The name of an element follows from its dot, so a copy cannot have the name of its original. It hangs right behind that. So
+//! The name of a move follows from its dot, so a copy cannot have the name of its original. It hangs right behind that. So
 //! it stands to all other elements as the original did.
 
 use core::cmp::Ordering;
@@ -8,7 +8,6 @@ use core::cmp::Ordering;
 use super::branch::{Branch, Hook, Name, STEP, Side};
 use super::order::{Order, Point};
 use super::place::{DEEP, place_between};
-use super::rope::Span;
 use super::{Anchor, Sequence};
 use crate::Dot;
 
@@ -22,23 +21,10 @@ impl Sequence {
             .next()
             .map(|next| self.name(next))
     }
-
-    /// The index of an element, and how many of its branch stand in a row from there: at most `len`, and none behind `end`.
-    pub(crate) fn row_from(&self, first: &Name, mut len: u32, end: Option<&Name>) -> (usize, u32) {
-        if let Some(end) = end {
-            let mut order = Order::with_seed(0);
-            let (first, end) = (enter(&mut order, first), enter(&mut order, end));
-            len = order.before(end, &Span { branch: first.branch, index: first.index, len, age: 0 });
-        }
-        let branch = self.find(&first.branch).expect("an element is in a known branch");
-        let at = self.index_of(Point { branch, index: first.index });
-        let row = self.points_from(at).zip(first.index..first.index + len);
-        (at, row.take_while(|(point, index)| *point == Point { branch, index: *index }).count() as u32)
-    }
 }
 
 impl Name {
-    /// The branch for copies, from the dot `head` on, of elements that end with this one.
+    /// The branch for a copy of this element under the dot `head`.
     ///
     /// A copy of a copy hangs deeper each time. So a deep one takes any place before the elements that follow: `next` returns
     /// one of the state and one of the history.

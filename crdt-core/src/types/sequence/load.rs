@@ -12,13 +12,20 @@ impl Sequence {
     /// beside each other, ascending.
     pub(super) fn load(&mut self, mut spans: Vec<Span>) {
         // The walk pays only for many spans. The build for browsers leaves it out, to keep the download small.
-        if cfg!(crdt_small) || spans.len() < 2 {
-            return spans.into_iter().for_each(|span| self.put(span, ""));
+        if cfg!(not(crdt_small)) && spans.len() > 1 {
+            let restored = spans.extract_if(.., |span| self.branch(span.branch).is_restored()).collect();
+            self.walk(core::mem::replace(&mut spans, restored));
         }
+        spans.into_iter().for_each(|span| self.put(self.placed(span), ""));
+    }
+
+    fn walk(&mut self, mut spans: Vec<Span>) {
         spans.iter().for_each(|span| self.order.hold(span.branch, span.len));
         let order = &self.order;
-        let mut children: Vec<(u32, u32, u32)> =
-            (1..order.slots() as u32).map(|slot| (order.hook(slot).0, order.hook(slot).1.after(), slot)).collect();
+        let mut children: Vec<(u32, u32, u32)> = (1..order.slots() as u32)
+            .filter(|slot| !order.known(*slot).is_restored())
+            .map(|slot| (order.hook(slot).0, order.hook(slot).1.after(), slot))
+            .collect();
         let place = |slot| (order.hook(slot).1, order.known(slot).head());
         children.order_by(|one, other| {
             (one.0, one.1).cmp(&(other.0, other.1)).then_with(|| place(one.2).cmp(&place(other.2)))

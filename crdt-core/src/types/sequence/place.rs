@@ -46,7 +46,9 @@ impl Sequence {
         let gap = rope.gap(elements);
         rope.point_at(gap);
         let before = if elements > 0 { rope.before(gap) } else { Point { branch: ROOT, index: 0 } };
-        if let Some(branch) = order.branch(before.branch).filter(may_go_on) {
+        // A peer can claim to restore text that was not typed yet.
+        let is_behind = |branch: &&Branch| branch.index_of(next) > Some(before.index);
+        if let Some(branch) = order.branch(before.branch).filter(may_go_on).filter(is_behind) {
             let taken_back = |dot: Dot| dot.counter() + TAKEN_BACK > next.counter();
             let own = |branch: u32, index| branch == before.branch && taken_back(order.known(branch).dot(index));
             let follows = rope

@@ -6,7 +6,7 @@ use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::order::{Order, Point};
+use super::order::{Order, Point, ROOT};
 use crate::change::Extent;
 
 /// A leaf is halved when it has more spans or more elements than this. Both are searched or moved one by one.
@@ -27,9 +27,21 @@ pub(crate) struct Span {
     pub(crate) len: u32,
     /// 0 for elements that a reader sees. For removed ones, the generation of their grave, counted from the youngest.
     pub(crate) age: u8,
+    /// The branch that has their dots, if an undo has put them back. Otherwise the root.
+    pub(crate) restored: u32,
 }
 
 impl Span {
+    /// Elements that a reader sees, from this one on.
+    pub(crate) fn new(Point { branch, index }: Point, len: u32) -> Self {
+        Self { branch, index, len, age: 0, restored: ROOT }
+    }
+
+    /// The branch that has their dots.
+    pub(crate) fn owner(&self) -> u32 {
+        if self.restored == ROOT { self.branch } else { self.restored }
+    }
+
     /// Whether the elements were removed. Then only their place is left.
     pub(crate) fn is_dead(&self) -> bool {
         self.age > 0
@@ -45,7 +57,8 @@ impl Span {
     }
 
     pub(crate) fn goes_on_in(&self, after: &Self) -> bool {
-        self.branch == after.branch && self.age == after.age && self.index + self.len == after.index
+        (self.branch, self.age, self.restored) == (after.branch, after.age, after.restored)
+            && self.index + self.len == after.index
     }
 
     /// What is left of it without its first elements.
@@ -524,7 +537,12 @@ impl Rope {
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
         let elements = self.recent.before_leaf + before + len.len;
-        self.recent.tail = is_last.then_some(Tail { span: at, byte: byte + text.len(), elements, branch: span.branch });
+        self.recent.tail = (is_last && span.restored == ROOT).then_some(Tail {
+            span: at,
+            byte: byte + text.len(),
+            elements,
+            branch: span.branch,
+        });
         self.settle(gap);
     }
 
@@ -543,7 +561,7 @@ impl Rope {
             block.len -= len;
             self.len -= len;
         }
-        let gone = Span { age: 1, ..whole.skip(gap.offset).take(elements) };
+        let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
         let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
         let (spans, at) = (&mut leaf.spans, gap.span);
         let mut is_new = false;
@@ -571,7 +589,8 @@ impl Rope {
     /// Gives each element its character, where they were put in without. There must be as many.
     pub(crate) fn fill(&mut self, mut text: &str) {
         let mut left = self.len.len;
-        self.len = Extent::default();
+        // What is remembered of the last change counts bytes, too.
+        (self.len, self.recent) = Default::default();
         for block in &mut self.blocks {
             block.len = Extent::default();
             for leaf in &mut block.leaves {

@@ -1,21 +1,26 @@
 //! Texts under random edits, whatever arrives when.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::prelude::rust_2024::*;
 use std::string::ToString;
 
 use super::*;
 use crate::codec::Ids;
-use crate::types::sequence::tests::{Chance, fit_one_order, nested, seeds, written_out};
+use crate::types::sequence::tests::{Chance, Step, fit_one_order, nested, seeds, written_out};
 use crate::{Causal, Delta, DotSet, Merge, OrMap, ReplicaId, Splice, Writer};
 
-/// The text that follows from the names of its characters alone: they are written out, and sorted as lists.
+/// The name of the place at which the character of a dot stands, written out.
+fn place_of(branch: &Branch, dot: Dot) -> Vec<Step> {
+    let (branch, index) = branch.place(branch.index_of(dot).unwrap());
+    written_out(branch, index)
+}
+
+/// The text that follows from the names of its characters alone: they are sorted as lists. At each, the greatest dot counts.
 fn by_names(state: &Causal<Text>) -> String {
-    let name = |dot, entry: &TextEntry| written_out(&entry.branch, entry.branch.index_of(dot).unwrap());
     let delta = state.to_delta();
-    let mut letters: Vec<_> = delta.entries().map(|(dot, entry)| (name(dot, &entry), entry.text)).collect();
-    letters.sort_by(|one, other| one.0.cmp(&other.0));
-    letters.into_iter().map(|(_, piece)| if let Piece::One(letter) = piece { letter } else { '?' }).collect()
+    let letters: BTreeMap<_, _> =
+        delta.entries().map(|(dot, entry)| (place_of(&entry.branch, dot), entry.text)).collect();
+    letters.into_values().map(|piece| if let Piece::One(letter) = piece { letter } else { '?' }).collect()
 }
 
 /// Applies splices to a text that counts characters, and to one that counts UTF-16 code units.
@@ -49,12 +54,21 @@ impl Replica {
         self.state.validate().unwrap();
         let (mut dots, mut before) = (Vec::with_capacity(self.state.len()), Vec::new());
         self.state.visit(&mut |run, slot| {
+            // Covered characters come last.
+            if dots.len() == self.state.len() {
+                return;
+            }
             let branch = self.state.known().branch(slot);
-            let mut name = written_out(branch, branch.index_of(run.first()).unwrap());
+            let mut name = place_of(branch, run.first());
             assert!(before < name);
             name.last_mut().unwrap().0 += run.len() as u32 - 1;
             before = name;
-            dots.extend(run.iter());
+            // A restored character counts as its original, so places stand for characters here.
+            let (original, first) = branch.place(branch.index_of(run.first()).unwrap());
+            let head = original.head();
+            dots.extend(
+                DotRun::known(Dot::known(head.replica(), head.counter() << 20 | u64::from(first)), run.len()).iter(),
+            );
         });
         // Pairs before and behind the change were noted at an earlier check.
         let (now, then) = (dots.windows(2), self.dots.windows(2));
@@ -70,6 +84,20 @@ impl Replica {
         expected.splice(range.clone(), with.chars());
         let (delta, ()) = self.state.edit(&mut self.writer, |text| text.splice(range, with));
         assert!(self.state.chars().eq(expected));
+        delta
+    }
+
+    /// Puts back some characters that it once had, as an undo does. Like a faulty peer, it may put back other ones.
+    fn restore(&mut self, written: &Delta<Text>, chance: &mut Chance) -> Delta<Text> {
+        let Some((dot, entry)) = written.entries().nth(chance.below(written.entry_count() + 1)) else {
+            return Delta::new();
+        };
+        let text = ["r", "rr", "r😀r", "restored"][chance.below(4)];
+        let head = Dot::known(self.writer.id(), self.writer.last() + 1);
+        let entry = TextEntry { branch: Name::new(&entry.branch, dot).restoring(head), text: Piece::of(text) };
+        let (delta, ()) = self.state.clone().edit(&mut self.writer, |text| text.put(entry));
+        self.merge(&delta);
+        assert_eq!(by_names(&self.state), self.state.to_string());
         delta
     }
 
@@ -124,12 +152,15 @@ fn history(seed: u64) {
         })
         .collect();
     replicas.iter_mut().for_each(|replica| replica.merge(&base));
+    let mut written = Vec::from([base]);
     for _ in 0..10 + chance.below(50) {
         let at = chance.below(count);
         let replica = &mut replicas[at];
         let len = replica.state.len();
         let mut deltas = Vec::new();
-        match chance.below(11) {
+        match chance.below(if seed.is_multiple_of(2) { 11 } else { 15 }) {
+            11..14 => deltas
+                .push(replica.restore(&written[written.len() - 1 - chance.below(written.len().min(4))], &mut chance)),
             0..5 => {
                 let index = if chance.below(3) == 0 { len } else { chance.below(len + 1) };
                 let letter = ['a', 'b', 'é', '😀', 'x', 'y', 'z', '\n'][chance.below(8)];
@@ -163,10 +194,11 @@ fn history(seed: u64) {
             }
             // It forgets where removed characters were: all of them by a restart, or the oldest ones.
             8 if chance.below(2) == 0 => replica.state = Causal::decode(&replica.state.encode()).unwrap(),
-            8 => (0..=chance.below(5)).for_each(|_| replica.state.held.store.sequence_mut().age()),
+            8 => replica.state.held.store.sequence_mut().age(chance.below(3) as u8),
             _ => (0..=chance.below(8)).for_each(|_| replica.hear(&mut chance)),
         }
         replica.check();
+        written.extend(deltas.iter().filter(|delta| delta.entry_count() > 0).cloned());
         for (_, replica) in replicas.iter_mut().enumerate().filter(|(other, _)| *other != at) {
             replica.inbox.extend(deltas.iter().filter(|delta| !delta.is_empty()).cloned());
         }
@@ -404,4 +436,63 @@ fn texts_with_one_path_in_two_kinds_of_map_change_apart() {
     let mut texts: Vec<_> = changes.iter().map(|change| apply(&change.splices, "")).collect();
     texts.sort();
     assert_eq!(texts, ["abc", "xy"]);
+}
+
+/// The places of removed text and items take memory, at any depth.
+#[test]
+fn forgetting_what_was_removed_frees_memory_and_changes_no_byte() {
+    type Notes = OrMap<u8, crate::List<Text>>;
+    let mut writer = Writer::new(ReplicaId::from_u128(1));
+    let mut state = Causal::<Notes>::new();
+    let _ = state.edit(&mut writer, |notes| notes.entry(1).push().push("stays"));
+    let edits: [fn(&mut Edit<'_, Notes>); 4] = [
+        |notes| drop(notes.entry(1).insert(0)),
+        |notes| notes.entry(1).remove(..1),
+        |notes| notes.entry(1).at(0).insert(0, "x"),
+        |notes| notes.entry(1).at(0).remove(..1),
+    ];
+    for pair in edits.chunks(2) {
+        (0..200).flat_map(|_| pair).for_each(|edit| drop(state.edit(&mut writer, edit)));
+        let (bytes, heap) = (state.encode(), state.heap_bytes());
+        state.forget_removed();
+        assert!(state.heap_bytes() + 200 * 60 < heap, "{} of {heap}", state.heap_bytes());
+        assert_eq!(state.encode(), bytes);
+    }
+}
+
+/// Each of many dots at one place, and a long passage twice: neither may cost its square.
+#[test]
+fn many_dots_can_share_places() {
+    let dot = |counter| Dot::known(ReplicaId::from_u128(1), counter);
+    let original = Name::new(&nested(1, 0, dot(1)), dot(1));
+    for (copies, len) in [(20_000, 1), (2, 20_000)] {
+        let mut writer = Writer::resume(ReplicaId::from_u128(1), 100_000);
+        let (mut state, mut other) = (Causal::<Text>::new(), Causal::<Text>::new());
+        let (delta, ()) = state.edit(&mut writer, |text| {
+            for head in (0..copies).map(|copy| dot(100_001 + copy * len)) {
+                text.put(TextEntry { branch: original.restoring(head), text: Piece::of(&"é".repeat(len as usize)) });
+            }
+        });
+        let changes = other.merge_changes(&Delta::decode(&delta.encode()).unwrap());
+        assert_eq!(apply(&changes[0].splices, ""), "é".repeat(len as usize));
+        // The greatest dot goes first, so that another one comes to light each time.
+        for counter in (100_001 + len..=writer.last()).rev() {
+            let gone = [dot(counter)].into_iter().collect();
+            assert_eq!(other.merge_changes(&Delta::retiring(DotSet::new(), gone)), []);
+        }
+        assert_eq!((other.live_len() as u64, &*other), (len, &*state));
+    }
+}
+
+/// Loading puts in the elements first, and their characters afterwards.
+#[test]
+fn a_writer_types_on_in_a_text_that_was_loaded() {
+    for len in [1, 256, 300, 512, 600, 2_000] {
+        let mut writer = Writer::new(ReplicaId::from_u128(1));
+        let mut state = Causal::<Text>::new();
+        let _ = state.edit(&mut writer, |text| text.push(&"a".repeat(len)));
+        let mut loaded = Causal::<Text>::decode(&state.encode()).unwrap();
+        loaded.merge(state.edit(&mut writer, |text| text.push("X")).0);
+        assert_eq!(loaded.to_string(), state.to_string());
+    }
 }

@@ -9,7 +9,8 @@ use crate::types::sequence::tests::Chance;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Fact {
-    Letter(char),
+    /// With the turn in which it was typed. A copy of it is the same letter.
+    Letter(char, usize),
     Amount(i64),
     Value(u64),
     Tag(u64),
@@ -63,7 +64,8 @@ impl Model {
         let (step, live) = (self.stacks[stack].pop()?, self.live());
         let (since, mut copies) = (&step.left ^ &live, Writes::new());
         for old in step.removed.iter().filter(|old| !since.iter().any(|other| other.0.replaces(old.0))) {
-            let copy = (old.0, turn * 1_000 + copies.len());
+            // All writes of one letter come back as one.
+            let copy = (old.0, turn * 1_000 + if matches!(old.0, Fact::Letter(..)) { 0 } else { copies.len() });
             copies.insert(copy);
             for writes in self.stacks[stack].iter_mut().flat_map(|step| [&mut step.added, &mut step.left]) {
                 if writes.remove(old) {
@@ -76,9 +78,10 @@ impl Model {
 
     fn read(&self) -> Read {
         let mut read = Read::default();
+        let mut letters = BTreeSet::new();
         for (fact, _) in self.live() {
             match fact {
-                Fact::Letter(letter) => read.0.push(letter),
+                Fact::Letter(letter, _) => read.0.extend(letters.insert(fact).then_some(letter)),
                 Fact::Amount(amount) => read.1 += i128::from(amount),
                 Fact::Value(value) => _ = read.2.insert(value),
                 Fact::Tag(tag) => _ = read.3.insert(tag),
@@ -113,15 +116,15 @@ fn several_writers_read_what_the_specification_says() {
             let (delta, step) = if choice < 3 {
                 (person.invert(choice == 2), model.invert(choice / 2, turn))
             } else {
-                let letter = Fact::Letter(['a', 'b'][chance.below(2)]);
+                let letter = Fact::Letter(['a', 'b'][chance.below(2)], turn);
                 let fact = [letter, Fact::Amount(turn as i64), Fact::Value(turn as u64), Fact::Tag(turn as u64 % 2)]
                     [chance.below(4)];
                 let (writes, text) = (choice < 7, person.state.text().to_string());
                 let delta = person.record(false, &mut |all| match (fact, writes) {
-                    (Fact::Letter(letter), true) => {
+                    (Fact::Letter(letter, _), true) => {
                         all.text().insert(chance.below(text.len() + 1), &letter.to_string())
                     }
-                    (Fact::Letter(letter), false) => {
+                    (Fact::Letter(letter, _), false) => {
                         text.rmatch_indices(letter).for_each(|(at, _)| all.text().remove(at..=at))
                     }
                     (Fact::Amount(amount), true) => all.counts().entry(0).add(amount),
@@ -131,7 +134,11 @@ fn several_writers_read_what_the_specification_says() {
                     (Fact::Tag(tag), true) => _ = all.tags().insert(tag),
                     (Fact::Tag(tag), false) => _ = all.tags().remove(&tag),
                 });
-                let is_meant = |old| old == fact || matches!((old, fact), (Fact::Amount(_), Fact::Amount(_)));
+                let is_meant = |old| match (old, fact) {
+                    (Fact::Letter(old, _), Fact::Letter(letter, _)) => old == letter,
+                    (Fact::Amount(_), Fact::Amount(_)) => true,
+                    _ => old == fact,
+                };
                 let removed =
                     model.live().into_iter().filter(|old| fact.replaces(old.0) || !writes && is_meant(old.0)).collect();
                 let step = model.make(0, writes.then_some((fact, turn * 1_000)).into_iter().collect(), removed);

@@ -66,9 +66,54 @@ fn s29_two_undo_the_same_removal() {
     }
     let [a, b] = &mut both;
     a.meet(b);
-    // The item and the element are there once. The text is there twice, until one takes its copy back.
-    assert_eq!((cards(&a.state).as_str(), a.state.tags().len()), ("a bb c", 1));
+    assert_eq!((cards(&a.state).as_str(), a.state.tags().len()), ("a b c", 1));
+    // One takes back its undo. That of the other one holds.
     assert_eq!(cards(a.redo()), "a b c");
+}
+
+#[test]
+fn s29_two_undo_removals_that_overlap_and_one_removal_takes_it_all() {
+    let [mut a, mut b] = people();
+    a.edit(|all| all.text().push("one two six"));
+    a.meet(&mut b);
+    for (person, range) in [(&mut a, 0..7), (&mut b, 4..11)] {
+        person.edit(|all| all.text().remove(range.clone()));
+        person.undo();
+    }
+    a.meet(&mut b);
+    assert_eq!(*a.state.text(), "one two six");
+    a.edit(|all| all.text().remove(2..9));
+    a.meet(&mut b);
+    assert_eq!(*b.state.text(), "onix");
+    assert_eq!(*a.undo().text(), "one two six");
+}
+
+#[test]
+fn s29_the_dots_of_a_character_do_not_double_when_two_undo_again_and_again() {
+    let mut both = people::<2>();
+    both[0].edit(|all| all.text().push("one two"));
+    for round in 0..6 {
+        let [a, b] = &mut both;
+        a.meet(b);
+        assert!(*a.state.text() == "one two" && a.state.live_len() <= 14, "{} dots", a.state.live_len());
+        for person in &mut both {
+            person.edit(|all| if round % 2 == 0 { all.text().remove(..) } else { assert_eq!(all.text().clear(), 7) });
+            person.undo();
+        }
+    }
+}
+
+#[test]
+fn s29_anchors_and_what_arrives_late_stand_inside_restored_text() {
+    let [mut a, mut b] = people();
+    a.edit(|all| all.text().push("one two six"));
+    a.meet(&mut b);
+    let anchor = a.state.text().anchor(5, crate::Side::After);
+    b.edit(|all| all.text().insert(6, "X"));
+    a.edit(|all| all.text().remove(2..9));
+    assert_eq!(a.undo().text().resolve(&anchor), 5);
+    a.meet(&mut b);
+    assert_eq!(*a.state.text(), "one twXo six");
 }
 
 #[test]
