@@ -246,6 +246,8 @@ struct Due {
     fresh_id: Steady,
     /// No edit that covers others is made before this, unless they are very many.
     fold: Steady,
+    /// After so many more rounds of `known`, the places of removed text are forgotten. 0 if they were.
+    rounds_to_forget: u8,
 }
 
 /// An output that waits for the disk.

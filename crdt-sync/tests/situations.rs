@@ -20,6 +20,8 @@ mod edges;
 #[cfg(feature = "feed")]
 #[path = "situations/feed.rs"]
 mod feed;
+#[path = "situations/graves.rs"]
+mod graves;
 #[path = "situations/identity.rs"]
 mod identity;
 #[path = "situations/lend.rs"]

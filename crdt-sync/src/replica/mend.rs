@@ -361,6 +361,7 @@ impl<S: DotStore> Replica<S> {
         }
         if self.roster.advance(&self.disk.received, &self.config.limits) {
             self.calls.wake_active();
+            self.due.rounds_to_forget = super::timers::QUIET_ROUNDS;
             // Not worth a commit of its own: what is on disk of it holds less, which is true as well.
             self.events.push_back(Event::Stable(self.roster.stable().clone()));
         }

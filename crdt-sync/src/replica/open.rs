@@ -142,7 +142,7 @@ impl<S: DotStore> Replica<S> {
             peers: Few::new(),
             ways: Few::new(),
             gaps: Gaps::default(),
-            due: Due { repair, known, announce: None, fresh_id: now.steady, fold: now.steady },
+            due: Due { repair, known, announce: None, fresh_id: now.steady, fold: now.steady, rounds_to_forget: 0 },
             draw,
             seed: store_seed,
             frozen: false,

@@ -9,6 +9,10 @@ use crate::{Event, FrameError, LinkKind, Message, Now, PeerId, Role, Steady};
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;
 
+/// For so many rounds of [`known_every`](crate::Timing::known_every), everything must have been stable before the places of
+/// removed text are forgotten. That takes a pass over the data, and the writer may be about to type there.
+pub(super) const QUIET_ROUNDS: u8 = 10;
+
 impl<S: DotStore> Replica<S> {
     /// The time at which to call [`handle_timeout`](Self::handle_timeout) next. It can change with every input.
     #[must_use]
@@ -70,6 +74,7 @@ impl<S: DotStore> Replica<S> {
         if self.due.known <= now.steady {
             self.due.known = now.steady + self.config.timing.known_every;
             self.tell_what_is_known();
+            self.forget_removed_when_stable();
         }
         if self.config.role == Role::Replica && !self.frozen {
             self.retire_vanished(now);
@@ -82,6 +87,14 @@ impl<S: DotStore> Replica<S> {
         self.commit_received(now);
         self.calls_timeout(now);
         self.look_at_calls(now);
+    }
+
+    /// Once every active replica has every removal, none of them can type beside removed text any more.
+    fn forget_removed_when_stable(&mut self) {
+        if self.due.rounds_to_forget == 1 && self.state.seen().is_subset(self.roster.stable()) {
+            self.state.forget_removed();
+        }
+        self.due.rounds_to_forget = self.due.rounds_to_forget.saturating_sub(1);
     }
 
     /// With a random peer now and then: what the pushes lost is found by nothing else.

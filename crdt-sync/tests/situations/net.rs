@@ -15,6 +15,7 @@ crdt_core::fields! {
         tags: OrSet<String>,
         note: MvRegister<String>,
         seats: GMap<String, BoundedCounter>,
+        letter: crdt_core::Text,
     }
 }
 
