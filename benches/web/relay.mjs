@@ -31,13 +31,13 @@ const opener = (Socket) => {
 /** Each makes clients: `edit` makes one edit, `count` says how many of all edits a client has, `socket` is what brings them. */
 const contestants = {
   async ours(url) {
-    const { createDoc, t } = await import(PACKAGE + "index.js");
+    const { connect, createDoc, t } = await import(PACKAGE + "index.js");
     const { webSocket } = await import(PACKAGE + "connect.js");
     const { default: Socket } = await import("ws");
     return () => {
       const doc = createDoc({ schema: { count: t.pnCounter() }, documentId: "bench" });
       const open = opener(Socket);
-      doc.connect(webSocket(url, { open }));
+      connect(doc, webSocket(url, { open }));
       return {
         socket: () => open.last,
         edit: () => doc.root.count.increment(),

@@ -1,5 +1,5 @@
 // Who is here, and what they look at: presence, which is never stored and goes with its tab.
-import type { Presence } from "crdt-wasm";
+import { openPresence, type Presence } from "crdt-wasm";
 
 import { byId, el, keep, write } from "./dom.ts";
 import { chosenHue, freeHue, HUES, isProduct, type Stall, titleOf } from "./market.ts";
@@ -43,7 +43,7 @@ export class Here {
 
   constructor(stall: Stall, changed: () => void) {
     this.#stall = stall;
-    this.#presence = stall.presence<Shown>();
+    this.#presence = openPresence<Shown>(stall);
     this.#shown = { name: "", hue: 0, at: "", sum: "" };
     this.#presence.subscribe(() => {
       this.others = this.#presence.snapshot().flatMap(({ replica, state }) => read(replica, state));

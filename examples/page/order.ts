@@ -1,5 +1,5 @@
 // "Who comes first?": tabs claim one name, or spend the same money, at the same moment.
-import type { Link } from "crdt-wasm";
+import { connect, type Link } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
 import { type Account, ACCOUNTS, Bank, type End, type Voters } from "./bank.ts";
@@ -16,7 +16,7 @@ export function order(voters: Voters): void {
   let link: Link | undefined;
   onDid((what) => {
     if (what === "offline") link?.close();
-    if (what === "online") link = bank.doc.connect(webSocket(voters.relay));
+    if (what === "online") link = connect(bank.doc, webSocket(voters.relay));
   });
 
   const obey = (press: Press) => {

@@ -1,5 +1,5 @@
 // The page of the market stall: opens the document, and draws it anew whenever something has changed.
-import { openDoc } from "crdt-wasm";
+import { openDoc, openPresence } from "crdt-wasm";
 import { indexedDb } from "crdt-wasm/store";
 
 import type { Voters } from "./bank.ts";
@@ -32,8 +32,8 @@ async function open() {
   const settings = (await (await fetch("/settings.json")).json()) as { relay: string; document: string; voters: string[]; pair: Pair; bank: Voters };
   const disk = new Disk(indexedDb());
   const stall = await openDoc({ schema, documentId: settings.document, store: disk, voters: settings.voters });
-  // For whoever opens the console: the document itself.
-  Object.assign(globalThis, { stall });
+  // For whoever opens the console: the document itself, and its presence.
+  Object.assign(globalThis, { stall, openPresence });
 
   let state: State = { sum: "", size: 0 };
   const act = signed(stall);

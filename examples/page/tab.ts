@@ -1,5 +1,5 @@
 // This tab: its name and colour, its links, and how it stands.
-import type { Link } from "crdt-wasm";
+import { connect, type Link } from "crdt-wasm";
 import { broadcast, webSocket } from "crdt-wasm/connect";
 
 import * as banner from "./banner.ts";
@@ -16,7 +16,7 @@ export function links(stall: Stall, here: Here, relay: string): void {
   const set = (on: boolean) => {
     if (!on) here.link(false);
     for (const link of open) link.close();
-    open = on ? [stall.connect(broadcast()), toRelay(stall, relay)] : [];
+    open = on ? [connect(stall, broadcast()), toRelay(stall, relay)] : [];
     if (on) here.link(true);
     online.setAttribute("aria-checked", String(on));
     document.documentElement.dataset.offline = String(!on);
@@ -27,7 +27,7 @@ export function links(stall: Stall, here: Here, relay: string): void {
 }
 
 function toRelay(stall: Stall, relay: string): Link {
-  const link = stall.connect(webSocket(relay));
+  const link = connect(stall, webSocket(relay));
   link.status.subscribe(() => {
     for (const replica of link.status.snapshot().peers) unnamed.set(replica, names.relay);
   });

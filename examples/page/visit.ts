@@ -1,5 +1,5 @@
 // A stay at one of two relays. It begins with an empty copy: a copy that moved along would bring its own edits, and need no token.
-import { createDoc, type Link, t } from "crdt-wasm";
+import { connect, createDoc, type Link, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
 /** Two relays that are peers, and the voters of one document. */
@@ -35,7 +35,7 @@ export class Visit {
   /** The switch at the top of the page cuts this link, too. */
   followSwitch(): void {
     this.#link?.close();
-    this.#link = document.documentElement.dataset.offline === "true" ? undefined : this.doc.connect(webSocket(this.#relay));
+    this.#link = document.documentElement.dataset.offline === "true" ? undefined : connect(this.doc, webSocket(this.#relay));
   }
 
   /** Resolves when the copy has what the relay has, and the relay has stored all edits of the copy. */

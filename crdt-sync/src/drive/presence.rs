@@ -28,7 +28,7 @@ const STATE_BYTES_MAX: usize = 4_096;
 /// the newest one arrives. Somebody is gone when they leave, when their link to this node ends, or after a silence.
 /// Relays pass states on, and so do nodes whose presence is open. Nobody checks who a sender claims to be.
 ///
-/// The bytes are those of `doc.presence()` in the npm package. States that are no `P` are passed on, but not listed.
+/// The bytes are those of `openPresence(doc)` in the npm package. States that are no `P` are passed on, but not listed.
 ///
 /// **Cost.** Each change and each repetition sends the state and some 55 bytes on every link. A node keeps at most 1,024 others, and
 /// ignores further ones. Somebody who has left takes one of these places until the timeout.

@@ -28,10 +28,10 @@ export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";
 export type { Health } from "./health.js";
 export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
-export type { Link, LinkStatus } from "./link.js";
+export { connect, type Link, type LinkStatus } from "./link.js";
 export type { Progress } from "./load.js";
 export type { Notice } from "./notice.js";
-export type { Presence, PresenceOptions, Present } from "./presence.js";
+export { openPresence, type Presence, type PresenceOptions, type Present } from "./presence.js";
 export {
   type FieldOf,
   type FieldOptions,

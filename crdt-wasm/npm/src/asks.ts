@@ -76,14 +76,18 @@ export class Asks {
   elsewhere = "";
   /** What they were told last. */
   #told = "";
+  #links: Links | undefined;
 
   constructor(
     readonly core: Core,
-    readonly links: Links,
     readonly hasVoters: boolean,
     /** Resolves when all is stored up to a ticket. Rejects if the store hangs. */
     readonly reach: (ticket: number) => Promise<void>,
-  ) {
+  ) {}
+
+  /** Exchanges what the user has seen with the tabs among these links. */
+  shareWithTabs(links: Links): void {
+    this.#links = links;
     links.onSaid((_from, bytes, tab) => {
       try {
         if (tab) this.elsewhere = this.join(bytes, this.elsewhere);
@@ -121,7 +125,7 @@ export class Asks {
   /** The other tabs show to the same user. */
   tellTabs(token: string): void {
     this.#told = token;
-    if (token !== "") this.links.say(utf8(token), undefined, true);
+    if (token !== "") this.#links?.say(utf8(token), undefined, true);
   }
 
   /** A promise that also ends with the document. */

@@ -8,12 +8,12 @@ import { type Field, START_SNAPSHOT } from "./field.js";
 import type { BoundedCounter } from "./fields/counter.js";
 import { type Health, readHealth } from "./health.js";
 import { disposable, randomBytes, steady } from "./host.js";
+import { Keeper } from "./keeper.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
-import type { Link } from "./link.js";
+import { connect } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { dropLoaded, load, type Progress } from "./load.js";
 import type { Notice } from "./notice.js";
-import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
 import { checkSchema, hasKind, type Root, type Schema, type Snapshot } from "./schema.js";
 import { Session } from "./session.js";
@@ -21,7 +21,6 @@ import type { Span } from "./span.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store/store.js";
 import { UndoHistory, type UndoOptions } from "./undo.js";
-import type { Value } from "./values.js";
 import { answerOf, seam } from "./wasm.js";
 
 /** What {@link Doc.edit} returns. */
@@ -70,7 +69,7 @@ export interface Inspection {
 /** What documents with and without a store have in common. */
 export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   /** @internal */
-  protected readonly inside: Inside;
+  readonly inside: Inside;
   /** The fields, to read and to edit. */
   readonly root: Root<S>;
   readonly path = Object.freeze([]);
@@ -319,20 +318,6 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     return this.inside.merge(asBytes(bytes), options.origin);
   }
 
-  /** Syncs through a port, or with every replica that a hub finds, until the link is closed or the document is disposed. */
-  connect(to: Port | Hub): Link {
-    return this.inside.links.connect(to);
-  }
-
-  /**
-   * Shows state of this replica to others as long as it is connected, such as a cursor or a name. It is never stored, and is not
-   * part of the document.
-   */
-  presence<P extends Value>(options: PresenceOptions = {}): Presence<P> {
-    this.inside.machine.check();
-    return openPresence<P>(this.inside.links, () => this.replicaId, options);
-  }
-
   /** Which replica has which edits, and how large the document is. */
   inspect(): Inspection {
     const from = answerOf(seam.inspect(this.inside.machine.doc));
@@ -575,7 +560,7 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     const loaded = await load(rows, tell, goOn);
     let inside: Inside;
     try {
-      inside = new Inside(documentId, schema, scope, options, kept, loaded);
+      inside = new Inside(documentId, schema, scope, options, { kept, loaded, Keeper });
     } catch (error) {
       dropLoaded(loaded);
       throw error;
@@ -585,8 +570,8 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     await inside.keeper?.tidy();
     goOn();
     startFrom(inside, schema, initial);
-    for (const link of links) doc.connect(link);
-    if (kept.tabs && options.tabs !== false && canBroadcast() && !links.some(isBroadcast)) doc.connect(broadcast());
+    for (const link of links) connect(doc, link);
+    if (kept.tabs && options.tabs !== false && canBroadcast() && !links.some(isBroadcast)) connect(doc, broadcast());
     return doc;
   } catch (error) {
     await (doc ? doc.dispose() : kept.close());

@@ -1,7 +1,7 @@
 import { type Bytes, hex } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { later, steady } from "./host.js";
-import { type Amount, fold, type Loaded } from "./load.js";
+import { type Amount, fold, load, type Loaded } from "./load.js";
 import type { Machine } from "./machine.js";
 import { Stall } from "./stall.js";
 import { countRows, joinRows, type Kept, packRows, splitRows } from "./store/store.js";
@@ -78,6 +78,11 @@ export class Keeper {
   /** Up to which ticket all is written. */
   get written(): number {
     return this.#written;
+  }
+
+  /** Reads the store again. */
+  async reload(): Promise<Loaded> {
+    return load(await this.kept.load());
   }
 
   /** Takes note of what was there already. */

@@ -1,12 +1,33 @@
 import { type Bytes, hex, type Reader } from "./bytes.js";
 import { type Hub, isHub, type Port } from "./connect/port.js";
+import type { Doc } from "./doc.js";
 import { CrdtError } from "./errors.js";
 import { type Field, START_SNAPSHOT } from "./field.js";
 import { disposable, later, steady } from "./host.js";
 import { Listeners } from "./listeners.js";
-import { Happened, type Machine } from "./machine.js";
+import { Happened, Machine } from "./machine.js";
+import type { Inside } from "./replica.js";
 import { largeRoom } from "./room.js";
+import type { Schema } from "./schema.js";
 import { ok, seam } from "./wasm.js";
+
+/**
+ * Syncs a document through a port, or with every replica that a hub finds, until the link is closed or the document is disposed.
+ *
+ * ```ts
+ * const link = connect(doc, webSocket("wss://example.org/crdt"));
+ * ```
+ * @throws `BAD_VALUE` if the package was loaded twice, and the other copy made the document.
+ */
+export function connect<S extends Schema>(doc: Doc<S>, to: Port | Hub): Link {
+  return linksOf(doc.inside).connect(to);
+}
+
+/** @internal Only this function makes links, so a bundle that never calls it leaves this file out. */
+export function linksOf(inside: Inside): Links {
+  inside.machine.check();
+  return (inside.links ??= new Links(inside));
+}
 
 /** The state of a link. */
 export interface LinkStatus {
@@ -71,28 +92,26 @@ export class Links {
   readonly #links = new Set<LinkHandle>();
   /** When it was last found that the other end of one had the same. */
   lastSyncedMs: number | null = null;
-  /** The link whose frame is being taken in. */
-  origin: unknown;
   readonly #met = new Listeners<[]>();
   readonly #left = new Listeners<[replica: string]>();
   readonly #ends = new Listeners<[]>();
   readonly #gossip = new Listeners<[from: string, bytes: Uint8Array, tab: boolean]>();
 
-  constructor(
-    readonly machine: Machine,
-    readonly documentId: string,
-    readonly moved: () => void,
-    /** Called when both ends of a link have the same data. */
-    readonly synced: (link: number, isServer: boolean) => void,
-  ) {}
+  readonly machine: Machine;
+
+  constructor(readonly inside: Inside) {
+    // Each copy numbers its documents, so this one would link another document.
+    if (!(inside.machine instanceof Machine)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
+    this.machine = inside.machine;
+    inside.asks.shareWithTabs(this);
+  }
 
   connect(to: Port | Hub): LinkHandle {
-    this.machine.check();
     const link = new LinkHandle(this, isHub(to) ? "connecting" : "closed");
     this.#links.add(link);
     if (isHub(to)) {
       link.begin = () => {
-        link.stop = to.start(this.documentId, {
+        link.stop = to.start(this.inside.documentId, {
           port: (port) => this.#open(port, link),
           status: (status) => {
             const cause = "cause" in status ? status.cause : undefined;
@@ -104,7 +123,7 @@ export class Links {
     } else {
       this.#open(to, link);
     }
-    this.moved();
+    this.inside.status.update();
     return link;
   }
 
@@ -127,19 +146,19 @@ export class Links {
   }
 
   #open(port: Port, link: LinkHandle): void {
-    const { machine } = this;
+    const { inside, machine } = this;
     const number = ok(seam.link_open(machine.doc, !port.ordered ? 1 : port.server ? 2 : 0, steady(), Date.now()));
     const wire: Wire = { port, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
     this.#wires.set(number, wire);
     link.wires.add(wire);
     const tell = () => {
-      const before = this.origin;
-      this.origin = link;
+      const before = inside.source;
+      inside.source = link;
       try {
         machine.poll();
       } finally {
-        this.origin = before;
+        inside.source = before;
       }
     };
     wire.close = port.open((frame) => {
@@ -223,7 +242,7 @@ export class Links {
         from.byte();
         this.lastSyncedMs = Date.now();
         // First, because the id may change, and a listener may edit as soon as it hears of the sync.
-        this.synced(number, this.#wires.get(number)?.port.server ?? false);
+        this.inside.synced(number, this.#wires.get(number)?.port.server ?? false);
         this.#note(number, { synced: true });
         return true;
       }
@@ -314,7 +333,7 @@ export class Links {
     if (!this.#links.delete(link)) return;
     for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
     link.stop();
-    this.moved();
+    this.inside.status.update();
   }
 
   closeAll(): void {
@@ -361,7 +380,7 @@ class LinkHandle implements Link {
     const cause = wires.length === 0 && this.#cause !== undefined ? { cause: this.#cause } : {};
     this.#status = Object.freeze({ state, peers: Object.freeze(peers), ...cause });
     this.#listeners.emit();
-    this.links.moved();
+    this.links.inside.status.update();
   }
 
   close(): void {

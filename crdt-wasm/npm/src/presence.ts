@@ -1,12 +1,13 @@
 import { hex } from "./bytes.js";
+import type { Doc } from "./doc.js";
 import type { Field } from "./field.js";
 import { later, randomBytes, steady } from "./host.js";
-import type { Links } from "./link.js";
+import { linksOf } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { CrdtError } from "./errors.js";
 import { decodeValue, encodeValue, type Value } from "./values.js";
 
-/** Options of `doc.presence()`. */
+/** Options of {@link openPresence}. */
 export interface PresenceOptions {
   /**
    * After how many milliseconds of silence somebody counts as gone; 30,000 by default. Pages in the background get 150,000,
@@ -48,11 +49,13 @@ interface Other<P> {
 }
 
 /**
- * Each says what it shows, with a number that goes up, again and again; who hears something new passes it on, so it reaches
- * all who are linked in any way. The clock of the receiver decides who is gone: that of the sender may be wrong. A page in the
- * background says for how long it may be silent.
+ * Shows state of this replica to others as long as it is connected, such as a cursor or a name. It is never stored, and is not
+ * part of the document.
  */
-export function openPresence<P extends Value>(links: Links, me: () => string, options: PresenceOptions): Presence<P> {
+export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOptions = {}): Presence<P> {
+  // Each replica repeats its state with a rising number. Receivers pass news on, so it reaches all that are linked in any way.
+  // The clock of the receiver decides who is gone, as that of the sender may be wrong.
+  const links = linksOf(doc.inside);
   const timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
   // One run of one page: a page that was loaded again starts anew.
   const run = hex(randomBytes(8));
@@ -84,7 +87,7 @@ export function openPresence<P extends Value>(links: Links, me: () => string, op
   const say = () => {
     const silent = hidden() ? [BACKGROUND_MS] : [];
     const shown = state === undefined ? [] : [state, ...silent];
-    links.machine.quietly(() => links.say(encodeValue([run, ++sequence, me(), ...shown])));
+    links.machine.quietly(() => links.say(encodeValue([run, ++sequence, doc.replicaId, ...shown])));
   };
 
   const hear = (from: string, bytes: Uint8Array) => {

@@ -6,11 +6,11 @@ import { Earlier } from "./earlier.js";
 import { CrdtError } from "./errors.js";
 import type { Base } from "./fields/base.js";
 import { randomBytes, soon, steady } from "./host.js";
-import { Keeper } from "./keeper.js";
+import type { Keeper } from "./keeper.js";
 import { msOf, type VoterOptions } from "./level.js";
-import { Links } from "./link.js";
+import type { Links } from "./link.js";
 import { Listeners } from "./listeners.js";
-import { dropLoaded, load, type Loaded } from "./load.js";
+import { dropLoaded, type Loaded } from "./load.js";
 import { Happened, Machine, type Outputs } from "./machine.js";
 import type { Notice } from "./notice.js";
 import { checkSchema, type Schema } from "./schema.js";
@@ -37,11 +37,21 @@ interface Pending {
   readonly done: Listeners<[CrdtError | undefined]>;
 }
 
+/** An open store. The class comes with it, so that a bundle without `openDoc` leaves the class out. */
+interface Stored {
+  readonly kept: Kept;
+  readonly loaded: Loaded;
+  readonly Keeper: typeof Keeper;
+}
+
 /** All that is behind a document: the machine, its places, links and store, and what is told of them. */
 export class Inside implements Outputs {
   readonly machine: Machine;
   readonly core: Core;
-  readonly links: Links;
+  /** Made by the first link or presence. */
+  links: Links | undefined;
+  /** The link whose frame is being taken in, or the origin of a merge. */
+  source: unknown;
   readonly asks: Asks;
   readonly commits: Commits;
   /** Rights were asked for under this id: they would be lost with it. */
@@ -85,21 +95,15 @@ export class Inside implements Outputs {
     schema: Schema,
     scope: Uint8Array,
     voters: VoterOptions = {},
-    kept?: Kept,
-    loaded?: Loaded,
+    stored?: Stored,
   ) {
+    const { kept, loaded } = stored ?? {};
     checkSchema(schema);
     this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, loaded, voters: votersOf(voters), window: windowOf(voters) });
     this.machine.outputs(this);
     this.#identity = "ephemeral";
     this.#takeId(kept?.id);
     if (kept?.earlier?.length) this.#earlier = new Earlier(kept.earlier, (id) => this.#known(id));
-    this.links = new Links(
-      this.machine,
-      documentId,
-      () => this.status?.update(),
-      (link, isServer) => this.#synced(link, isServer),
-    );
     this.core = new Core(
       this.machine,
       schema,
@@ -107,12 +111,12 @@ export class Inside implements Outputs {
       (at, value) => this.#notice({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
       (at, found) => this.#notice({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     );
-    this.asks = new Asks(this.core, this.links, voters.voters !== undefined, (ticket) => this.reach(ticket));
+    this.asks = new Asks(this.core, voters.voters !== undefined, (ticket) => this.reach(ticket));
     this.commits = new Commits(this.asks);
-    if (kept && loaded) {
+    if (stored) {
       this.core.stores = true;
-      this.keeper = new Keeper(this.machine, kept, () => this.#stored());
-      this.keeper.loaded(loaded);
+      this.keeper = new stored.Keeper(this.machine, stored.kept, () => this.#stored());
+      this.keeper.loaded(stored.loaded);
     }
     this.status = new StatusField(() => this.#look());
     // A write that was begun when a page goes is still done.
@@ -139,9 +143,9 @@ export class Inside implements Outputs {
   /** The compiled part broke. What is kept is opened anew, and what was only in its memory is lost. */
   async #reopen(cause: unknown): Promise<void> {
     const { keeper, machine, links } = this;
-    const resume = links.pause(cause);
+    const resume = links?.pause(cause);
     const givenUp = () => {
-      links.closeAll();
+      links?.closeAll();
       this.#endPending(-1, cause);
       this.#notice({ kind: "lost", cause }, "");
       this.status.update();
@@ -150,7 +154,7 @@ export class Inside implements Outputs {
     if (!keeper || keeper.failure || ++this.#breaks > BREAKS_MAX) return givenUp();
     await keeper.settled();
     try {
-      const loaded = await load(await keeper.kept.load());
+      const loaded = await keeper.reload();
       if (this.core.closed || machine.usable) return dropLoaded(loaded);
       this.#endPending(keeper.written, cause);
       machine.reopen(loaded);
@@ -166,7 +170,7 @@ export class Inside implements Outputs {
       if (CrdtError.is(error) && error.code === "POISONED") return;
       return givenUp();
     }
-    resume();
+    resume?.();
     this.#notice({ kind: "reopened", cause });
     this.status.update();
     machine.wake();
@@ -207,7 +211,8 @@ export class Inside implements Outputs {
     return [here, elsewhere];
   }
 
-  #synced(link: number, isServer: boolean): void {
+  /** Both ends of a link have the same data. */
+  synced(link: number, isServer: boolean): void {
     const earlier = this.#earlier;
     earlier?.count();
     if (isServer) this.#borrow(link);
@@ -259,7 +264,7 @@ export class Inside implements Outputs {
   /** Gives a lent id back: nothing is edited under it any more, and the next who asks gets it. */
   readonly #giveBack = (): void => {
     const { machine } = this;
-    const { server } = this.links;
+    const server = this.links?.server;
     if (this.#identity !== "home" || server === undefined || !machine.usable) return;
     this.#identity = "ephemeral";
     this.#returned = true;
@@ -291,12 +296,12 @@ export class Inside implements Outputs {
   #look(): Status {
     const { keeper } = this;
     return {
-      link: this.links.state,
+      link: this.links?.state ?? "offline",
       storage: !keeper ? "memory" : keeper.failure ? "failed" : keeper.idle && this.#pending.length === 0 ? "saved" : "saving",
       identity: this.#identity,
       unsaved: this.#pending.reduce((sum, { edits }) => sum + edits, 0),
       unacked: Math.max(0, this.#made - this.#acked) + (this.#earlier?.unacked ?? 0),
-      lastSyncedMs: this.links.lastSyncedMs,
+      lastSyncedMs: this.links?.lastSyncedMs ?? null,
     };
   }
 
@@ -404,18 +409,18 @@ export class Inside implements Outputs {
     const answer = answerOf(seam.merge(this.machine.doc, bytes, steady(), Date.now()));
     const grew = answer.byte() === 1;
     const waiting = answer.u32();
-    const [before, linked] = [this.#origin, this.links.origin];
-    this.#origin = this.links.origin = origin;
+    const [before, linked] = [this.#origin, this.source];
+    this.#origin = this.source = origin;
     try {
       this.machine.poll();
     } finally {
-      [this.#origin, this.links.origin] = [before, linked];
+      [this.#origin, this.source] = [before, linked];
     }
     return { grew, waiting };
   }
 
   transmit(link: number, frame: Bytes): void {
-    this.links.transmit(link, frame);
+    this.links?.transmit(link, frame);
   }
 
   persist(ticket: number, rows: Bytes): void {
@@ -423,7 +428,7 @@ export class Inside implements Outputs {
   }
 
   delta(bytes: Bytes): void {
-    if (bytes.length > 0) this.deltas.emit(bytes, this.#origin ?? this.links.origin);
+    if (bytes.length > 0) this.deltas.emit(bytes, this.#origin ?? this.source);
     else this.#owesDeltas = true;
   }
 
@@ -439,7 +444,7 @@ export class Inside implements Outputs {
   }
 
   changed(changes: Reader): void {
-    this.core.changed(changes, this.links.origin);
+    this.core.changed(changes, this.source);
     this.#moveIn();
   }
 
@@ -450,7 +455,7 @@ export class Inside implements Outputs {
   }
 
   happened(what: Happened, from: Reader): void {
-    if (this.links.happened(what, from)) return;
+    if (this.links?.happened(what, from)) return;
     switch (what) {
       case Happened.Durable: {
         const ticket = (this.#durable = from.float());
@@ -544,7 +549,7 @@ export class Inside implements Outputs {
     this.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
     this.#start?.machine.dispose();
     this.#giveBack();
-    this.links.closeAll();
+    this.links?.closeAll();
     page.removeEventListener?.("pagehide", this.#giveBack);
     page.removeEventListener?.("pageshow", this.#moveOn);
     page.removeEventListener?.("pagehide", this.#leave);

@@ -53,5 +53,19 @@ test("the slim entry with the wasm beside it runs, and its JavaScript is small",
   assert.ok(all.js <= JS_MAX[1], `${all.js} bytes`);
 });
 
+test("a bundle has links, presence, storing and the channel between tabs only if it uses them", async () => {
+  const marks = { links: "refused by the other end", presence: "bytes of presence", storing: "given up", tabs: "BroadcastChannel" };
+  const parts = async (names) => {
+    const { outfile, js } = await bundle("parts", `export { t, ${names} } from "crdt-wasm/slim";`);
+    console.log(`brotli: ${js} with ${names}`);
+    const code = readFileSync(outfile, "utf8");
+    return Object.keys(marks).filter((part) => code.includes(marks[part]));
+  };
+  assert.deepEqual(await parts("createDoc"), []);
+  assert.deepEqual(await parts("createDoc, connect"), ["links"]);
+  assert.deepEqual(await parts("createDoc, openPresence"), ["links", "presence"]);
+  assert.deepEqual(await parts("openDoc"), ["links", "storing", "tabs"]);
+});
+
 /** In brotli: the glue and the TypeScript layer; and with all links and stores. Whoever grows it says so here. */
-const JS_MAX = [27_300, 30_700];
+const JS_MAX = [23_700, 30_900];

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { openDoc } from "crdt-wasm";
+import { connect, openDoc } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
 
@@ -14,8 +14,8 @@ const open = (store) => openDoc({ schema, documentId: "a document", store });
 async function valve(doc, other) {
   const [here, there] = portPair();
   let [held, receive] = [];
-  doc.connect({ ...here, open: (take) => here.open((frame) => (held ? held.push(frame) : (receive = take)(frame))) });
-  other.connect(there);
+  connect(doc, { ...here, open: (take) => here.open((frame) => (held ? held.push(frame) : (receive = take)(frame))) });
+  connect(other, there);
   await until(() => doc.status.snapshot().link === "synced");
   return { close: () => (held = []), burst: () => held.splice(0).forEach(receive) };
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDoc, CrdtError, t } from "crdt-wasm";
+import { connect, CrdtError, createDoc, openPresence, t } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
 import { Reader } from "../dist/bytes.js";
 import { hex, make, meet, schema, sleep, until } from "./help.mjs";
@@ -326,7 +326,7 @@ test("a disposed document says so, whatever is called", () => {
     () => root.stock.increment(), () => root.stock.value, () => root.tags.has("x"), () => root.cart.get("k").quantity.increment(),
     () => root.cart.keys(), () => doc.encode(), () => doc.merge(new Uint8Array(1)), () => doc.edit(() => 1), () => doc.replicaId,
     () => doc.subscribe(() => {}), () => doc.onChange(() => {}), () => doc.inspect(), () => doc.version(),
-    () => doc.onNotice(() => {}), () => doc.onDelta(() => {}), () => doc.connect(portPair()[0]), () => doc.presence(),
+    () => doc.onNotice(() => {}), () => doc.onDelta(() => {}), () => connect(doc, portPair()[0]), () => openPresence(doc),
   ]) assert.throws(use, { code: "DISPOSED" }, String(use));
   assert.equal(typeof Object.getPrototypeOf(doc)[Symbol.dispose ?? "dispose"], "function");
 });

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { openDoc } from "crdt-wasm";
+import { connect, openDoc } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
 
 import { make, schema, until } from "./help.mjs";
 
 const voters = ["11", "22", "33"].map((byte) => byte.repeat(16));
-const link = (...docs) => portPair().slice(0, 2).map((port, at) => docs[at].connect(port));
+const link = (...docs) => portPair().slice(0, 2).map((port, at) => connect(docs[at], port));
 
 /** A server with the id of a voter. Each write waits for `disk`. */
 async function server(at, options, disk = () => {}) {

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { MessageChannel, Worker } from "node:worker_threads";
 
-import { createDoc, t } from "crdt-wasm";
+import { connect, createDoc, openPresence, t } from "crdt-wasm";
 import { broadcast, messagePort, webSocket } from "crdt-wasm/connect";
 import { portPair } from "crdt-wasm/testing";
 import { hex, make, sleep, until } from "./help.mjs";
@@ -19,7 +19,7 @@ test("two documents on a message channel become equal byte for byte, and stay so
   a.root.cart.get("milk").quantity.increment(2);
   b.root.price.set(1);
   const { port1, port2 } = new MessageChannel();
-  const [left, right] = [a.connect(messagePort(port1)), b.connect(messagePort(port2))];
+  const [left, right] = [connect(a, messagePort(port1)), connect(b, messagePort(port2))];
   await until(() => left.status.snapshot().state === "synced" && right.status.snapshot().state === "synced");
   assert.deepEqual(left.status.snapshot().peers, [b.replicaId]);
   assert.ok(same(a, b));
@@ -54,7 +54,7 @@ test("who asked a server for an id and got none is told so, once for each link, 
   for (let link = 1; link <= 2; link++) {
     const [left, right] = portPair();
     // It says that it is one that lasts, and has nothing to lend.
-    const ends = [tab.connect(Object.assign(left, { server: true })), server.connect(right)];
+    const ends = [connect(tab, Object.assign(left, { server: true })), connect(server, right)];
     await until(() => notices.length >= link, "it is told");
     await sleep(20);
     assert.deepEqual(notices, Array(link).fill("notLent"));
@@ -82,8 +82,8 @@ test("frames that arrive in one turn are told at once together, and before what 
       return right.open((frame) => (held ? held.push(frame) : receive(frame)));
     },
   };
-  a.connect(left);
-  const link = b.connect(gate);
+  connect(a, left);
+  const link = connect(b, gate);
   await until(() => link.status.snapshot().state === "synced");
   // Each edit is sent at once.
   a.onDelta(() => {});
@@ -129,7 +129,7 @@ test("edits made apart meet when the link comes back", async () => {
   const [a, b] = [make(), make()];
   const link = () => {
     const [left, right] = portPair();
-    return [a.connect(left), b.connect(right)];
+    return [connect(a, left), connect(b, right)];
   };
   const first = link();
   a.root.stock.increment();
@@ -150,8 +150,8 @@ for (const seed of [1, 2, 3]) {
   test(`a path that loses a third, repeats and reorders loses no edit (seed ${seed})`, async () => {
     const [a, b] = [make(), make()];
     const [left, right, counts] = portPair({ lossy: { loss: 0.33, repeat: 0.2, delayMs: 20, seed } });
-    a.connect(left);
-    b.connect(right);
+    connect(a, left);
+    connect(b, right);
     for (let n = 0; n < 60; n++) {
       a.root.tags.add(n);
       b.root.stock.increment();
@@ -173,8 +173,8 @@ test("a link in the middle carries edits onward, and not back to where they came
   for (const [left, right] of [[a, b], [b, c]]) {
     const [one, two, count] = portPair();
     counts.push(count);
-    left.connect(one);
-    right.connect(two);
+    connect(left, one);
+    connect(right, two);
   }
   a.root.stock.increment();
   await until(() => c.root.stock.value === 1);
@@ -197,7 +197,7 @@ test("another document at the other end is refused, and nothing of it gets in", 
   const b = createDoc({ schema: { stock: t.pnCounter() }, documentId: "another" });
   b.root.stock.increment();
   const [left, right] = portPair();
-  const [one, two] = [a.connect(left), b.connect(right)];
+  const [one, two] = [connect(a, left), connect(b, right)];
   await until(() => [one, two].some((link) => link.status.snapshot().state === "refused"));
   const { cause } = [one, two].map((link) => link.status.snapshot()).find(({ state }) => state === "refused");
   assert.equal(cause.code, "WRONG_DOCUMENT");
@@ -212,7 +212,7 @@ test("frames that are none are dropped, with a notice", async () => {
   const notices = [];
   a.onNotice(({ kind }) => notices.push(kind));
   let receive;
-  a.connect({ ordered: true, send() {}, open: (f) => ((receive = f), () => {}) });
+  connect(a, { ordered: true, send() {}, open: (f) => ((receive = f), () => {}) });
   receive(new Uint8Array([1, 2, 3]));
   receive(new Uint8Array());
   await null;
@@ -225,14 +225,14 @@ test("frames that are none are dropped, with a notice", async () => {
 test("documents on one broadcast channel find each other, late ones too", async () => {
   const docs = [make(), make()];
   docs.forEach((doc, at) => {
-    doc.connect(broadcast());
+    connect(doc, broadcast());
     doc.root.tags.add(at);
   });
   await until(() => same(...docs) && docs[0].root.tags.size === 2);
   docs[0].root.stock.increment();
   const late = make();
   late.root.tags.add("late");
-  const link = late.connect(broadcast());
+  const link = connect(late, broadcast());
   await until(() => same(...docs, late) && late.root.tags.size === 3);
   await until(() => link.status.snapshot().state === "synced");
   assert.equal(link.status.snapshot().peers.length, 2);
@@ -265,7 +265,7 @@ test("a port with a megabyte to send gets no more until it is down to a quarter,
   const [a, b] = [make(), make()];
   const [left, right] = portPair();
   const slow = slowPort(left);
-  const [here] = [a.connect(slow), b.connect(right)];
+  const [here] = [connect(a, slow), connect(b, right)];
   await until(() => (slow.drain(), here.status.snapshot().state === "synced"));
   let most = 0;
   for (let n = 0; n < 80; n++) {
@@ -293,8 +293,8 @@ test("frames are as short as the path wants them", async () => {
   const [left, right] = portPair();
   let longest = 0;
   const short = { ...left, frameMax: 5_000, send: (frame) => ((longest = Math.max(longest, frame.length)), left.send(frame)) };
-  a.connect(short);
-  b.connect(right);
+  connect(a, short);
+  connect(b, right);
   await until(() => same(a, b));
   a.edit(() => {
     for (let n = 0; n < 3_000; n++) a.root.tags.delete(`element ${n}`);
@@ -397,13 +397,14 @@ test("a connection that fails is tried again soon, whatever the runtime says of 
 test("a real port that refuses is tried again soon, and is reached once it listens", () => {
   const program = `import { once } from "node:events";
     import { createServer } from "node:http";
+    import { connect } from "crdt-wasm";
     import { webSocket } from "crdt-wasm/connect";
     import { make, until } from "./test/help.mjs";
     const server = createServer();
     await once(server.listen(0, "127.0.0.1"), "listening");
     const { port } = server.address();
     await once(server.close(), "close");
-    const { status } = make().connect(webSocket("ws://127.0.0.1:" + port));
+    const { status } = connect(make(), webSocket("ws://127.0.0.1:" + port));
     let failures = 0;
     status.subscribe(() => (failures += status.snapshot().state === "offline"));
     // A socket whose failure nobody notices is given up after 15 seconds.
@@ -466,7 +467,7 @@ test("a page on a channel leaves nothing behind that listens, and says once that
 
 test("a link ends with the block that it was made in", () => {
   const doc = make();
-  const link = doc.connect(portPair()[0]);
+  const link = connect(doc, portPair()[0]);
   link[Symbol.dispose ?? "close"]();
   assert.equal(link.status.snapshot().state, "closed");
   doc.dispose();
@@ -474,18 +475,18 @@ test("a link ends with the block that it was made in", () => {
 
 test("a worker holds a document, and the page has a replica of it", async () => {
   const worker = new Worker(
-    `import { createDoc, t } from "crdt-wasm";
+    `import { connect, createDoc, t } from "crdt-wasm";
      import { messagePort } from "crdt-wasm/connect";
      import { parentPort } from "node:worker_threads";
      const doc = createDoc({ schema: { stock: t.pnCounter() }, documentId: "shared" });
-     parentPort.once("message", (port) => doc.connect(messagePort(port)));
+     parentPort.once("message", (port) => connect(doc, messagePort(port)));
      doc.subscribe(() => { if (doc.root.stock.value === 1) doc.root.stock.increment(41); });`,
     { eval: true, type: "module", execArgv: ["--input-type=module"] },
   );
   const doc = createDoc({ schema: { stock: t.pnCounter() }, documentId: "shared" });
   const { port1, port2 } = new MessageChannel();
   worker.postMessage(port2, [port2]);
-  const link = doc.connect(messagePort(port1));
+  const link = connect(doc, messagePort(port1));
   doc.root.stock.increment();
   await until(() => doc.root.stock.value === 42);
   await worker.terminate();
@@ -498,9 +499,9 @@ test("presence reaches all that are linked in any way, and goes when its owner d
   const links = [];
   for (const [left, right] of [[0, 1], [1, 2]]) {
     const [one, two] = portPair();
-    links.push(docs[left].connect(one), docs[right].connect(two));
+    links.push(connect(docs[left], one), connect(docs[right], two));
   }
-  const all = docs.map((doc) => doc.presence({ timeoutMs: 300 }));
+  const all = docs.map((doc) => openPresence(doc, { timeoutMs: 300 }));
   all[0].set({ name: "Ann", at: [1, 2] });
   all[2].set({ name: "Bob" });
   const seen = (at) => all[at].snapshot().map(({ state }) => state.name).sort().join();

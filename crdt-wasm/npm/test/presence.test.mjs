@@ -2,16 +2,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { connect, openPresence } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
-import { openPresence } from "../dist/presence.js";
 import { make, sleep, until } from "./help.mjs";
 
 test("disposing of a document closes its presence: others see it at once, and no timer calls it again", async () => {
   const [left, right] = portPair();
   const [a, b] = [make(), make()];
-  a.connect(left);
-  b.connect(right);
-  const [mine, theirs] = [a.presence({ timeoutMs: 60 }), b.presence()];
+  connect(a, left);
+  connect(b, right);
+  const [mine, theirs] = [openPresence(a, { timeoutMs: 60 }), openPresence(b)];
   mine.set({ at: 3 });
   await until(() => theirs.snapshot().length === 1);
   const start = performance.now();
@@ -68,10 +68,11 @@ test("a page in the background stays, though its timers run once a minute; it go
 
   let hear;
   const end = () => () => {};
-  const links = (say, onSaid) => ({ machine: { quietly: (f) => f() }, say, onSaid, onEnd: end, onMoved: end, onLeft: end });
+  const machine = { check() {}, quietly: (f) => f() };
+  const doc = (replicaId, say, onSaid) => ({ replicaId, inside: { machine, links: { machine, say, onSaid, onEnd: end, onMoved: end, onLeft: end } } });
   let other;
-  as("other", () => (other = openPresence(links(() => {}, (f) => ((hear = f), () => {})), () => "b", {})));
-  const page = openPresence(links((bytes) => as("other", () => hear("a", bytes)), end), () => "a", {});
+  as("other", () => (other = openPresence(doc("b", () => {}, (f) => ((hear = f), () => {})))));
+  const page = openPresence(doc("a", (bytes) => as("other", () => hear("a", bytes)), end));
   const seen = () => other.snapshot().length;
   const become = (state) => {
     stand.document.visibilityState = state;
@@ -106,7 +107,7 @@ test("a document that was disposed of is not held by its presence", async () => 
   const registry = new FinalizationRegistry(() => gone++);
   (() => {
     const doc = make();
-    const presence = doc.presence({ timeoutMs: 3_600_000 });
+    const presence = openPresence(doc, { timeoutMs: 3_600_000 });
     presence.set("here");
     registry.register(doc.inside.core.root, undefined);
     doc.dispose();

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 
-import { CrdtError, openDoc } from "crdt-wasm";
+import { connect, CrdtError, openDoc } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
@@ -15,7 +15,7 @@ import { make, schema, sleep, until } from "./help.mjs";
 
 const code = (code) => (error) => CrdtError.is(error) && error.code === code;
 const link = (a, b, marks = {}) => {
-  const links = portPair().slice(0, 2).map((port, at) => [a, b][at].connect(Object.assign(port, marks)));
+  const links = portPair().slice(0, 2).map((port, at) => connect([a, b][at], Object.assign(port, marks)));
   return () => links.forEach((one) => one.close());
 };
 const soon = { within: 2_000 };

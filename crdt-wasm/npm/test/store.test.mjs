@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { openDoc } from "crdt-wasm";
+import { connect, openDoc } from "crdt-wasm";
 import { memoryStore, packRows, splitRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
@@ -96,8 +96,8 @@ test("nothing is shown to anybody before it is stored", async () => {
   const other = make();
   const deltas = [];
   doc.onDelta((bytes) => deltas.push(bytes));
-  doc.connect(left);
-  other.connect(right);
+  connect(doc, left);
+  connect(other, right);
   const pump = setInterval(() => release?.(), 1);
   await until(() => doc.status.snapshot().link === "synced");
   await until(() => doc.status.snapshot().storage === "saved");
@@ -137,8 +137,8 @@ test("a store that fails stops edits, shows nothing of what it lost, and says so
   const doc = await open(failing);
   const other = make();
   const [left, right] = portPair();
-  doc.connect(left);
-  other.connect(right);
+  connect(doc, left);
+  connect(other, right);
   doc.root.stock.increment();
   await until(() => other.root.stock.value === 1);
   const notices = [];
@@ -167,8 +167,8 @@ test("two documents on one store have two ids, and both find all of it later", a
   const docs = await Promise.all([open(store), open(store)]);
   assert.notEqual(docs[0].replicaId, docs[1].replicaId);
   const [left, right] = portPair();
-  docs[0].connect(left);
-  docs[1].connect(right);
+  connect(docs[0], left);
+  connect(docs[1], right);
   docs.forEach((doc, at) => doc.root.stock.increment(1 + at));
   await until(() => docs.every((doc) => doc.root.stock.value === 3));
   await Promise.all(docs.map((doc) => doc.dispose()));
@@ -191,8 +191,8 @@ test("a document that is opened and a full member count each other's receipt", a
   const doc = await open(fileStore(join(folder, "member")));
   const other = make();
   const [left, right] = portPair();
-  doc.connect(left);
-  other.connect(right);
+  connect(doc, left);
+  connect(other, right);
   other.root.stock.increment();
   assert.equal(other.status.snapshot().unacked, 1);
   await until(() => other.status.snapshot().unacked === 0, "the file store has it");
@@ -227,7 +227,7 @@ test("a write that was cut is forgotten, and damage is told", async () => {
 test("killed at any moment: what was said to be stored is there, and no dot is used twice", async () => {
   const path = join(folder, "killed");
   const program = `
-    import { openDoc, t } from "crdt-wasm";
+    import { connect, openDoc, t } from "crdt-wasm";
     import { fileStore } from "crdt-wasm/store/file";
     const doc = await openDoc({ schema: { tags: t.orSet() }, documentId: "d", store: fileStore(${JSON.stringify(path)}) });
     for (let n = doc.root.tags.size; ; n++) {
@@ -457,7 +457,7 @@ test("a signal that comes after a document was opened leaves it alone; a throwin
 /** Links two documents until both have the same. */
 async function sync(one, other) {
   const [left, right] = portPair();
-  const links = [one.connect(left), other.connect(right)];
+  const links = [connect(one, left), connect(other, right)];
   await until(async () => hex(await one.encode()) === hex(await other.encode()), "both have the same");
   for (const link of links) link.close();
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDoc, t } from "crdt-wasm";
+import { connect, createDoc, t } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
 import { compose } from "../dist/splice.js";
 import { hex, meet, until } from "./help.mjs";
@@ -167,8 +167,8 @@ test("who begins to listen while others are told hears only what comes after", (
 test("a paste that is longer than any value, and than a message, arrives", async () => {
   const [a, b] = [make(), make()];
   const [left, right] = portPair();
-  a.connect(left);
-  b.connect(right);
+  connect(a, left);
+  connect(b, right);
   const long = "0123456789é".repeat(150_000);
   a.root.body.insert(0, long);
   await until(() => b.root.body.length === long.length);
@@ -199,7 +199,7 @@ test("an anchor stays in its place on every replica, also where its character is
 test("a text that somebody listens to is copied out of the document once, and patched from then on", async (context) => {
   const [a, b] = [make(), make()];
   const [here, there] = portPair();
-  const links = [a.connect(here), b.connect(there)];
+  const links = [connect(a, here), connect(b, there)];
   let shown = "";
   a.root.body.subscribe(() => (shown = a.root.body.toString()));
   b.root.body.insert(0, "é".repeat(5_000));
@@ -226,7 +226,7 @@ test("the patched text is right while listeners edit, come and go, and many chan
   body.insert(0, "x".repeat(30));
   meet(a, b);
   const [here, there] = portPair();
-  const links = [a.connect(here), b.connect(there)];
+  const links = [connect(a, here), connect(b, there)];
   const listen = () => body.onSplice((_, { local }) => (local || below(2) ? body.toString() : replace(body)));
   let end = listen();
   for (let round = 0; round < 300; round++) {

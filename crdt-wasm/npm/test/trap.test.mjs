@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { openDoc, t } from "crdt-wasm";
+import { connect, openDoc, openPresence, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
@@ -48,7 +48,7 @@ test("after a trap the documents of that instance say so, and new ones work", as
   const old = make();
   const notices = [];
   old.onNotice((notice) => notices.push(notice));
-  old.connect(portPair()[0]);
+  connect(old, portPair()[0]);
   const { root } = old;
   root.stock.increment(5);
   trap();
@@ -142,7 +142,7 @@ test("links go on: a hub finds its ends again, and both sides then have the same
   const { hub, starts } = hubTo((found) => {
     const [here, there] = portPair();
     found(here);
-    const link = other.connect(there);
+    const link = connect(other, there);
     return () => link.close();
   });
   const doc = await open(memoryStore(), { links: [hub] });
@@ -164,9 +164,9 @@ test("links go on: a hub finds its ends again, and both sides then have the same
 test("timers and frames of a lost document throw nothing that nobody could catch", async () => {
   const [left, right] = portPair();
   const [a, b] = [make(), make()];
-  a.connect(left);
-  b.connect(right);
-  const there = a.presence({ timeoutMs: 30 });
+  connect(a, left);
+  connect(b, right);
+  const there = openPresence(a, { timeoutMs: 30 });
   there.set("here");
   a.root.stock.increment();
   await until(() => b.root.stock.value === 1);
@@ -226,7 +226,7 @@ test("bytes without end are too large, and lose nothing", async () => {
   const [here, there] = portPair();
   const notices = [];
   doc.onNotice(({ kind }) => notices.push(kind));
-  doc.connect(here);
+  connect(doc, here);
   there.open(() => {});
   there.send(huge);
   await until(() => notices.length > 0);

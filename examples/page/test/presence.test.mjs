@@ -62,8 +62,8 @@ test("a name that is markup is shown as the text it is, and what is no presence 
   await rename(apart, "<img src=x onerror=1>");
   await until(() => others(one), (text) => text.includes("<img src=x onerror=1>"));
   await apart.evaluate(() => {
-    for (const odd of [7, { name: 3 }, { name: "x", at: [], sum: "" }]) globalThis.stall.presence().set(odd);
-    globalThis.stall.presence().set({ name: "Last", at: "nowhere", sum: "", hue: -1 });
+    for (const odd of [7, { name: 3 }, { name: "x", at: [], sum: "" }]) globalThis.openPresence(globalThis.stall).set(odd);
+    globalThis.openPresence(globalThis.stall).set({ name: "Last", at: "nowhere", sum: "", hue: -1 });
   });
   await until(() => others(one), (text) => text.includes("Last"));
   await drawn(async () => assert.equal(await one.locator("#others li").count(), 2));

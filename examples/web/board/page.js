@@ -1,3 +1,4 @@
+import { connect } from "crdt-wasm";
 import { broadcast, webSocket } from "crdt-wasm/connect";
 
 import { addCard, board, cards, cardsIn, COLUMNS, moveCard } from "./board.js";
@@ -74,6 +75,6 @@ const online = document.getElementById("online");
 let links = [];
 online.onchange = () => {
   for (const link of links) link.close();
-  links = online.checked ? [broadcast(), ...(relay ? [webSocket(relay)] : [])].map((to) => board.connect(to)) : [];
+  links = online.checked ? [broadcast(), ...(relay ? [webSocket(relay)] : [])].map((to) => connect(board, to)) : [];
 };
 online.onchange();

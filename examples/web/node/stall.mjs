@@ -5,7 +5,7 @@
 //   node stall.mjs ws://127.0.0.1:8787   they meet at a server: `crdt-relay`
 //
 // Each run goes on from what the runs before have left in ./data (or where DATA says).
-import { createDoc, openDoc, t } from "crdt-wasm";
+import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { messagePort, webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
 import WebSocket from "ws";
@@ -31,11 +31,11 @@ sell(phone, 3);
 sell(till, 1);
 
 if (relay) {
-  for (const doc of [till, phone]) doc.connect(webSocket(relay, { open: (url, protocols) => new WebSocket(url, protocols) }));
+  for (const doc of [till, phone]) connect(doc, webSocket(relay, { open: (url, protocols) => new WebSocket(url, protocols) }));
 } else {
   const { port1, port2 } = new MessageChannel();
-  till.connect(messagePort(port1));
-  phone.connect(messagePort(port2));
+  connect(till, messagePort(port1));
+  connect(phone, messagePort(port2));
 }
 await same(till, phone);
 

@@ -11,7 +11,7 @@ import type { Value } from "../values.js";
  * An extension that draws the cursors and selections of others, and shows them those of this editor. Use it beside `collab`.
  *
  * ```ts
- * const extensions = [basicSetup, collab(body), cursors(body, doc.presence(), { name: "Ada" })];
+ * const extensions = [basicSetup, collab(body), cursors(body, openPresence(doc), { name: "Ada" })];
  * ```
  *
  * It sets the state of the presence to `{ ...user, selection }`. Several editors can share one presence.

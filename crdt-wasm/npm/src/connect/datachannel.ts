@@ -19,7 +19,7 @@ export interface DataChannelLike {
  * open, pass it to this function at both ends.
  *
  * ```ts
- * channel.onopen = () => doc.connect(dataChannel(channel));
+ * channel.onopen = () => connect(doc, dataChannel(channel));
  * ```
  * A channel made with `{ ordered: false, maxRetransmits: 0 }` does not wait for lost messages: other edits arrive without delay,
  * and the missing ones are requested again. But each value must fit 1,200 bytes then, with its keys. A larger one holds up all later

@@ -39,7 +39,7 @@ async function device(context, documentId) {
       }, [documentId, hours, kindOfSeats]),
     add: (tag) => page.evaluate((tag) => doc.edit(() => doc.root.tags.add(tag)).stored, tag),
     async sync() {
-      await page.evaluate((url) => void doc.connect(connect.webSocket(url)), relay.url);
+      await page.evaluate((url) => void crdt.connect(doc, connect.webSocket(url)), relay.url);
       await this.acked();
     },
     acked: () => until(async () => ((now) => now.link === "synced" && now.unacked === 0)(await status()), "the relay has all"),

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { CrdtError, createDoc, openDoc, t } from "crdt-wasm";
+import { connect, CrdtError, createDoc, openDoc, t } from "crdt-wasm";
 import { messagePort, webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
 
@@ -149,11 +149,11 @@ test("a page keeps the id under which it asked for rights, also when a relay wou
   const seats = page.root.seats.get("front");
   await assert.rejects(page.rights(seats, 1, { within: 10 }), { code: "NOT_YET" });
   const { port1, port2 } = new MessageChannel();
-  office.connect(messagePort(port1));
-  const link = page.connect(messagePort(port2));
+  connect(office, messagePort(port1));
+  const link = connect(page, messagePort(port2));
   assert.equal(await page.rights(seats, 1, LONG), true);
   link.close();
-  page.connect(webSocket(cluster.relays[0].url));
+  connect(page, webSocket(cluster.relays[0].url));
   for (const likes of [1, 2, 3]) {
     office.root.likes.increment();
     await page.until(() => page.root.likes.value === likes, LONG);

@@ -62,7 +62,7 @@ test("what a closed page left reaches the relay, and is on its disk", async () =
     await relay.start();
     await page.evaluate((url) => {
       window.guest = crdt.createDoc({ schema, documentId: "market stall 7" });
-      guest.connect(connect.webSocket(url));
+      crdt.connect(guest, connect.webSocket(url));
     }, relay.url);
     await until(() => page.evaluate((round) => guest.root.stock.value === round, round), `round ${round}`);
     await page.evaluate(() => guest.dispose());

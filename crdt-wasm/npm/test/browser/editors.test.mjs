@@ -10,7 +10,7 @@ import { startBrowser, startSite } from "./site.mjs";
 const PROGRAM = `
   import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
   import { EditorView, keymap } from "@codemirror/view";
-  import { createDoc, t } from "crdt-wasm";
+  import { connect, createDoc, openPresence, t } from "crdt-wasm";
   import { collab, cursors } from "crdt-wasm/codemirror";
   import { broadcast } from "crdt-wasm/connect";
   import { bindTextarea } from "crdt-wasm/textarea";
@@ -22,10 +22,10 @@ const PROGRAM = `
   import { EditorState } from "prosemirror-state";
   import { EditorView as ProseView } from "prosemirror-view";
   const doc = createDoc({ schema: { textarea: t.text(), codemirror: t.text(), prosemirror: t.text() }, documentId: "editors" });
-  doc.connect(broadcast());
+  connect(doc, broadcast());
   const [area, input] = ["textarea", "input"].map((name) => document.body.appendChild(document.createElement(name)));
   const unbind = [area, input].map((at) => bindTextarea(doc.root.textarea, at));
-  const view = new EditorView({ parent: document.body, extensions: [history(), keymap.of([...defaultKeymap, ...historyKeymap]), cursors(doc.root.codemirror, doc.presence(), { name: "Ada", color: undefined }), collab(doc.root.codemirror)] });
+  const view = new EditorView({ parent: document.body, extensions: [history(), keymap.of([...defaultKeymap, ...historyKeymap]), cursors(doc.root.codemirror, openPresence(doc), { name: "Ada", color: undefined }), collab(doc.root.codemirror)] });
   const shown = { textarea: () => area.value, codemirror: () => view.state.doc.toString() };
   const selected = { textarea: () => area.value.slice(area.selectionStart, area.selectionEnd), codemirror: () => view.state.sliceDoc(view.state.selection.main.from, view.state.selection.main.to) };
   const schema = new Schema({ nodes: { doc: { content: "paragraph+" }, paragraph: { content: "text*", toDOM: () => ["p", 0], parseDOM: [{ tag: "p" }] }, text: {} } });
@@ -33,7 +33,7 @@ const PROGRAM = `
   const prose = new ProseView(document.body, { state: EditorState.create({ schema, plugins }), attributes: { style: "white-space: pre-wrap" } });
   shown.prosemirror = () => Array.from(prose.dom.children, (line) => line.textContent).join("\\n");
   selected.prosemirror = () => prose.state.doc.textBetween(prose.state.selection.from, prose.state.selection.to);
-  Object.assign(window, { doc, prose, area, input, view, shown, selected, unbind, bound: true });
+  Object.assign(window, { doc, openPresence, prose, area, input, view, shown, selected, unbind, bound: true });
 `;
 /** Where somebody clicks to type. */
 const PLACES = { textarea: "textarea", codemirror: ".cm-content", prosemirror: ".ProseMirror" };
@@ -165,7 +165,7 @@ test("codemirror: the selection of another person is drawn, stays on its words, 
     const head = doc.root.codemirror.anchor(0, "before");
     const selection = { text: '["codemirror"]', anchor: doc.root.codemirror.anchor(4, "before"), head };
     const wrong = [{ head: 3 }, { head: head.slice(1) }, { text: '["textarea"]' }].map((part) => ({ selection: { ...selection, ...part } }));
-    for (const state of [null, 1, ...wrong, { name: "<b>", color: "red; position: fixed;", selection }]) doc.presence().set(state);
+    for (const state of [null, 1, ...wrong, { name: "<b>", color: "red; position: fixed;", selection }]) openPresence(doc).set(state);
   });
   await draws(b, "<b> at 0: zero");
   assert.equal(await b.locator(".cm-remoteSelection").evaluate(({ style }) => style.position), "");

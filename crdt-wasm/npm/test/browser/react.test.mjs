@@ -14,7 +14,7 @@ import { startBrowser, startSite } from "./site.mjs";
 const PROGRAM = `
   import { createElement as e, StrictMode } from "react";
   import { createRoot, hydrateRoot } from "react-dom/client";
-  import { createDoc, t } from "crdt-wasm";
+  import { connect as link, createDoc, t } from "crdt-wasm";
   import { useField, useRead, useStatus } from "crdt-wasm/react";
   const schema = { stock: t.pnCounter(), tags: t.orSet(), cart: t.map(t.struct({ note: t.mvRegister() })) };
   const doc = createDoc({ schema, documentId: "d", initial: Uint8Array.from(initialBytes) });
@@ -45,7 +45,31 @@ const PROGRAM = `
   reads.render(e(StrictMode, null, e(Read), e(Missed)));
   const refused = [];
   createRoot(place(), { onUncaughtError: (error) => refused.push(error.code) }).render(e(Never));
-  Object.assign(window, { doc, alone, draws, app, reads, refused, problems, text: (id) => document.getElementById(id)?.textContent, hydrated: true });
+  Object.assign(window, { doc, link, alone, draws, app, reads, refused, problems, text: (id) => document.getElementById(id)?.textContent, hydrated: true });
+`;
+
+const LIST = `
+  import { createElement as e, StrictMode, useState } from "react";
+  import { createRoot } from "react-dom/client";
+  import { connect, createDoc, t } from "crdt-wasm";
+  import { useField } from "crdt-wasm/react";
+  import { portPair } from "crdt-wasm/testing";
+  const [here, there] = [0, 1].map(() => createDoc({ schema: { todo: t.list(t.struct({ title: t.lwwRegister() })) }, documentId: "d" }));
+  const [left, right] = portPair();
+  connect(here, left);
+  connect(there, right);
+  // The number of clicks is only in React.
+  function Row({ item }) {
+    const [clicks, setClicks] = useState(0);
+    return e("button", { onClick: () => setClicks(clicks + 1) }, useField(item.title) + clicks);
+  }
+  function List() {
+    useField(here.root.todo);
+    return [...here.root.todo].map((item) => e(Row, { key: item.id, item }));
+  }
+  createRoot(document.body.appendChild(document.createElement("main"))).render(e(StrictMode, null, e(List)));
+  const { todo } = there.root;
+  Object.assign(window, { there, todo, insert: (at, title) => void todo.insert(at, (item) => item.title.set(title)) });
 `;
 
 let site;
@@ -101,9 +125,11 @@ test("components follow their fields, and only those", async () => {
   await until(async () => (await text("missed"))?.startsWith("4 false eventual"));
   assert.deepEqual(await page.evaluate(() => refused), ["UNAVAILABLE"], "without voters there is no quorum");
   assert.equal(await text("link"), "offline");
+  await assert.rejects(page.evaluate(() => crdt.connect(doc, connect.broadcast())), /another copy of crdt-wasm/);
   await page.evaluate(() => {
     window.other = crdt.createDoc({ schema: {}, documentId: "d" });
-    for (const each of [doc, other]) each.connect(connect.broadcast());
+    crdt.connect(other, connect.broadcast());
+    link(doc, connect.broadcast());
   });
   await until(async () => (await text("link")) === "synced");
   await page.evaluate(() => other.dispose());

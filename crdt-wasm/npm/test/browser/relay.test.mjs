@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
-import { createDoc, t } from "crdt-wasm";
+import { connect, createDoc, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
 import { until } from "../help.mjs";
@@ -26,7 +26,7 @@ after(async () => {
 const openWith = (page, documentId, options = {}) =>
   page.evaluate(async ([documentId, url, options]) => {
     await open(documentId, []);
-    window.link = doc.connect(connect.webSocket(url, options));
+    window.link = crdt.connect(doc, connect.webSocket(url, options));
   }, [documentId, relay.url, options]);
 const state = (page) => page.evaluate(async () => hex(await doc.encode()));
 
@@ -59,7 +59,7 @@ test("pages on one relay become equal, edit while it is dead, and are equal agai
   await until(() => late.evaluate(() => window.ready));
   await late.evaluate(async ([url, documentId]) => {
     window.doc = crdt.createDoc({ schema, documentId });
-    doc.connect(connect.webSocket(url));
+    crdt.connect(doc, connect.webSocket(url));
   }, [relay.url, "shared"]);
   await until(() => late.evaluate(() => doc.root.cart.has("milk") && doc.root.price.conflict));
   assert.equal(await late.evaluate(() => hex(doc.encode())), await state(a));
@@ -94,7 +94,7 @@ test("a session moves to a page and back, and the page says NOT_YET until the re
     (error) => [error instanceof crdt.CrdtError, error.code, error.best.value, error.best.achieved.includes("session")],
   ), within);
   assert.deepEqual(await read(20), [true, "NOT_YET", [], false]);
-  here.connect(webSocket(relay.url));
+  connect(here, webSocket(relay.url));
   assert.deepEqual(await read(30_000), [["here"], true]);
   const back = await page.evaluate(() => session.edit(() => doc.root.tags.add("page"), { within: 30_000 }).then(() => session.token()));
   assert.equal(await here.session(back).token(), back);
@@ -106,7 +106,7 @@ test("a session moves to a page and back, and the page says NOT_YET until the re
 const openGuest = (page, documentId) =>
   page.evaluate(([documentId, url]) => {
     window.doc = crdt.createDoc({ schema, documentId });
-    window.link = doc.connect(connect.webSocket(url));
+    window.link = crdt.connect(doc, connect.webSocket(url));
   }, [documentId, relay.url]);
 const identity = (page) => page.evaluate(() => doc.status.snapshot().identity);
 const isHome = (page) => until(async () => (await identity(page)) === "home", "the relay lent an id");
@@ -157,7 +157,7 @@ test("who has edited before the relay was there keeps its own id, and who has a 
     doc.root.stock.increment();
   });
   const before = await early.evaluate(() => doc.replicaId);
-  await early.evaluate((url) => (window.link = doc.connect(connect.webSocket(url))), relay.url);
+  await early.evaluate((url) => (window.link = crdt.connect(doc, connect.webSocket(url))), relay.url);
   await openWith(kept, "early");
   for (const page of [early, kept]) await until(() => page.evaluate(() => link.status.snapshot().state === "synced" && doc.root.stock.value === 1));
   assert.deepEqual([await identity(early), await early.evaluate(() => doc.replicaId)], ["ephemeral", before]);
@@ -191,7 +191,7 @@ for (const sockets of [1, 8]) {
     await page.evaluate(async ([url, names, tags]) => {
       for (const documentId of names) {
         const doc = crdt.createDoc({ schema, documentId });
-        doc.connect(connect.webSocket(url));
+        crdt.connect(doc, connect.webSocket(url));
         for (let tag = 0; tag < tags; tag++) doc.root.tags.add(`${tag} `.padEnd(1_000, "x"));
         while (doc.status.snapshot().unacked > 0) await new Promise((resolve) => setTimeout(resolve, 10));
         doc.dispose();
@@ -203,7 +203,7 @@ for (const sockets of [1, 8]) {
       window.docs = names.map((documentId) => crdt.createDoc({ schema, documentId }));
       window.broken = 0;
       for (const doc of docs) {
-        const { status } = doc.connect(connect.webSocket(url));
+        const { status } = crdt.connect(doc, connect.webSocket(url));
         status.subscribe(() => (broken += status.snapshot().state === "offline"));
       }
     }, [line.url, names]);

@@ -87,7 +87,7 @@ test("a tab without links keeps what it did over a reload, under the same id, an
   await until(() => a.evaluate(() => window.ready));
   assert.equal(await a.evaluate(() => open("reload")), first, "the id of before is free again, and taken");
   assert.ok(await a.evaluate(() => doc.root.stock.value >= 3));
-  await b.evaluate(() => doc.connect(connect.broadcast()));
+  await b.evaluate(() => crdt.connect(doc, connect.broadcast()));
   await until(() => equal(a, b));
   assert.deepEqual(await a.evaluate(() => [doc.root.stock.value, doc.root.price.conflict]), [7, true]);
   await a.close();
@@ -277,12 +277,12 @@ test("a tab that is hidden is given time, and one that becomes visible again say
   // Its own next word would come after ten seconds; the other gives it up after one.
   await a.evaluate(async () => {
     await open("seen again");
-    window.presence = doc.presence();
+    window.presence = crdt.openPresence(doc);
     presence.set("here");
   });
   await b.evaluate(async () => {
     await open("seen again");
-    window.presence = doc.presence({ timeoutMs: 1_000 });
+    window.presence = crdt.openPresence(doc, { timeoutMs: 1_000 });
   });
   const shows = (count) => b.evaluate((count) => presence.snapshot().length === count, count);
   await until(() => shows(1));
@@ -363,7 +363,7 @@ test("presence of a tab goes with the tab", async () => {
   const [a, b] = [await browser.tab(site.url), await browser.tab(site.url)];
   for (const page of [a, b]) await page.evaluate(async () => {
     await open("presence");
-    window.presence = doc.presence();
+    window.presence = crdt.openPresence(doc);
     presence.set({ name: doc.replicaId });
   });
   await until(() => b.evaluate(() => presence.snapshot().length === 1));

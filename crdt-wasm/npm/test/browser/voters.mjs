@@ -1,7 +1,7 @@
 // Three native relays that vote, for all tests of a file, and documents in Node that are linked with them.
 import { after, afterEach, before } from "node:test";
 
-import { createDoc } from "crdt-wasm";
+import { connect, createDoc } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
 import { startVoters } from "./relay.mjs";
@@ -17,7 +17,7 @@ export function useVoters(schema) {
     /** A document that is linked with one relay. */
     at(relay, documentId, options) {
       const doc = cluster.keep(createDoc({ schema, documentId, voters: cluster.voters, ...options }));
-      doc.connect(webSocket(cluster.relays[relay].url));
+      connect(doc, webSocket(cluster.relays[relay].url));
       return doc;
     },
   };

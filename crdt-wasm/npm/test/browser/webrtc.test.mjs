@@ -20,7 +20,7 @@ const describe = (page, offer) =>
   page.evaluate(async (offer) => {
     const peer = (window.peer = new RTCPeerConnection());
     window.doc = crdt.createDoc({ schema, documentId: "over a channel" });
-    const use = (channel) => channel.addEventListener("open", () => (window.link = doc.connect(connect.dataChannel(channel))));
+    const use = (channel) => channel.addEventListener("open", () => (window.link = crdt.connect(doc, connect.dataChannel(channel))));
     if (offer) peer.ondatachannel = ({ channel }) => use(channel);
     else use(peer.createDataChannel("edits", { ordered: false, maxRetransmits: 0 }));
     if (offer) await peer.setRemoteDescription(offer);

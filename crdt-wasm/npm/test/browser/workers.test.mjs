@@ -37,7 +37,7 @@ const begin = (page, documentId, kind) =>
       : (await navigator.serviceWorker.register("/worker.js", { type: "module" }), (await navigator.serviceWorker.ready).active);
     const { port1, port2 } = new MessageChannel();
     window.doc = crdt.createDoc({ schema, documentId });
-    doc.connect(connect.messagePort(port1));
+    crdt.connect(doc, connect.messagePort(port1));
     worker.postMessage(documentId, [port2]);
     doc.root.stock.increment(1);
   }, [documentId, kind]);
