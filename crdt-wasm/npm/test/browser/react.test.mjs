@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
-import { build } from "esbuild";
+import { buildSync } from "esbuild";
 
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
@@ -81,11 +81,12 @@ before(async () => {
   const Some = () => e("i", { id: "some" }, useField(atServer, ({ tags }) => tags.join()));
   const html = renderToString(e("div", null, e("i", { id: "stock" }, "0"), e("i", { id: "cart" }, '{"note":[]}'), e(Some), e("i", { id: "link" }, e(() => useStatus(atServer).link))));
   const start = `const initialPage = ${JSON.stringify(html)}; const initialBytes = ${JSON.stringify([...atServer.encode()])};`;
-  const { outputFiles } = await build({
-    stdin: { contents: PROGRAM.replace("const schema", `${start} const schema`), resolveDir: import.meta.dirname }, bundle: true, write: false, format: "iife", target: "es2022",
+  const bundle = (contents) => buildSync({
+    stdin: { contents, resolveDir: import.meta.dirname }, bundle: true, write: false, format: "iife", target: "es2022",
     define: { "process.env.NODE_ENV": '"development"' }, logLevel: "error",
-  });
-  [site, browser] = [await startSite(undefined, { "/react.js": outputFiles[0].text }), await startBrowser()];
+  }).outputFiles[0].text;
+  const programs = { "/react.js": bundle(PROGRAM.replace("const schema", `${start} const schema`)), "/list.js": bundle(LIST) };
+  [site, browser] = [await startSite(undefined, programs), await startBrowser()];
 });
 after(async () => {
   await browser?.stop();
@@ -140,5 +141,29 @@ test("components follow their fields, and only those", async () => {
     reads.unmount();
   });
   assert.equal(await page.evaluate(() => doc.inside.core.watched.size), 0, "nothing listens any more");
+  assert.deepEqual(browser.errors, []);
+});
+
+test("a component keeps its state by the id of its item while another replica moves, inserts and removes items", async () => {
+  const page = await browser.tab(site.url);
+  await page.addScriptTag({ url: "/list.js" });
+  const rows = page.locator("main button");
+  const shows = (text) => until(async () => (await rows.allInnerTexts()).join(" ") === text, text, 10_000);
+  await page.evaluate(() => ["a", "b", "c"].forEach((title, at) => insert(at, title)));
+  await shows("a0 b0 c0");
+  for (const at of [0, 1, 1, 2, 2, 2]) await rows.nth(at).click();
+  await shows("a1 b2 c3");
+  await page.evaluate(() => todo.move(0, 2));
+  await shows("b2 c3 a1");
+  await page.evaluate(() => insert(0, "d"));
+  await shows("d0 b2 c3 a1");
+  await page.evaluate(() => todo.remove(1));
+  await shows("d0 c3 a1");
+  // A new item with the content and the place of a removed one is another item.
+  await page.evaluate(() => void there.edit(() => {
+    todo.remove(1);
+    insert(1, "c");
+  }));
+  await shows("d0 c0 a1");
   assert.deepEqual(browser.errors, []);
 });
