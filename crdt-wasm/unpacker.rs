@@ -10,7 +10,9 @@ const LEADING_DIGITS: usize = 25;
 const FORMS: usize = 0;
 const OUTLINE: usize = 1;
 const LONG: usize = 2;
-const COLUMNS: usize = 9;
+const FRAMES: usize = 3;
+const SAME_FRAME: usize = 4;
+const COLUMNS: usize = 12;
 
 const FORMS_MAX: usize = 2_048;
 
@@ -29,7 +31,7 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
     let mut end = from.copy(OUTLINE, wasm);
     for _ in 0..from.number(OUTLINE) {
         // A function begins with its size, which is known only at its end. Most sizes take one byte.
-        let mut start = end;
+        let (mut start, mut frame) = (end, 0);
         end += 1 + from.copy(OUTLINE, &mut wasm[start + 1..]);
         while let Some(form) = from.number(FORMS).checked_sub(1) {
             let (column, len, bytes) = forms[form];
@@ -39,7 +41,10 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
             if column == LONG {
                 end += from.copy(LONG, &mut wasm[end..]);
             } else if column > LONG {
-                let mut rank = from.number(column);
+                let mut rank = if column == SAME_FRAME { frame } else { from.number(column) };
+                if column == FRAMES {
+                    frame = rank;
+                }
                 while rank > 127 {
                     wasm[end] = rank as u8 | 128;
                     (end, rank) = (end + 1, (rank >> 7) - 1);

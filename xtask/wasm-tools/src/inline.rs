@@ -20,8 +20,14 @@ enum Column {
     Outline,
     /// Operands that are no short number, as strings of bytes.
     Long,
+    /// The size of a stack frame, where a function makes the frame.
+    Frames,
+    /// The same size again. This column stays empty.
+    SameFrame,
     Locals,
     Offsets,
+    /// Constants that are added or subtracted.
+    Summands,
     Constants,
     WideConstants,
     Labels,
@@ -61,8 +67,8 @@ pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Err
             columns.number(Column::Forms, numbers[&form]);
             match form.1 {
                 Some(Column::Long) => columns.bytes(Column::Long, operand),
+                Some(Column::SameFrame) | None => {}
                 Some(column) => columns.number(column, rank(operand)),
-                None => {}
             }
         }
         columns.number(Column::Forms, 0);
@@ -84,10 +90,20 @@ impl<'w> Function<'w> {
         let reader = body.get_operators_reader()?;
         let locals = &wasm[body.range().start..reader.original_position()];
         let operators = reader.into_iter_with_offsets().collect::<Result<Vec<_>, _>>()?;
+        let mut frame = [].as_slice();
         let instructions = operators.iter().enumerate().map(|(at, (operator, start))| {
             let next = operators.get(at + 1);
             let bytes = &wasm[*start..next.map_or(body.range().end, |(_, start)| *start)];
-            split(bytes, operator, next.map(|(operator, _)| operator))
+            let ((head, mut column), operand) = split(bytes, operator, next.map(|(operator, _)| operator));
+            // The stack pointer is a global. A wrong guess costs bytes, and changes no instruction.
+            if column == Some(Column::Summands) {
+                if at > 0 && matches!(operators[at - 1].0, Operator::GlobalGet { .. }) {
+                    (column, frame) = (Some(Column::Frames), operand);
+                } else if operand == frame && matches!(operators.get(at + 2), Some((Operator::GlobalSet { .. }, _))) {
+                    column = Some(Column::SameFrame);
+                }
+            }
+            ((head, column), operand)
         });
         Ok(Self { locals, instructions: instructions.collect() })
     }
@@ -100,7 +116,7 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
     let (head, column) = match operator {
         I32Const { value: 1 } => return whole,
         LocalGet { .. } | LocalSet { .. } | LocalTee { .. } => (1, Column::Locals),
-        I32Const { .. } if matches!(next, Some(I32Add | I32Sub)) => (1, Column::Offsets),
+        I32Const { .. } if matches!(next, Some(I32Add | I32Sub)) => (1, Column::Summands),
         I32Const { .. } => (1, Column::Constants),
         I64Const { .. } => (1, Column::WideConstants),
         Br { .. } | BrIf { .. } => (1, Column::Labels),
@@ -112,6 +128,8 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
     };
     match bytes.split_at(head) {
         (_, [0]) => whole,
+        // Few long constants occur, and they occur often. A form has at most eight bytes.
+        (_, operand) if column != Column::Long && operand.len() > 4 && bytes.len() <= 8 => whole,
         // The unpacker counts in 32 bits.
         (head, operand) => ((head, Some(if operand.len() > 4 { Column::Long } else { column })), operand),
     }
