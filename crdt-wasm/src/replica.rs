@@ -32,6 +32,12 @@ const LOG_BYTES_MAX: usize = 512 << 10;
 /// Bytes on their way to one peer, above which pushes are dropped for a repair to bring: what a page queues is its memory.
 const LINK_BYTES_MAX: usize = 1 << 20;
 
+/// A record is closed at about this size between two batches, so that it fits a datagram.
+const RECORD_BYTES: usize = 1_200;
+
+/// The same within a batch. Peers get a smaller batch in one step, and a record of this size still fits a frame of a WebSocket.
+const BATCH_BYTES: usize = 24 << 10;
+
 /// One document.
 pub(crate) struct Doc {
     pub(crate) replica: Replica<Document>,
@@ -91,6 +97,7 @@ impl Doc {
         config.limits.log_bytes_max = LOG_BYTES_MAX;
         config.limits.log_memory_bytes_max = LOG_BYTES_MAX;
         config.limits.link_bytes_max = LINK_BYTES_MAX;
+        config.limits.flush_bytes = BATCH_BYTES;
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
         let time_hi = stored.time_hi;
         let (state, loaded) = stored.into_loaded(scope, fresh);
@@ -312,6 +319,8 @@ impl Doc {
         if let Some(touched) = self.touched.as_mut().map(core::mem::take) {
             touched.release(&mut self.handles);
         }
+        self.replica.flush_if_full(RECORD_BYTES, self.now);
+        self.settle();
         let last = self.own_last();
         if self.before.take().is_some_and(|before| before < last) { last } else { 0 }
     }
@@ -322,8 +331,10 @@ impl Doc {
         let changes = touched.changes(self.replica.state(), &self.handles)?;
         let ticket = self.replica.ticket();
         if flush {
-            self.flush();
+            self.replica.flush(self.now);
         }
+        self.replica.flush_if_full(RECORD_BYTES, self.now);
+        self.settle();
         out.count(ticket?.0);
         out.id(self.replica.id());
         let last = self.own_last();

@@ -225,20 +225,29 @@ impl<S: DotStore> Replica<S> {
             return ticket;
         }
         let ticket = self.next_ticket();
+        self.flush_if_full(self.config.limits.flush_bytes, now);
+        ticket
+    }
+
+    /// Flushes if the latest edits take about this many bytes. The size is an estimate, so half as many may be enough.
+    ///
+    /// Each edit does this with [`flush_bytes`](crate::Limits::flush_bytes). To keep groups of edits in one record, raise that
+    /// limit, and call this with a lower one between the groups.
+    #[inline]
+    pub fn flush_if_full(&mut self, bytes: usize, now: Now) {
         let limits = &self.config.limits;
         let full = self.open.as_mut().is_some_and(|open| {
             let dots = open.own.last - open.own.first + 1;
             // What was overwritten since is not in it, and a name that many entries share is in it once.
-            let heavy = open.len >= limits.flush_bytes && {
+            let heavy = open.len >= bytes && {
                 open.len = open.delta.encode().len();
-                2 * open.len >= limits.flush_bytes
+                2 * open.len >= bytes
             };
             heavy || dots >= limits.record_dots_max
         });
         if full {
             self.commit(now);
         }
-        ticket
     }
 
     /// As if the edit had taken no dots: the state has what it did, and nobody is told.

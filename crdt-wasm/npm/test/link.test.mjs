@@ -521,3 +521,29 @@ test("presence reaches all that are linked in any way, and goes when its owner d
   all.forEach((presence) => presence.close());
   docs.forEach((doc) => doc.dispose());
 });
+
+for (const ordered of [true, false]) {
+  test(`an edit of 10 kB arrives in one step, also after many small ones, ${ordered ? "on a stream" : "in datagrams"}`, async () => {
+    const [a, b] = [make(), make()];
+    const inbox = [];
+    const [left, right] = portPair();
+    connect(a, { ...left, ordered });
+    const link = connect(b, { ...right, ordered, open: (receive) => right.open((frame) => inbox.push(() => receive(frame))) });
+    // It looks after each frame.
+    const sizes = new Set();
+    const deliverUntil = (holds) => until(() => {
+      for (const deliver of inbox.splice(0)) {
+        deliver();
+        sizes.add(b.root.tags.size);
+      }
+      return holds();
+    }, String(holds), 5_000);
+    await deliverUntil(() => link.status.snapshot().state === "synced");
+    const words = (count) => Array.from({ length: count }, () => crypto.randomUUID());
+    for (const word of words(400)) a.root.seen.add(word);
+    a.edit(() => words(270).forEach((word) => a.root.tags.add(word)));
+    await deliverUntil(() => b.root.tags.size === 270);
+    assert.deepEqual([...sizes], [0, 270]);
+    for (const doc of [a, b]) doc.dispose();
+  });
+}
