@@ -44,6 +44,8 @@ impl<T> Ordered<T> {
         Self { before: ManuallyDrop::new(None), last: SmallVec::from_buf([item]) }
     }
 
+    // Every step through a set of dots calls this, `last_mut` or `only`, and Node 20 inlines no calls in wasm.
+    #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.last.is_empty()
     }
@@ -58,13 +60,13 @@ impl<T> Ordered<T> {
         self.last.last()
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn last_mut(&mut self) -> Option<&mut T> {
         self.last.last_mut()
     }
 
     /// The item, if there is just one.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn only(&self) -> Option<&T> {
         match self.last.as_slice() {
             [only] if self.before.is_none() => Some(only),

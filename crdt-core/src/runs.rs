@@ -24,7 +24,7 @@ impl Runs {
         Self(Ordered::of(run))
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -34,7 +34,7 @@ impl Runs {
     }
 
     /// The only run, if there is just one.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn only(&self) -> Option<Run> {
         self.0.only().copied()
     }
@@ -119,6 +119,12 @@ impl Runs {
 
     #[inline(never)]
     fn insert_inside(&mut self, run: Run) -> bool {
+        // Mostly it begins in the last run, which needs no search.
+        if let Some(last) = self.0.last_mut().filter(|last| last.first <= run.first) {
+            let grew = run.last > last.last;
+            last.last = last.last.max(run.last);
+            return grew;
+        }
         // The first one that overlaps or touches it, if any does.
         let at = self.0.find(|mine| mine.last.saturating_add(1) < run.first);
         let Some(mine) = self.0.get_mut(at).filter(|mine| mine.first <= run.last.saturating_add(1)) else {
@@ -307,6 +313,18 @@ mod tests {
                 assert_eq!(x.is_subset(&y), p.is_subset(&q));
                 assert_eq!(x.is_disjoint(&y), p.is_disjoint(&q));
                 assert_eq!(x.len(), p.len() as u64);
+            }
+        }
+    }
+
+    #[test]
+    fn a_run_is_inserted_like_its_counters_wherever_it_lies() {
+        for bits in (0..1 << 9).step_by(2) {
+            for (first, last) in (1..=10).flat_map(|first| (first..=10).map(move |last| (first, last))) {
+                let mut runs = from_bits(bits);
+                let all = bits | ((2 << last) - (1 << first));
+                assert_eq!(runs.insert(Run { first, last }), all != bits);
+                assert_eq!(runs, from_bits(all));
             }
         }
     }

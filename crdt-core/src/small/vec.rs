@@ -144,6 +144,7 @@ impl<A: Array> Deref for OneOrMore<A> {
 }
 
 impl<A: Array> DerefMut for OneOrMore<A> {
+    #[inline(always)]
     fn deref_mut(&mut self) -> &mut [A::Item] {
         match self {
             One(item) => slice::from_mut(item),
