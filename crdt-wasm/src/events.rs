@@ -211,5 +211,10 @@ fn tier(tier: RepairTier) -> u8 {
 
 /// Up to which counter all dots of a replica are there. A version vector would bring the code of a tree along.
 fn without_gap(dots: &DotSet, replica: ReplicaId) -> u64 {
+    // Listing the runs sorts them, and mostly there is no gap.
+    let last = dots.last(replica);
+    if dots.contains_run(replica, 1, last) {
+        return last;
+    }
     dots.runs().find(|(of, first, _)| (*of, *first) == (replica, 1)).map_or(0, |(.., last)| last)
 }

@@ -22,6 +22,10 @@ const MEMORY: u32 = 2;
 /// Deltas are wanted.
 const DELTAS: u32 = 4;
 
+/// What `set_changes` may ask for. Any other number asks for places.
+const CHANGES: u32 = 1;
+const NOTHING: u32 = 2;
+
 /// How far another clock may be ahead before it is not followed: browsers' clocks are set by people.
 const SKEW_MS_MAX: u64 = 60_000;
 
@@ -304,10 +308,11 @@ impl Doc {
         Ok(if let Some(Place::List(list)) = self.place(handle)? { list.id(index) } else { None })
     }
 
-    /// Switches whether it is said what changed, or just where; from now on, within a batch.
-    pub(crate) fn set_changes(&mut self, wanted: bool) {
-        self.replica.report_changes(wanted);
-        if wanted {
+    /// Sets whether it is said what changed, just where, or neither; from now on, within a batch.
+    pub(crate) fn set_changes(&mut self, report: u32) {
+        self.replica.report_changes(report == CHANGES);
+        self.replica.report_places(report != NOTHING);
+        if report == CHANGES {
             self.touched.get_or_insert_default();
         } else if let Some(touched) = self.touched.take() {
             touched.release(&mut self.handles);

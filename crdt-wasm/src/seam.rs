@@ -274,10 +274,10 @@ pub fn commit(doc: u32, flush: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| doc.commit(flush != 0, out)))
 }
 
-/// Switches whether `commit` says what changed.
+/// Sets how much `commit` and `poll` say of changes.
 #[wasm_bindgen]
-pub fn set_changes(doc: u32, on: u32) -> f64 {
-    done(with_draft(doc, |doc| Ok(doc.set_changes(on != 0))))
+pub fn set_changes(doc: u32, report: u32) -> f64 {
+    done(with_draft(doc, |doc| Ok(doc.set_changes(report))))
 }
 
 /// Counts the items with changes that `poll` has answered, and those that it will answer next.

@@ -369,6 +369,12 @@ impl<S: DotStore> Replica<S> {
         self.config.report_changes = wanted;
     }
 
+    /// Sets whether [`Event::Changed`] lists the places that may look different; see
+    /// [`Config::report_places`](crate::Config::report_places).
+    pub fn report_places(&mut self, wanted: bool) {
+        self.config.report_places = wanted;
+    }
+
     pub(super) fn tell(&mut self, news: News) {
         self.calls.arrived(&news.received);
         if !news.received.is_empty() || !news.changes.is_empty() {

@@ -46,6 +46,13 @@ const NO_KEY = new Uint8Array();
 /** Sets and maps of values with as many items are not read again for each change. */
 const LARGE = 1_000;
 
+/** What Rust reports of edits; see `set_changes` in SEAM.md. */
+const enum Report {
+  Places,
+  Changes,
+  Nothing,
+}
+
 /** Places where something is different, and what was replaced there, if it is a text. */
 type Places = ReadonlyMap<Base<unknown>, readonly Splice[]>;
 
@@ -84,12 +91,15 @@ export class Core {
   histories: UndoHistory[] = [];
   /** In whose name the function of a commit writes, while it runs. */
   #group: string | undefined;
+  /** The structs that are not below a map or a list. */
+  readonly #structs: StructField[] = [];
   readonly #changes = new Listeners<[Batch]>();
   #telling: Telling | undefined;
   #isLarge = false;
-  /** Whether Rust looks at what edits touch. */
-  #telltale = false;
-  /** Counts how often that was switched on or off. */
+  /** Whether a field may keep something that it has read. Until then, no field has to know where others edit. */
+  #remembers = false;
+  #report = Report.Nothing;
+  /** Counts how often that was switched. */
   #era = 0;
   /** How many batches of changes came from Rust, apart from those of edits. */
   #taken = 0;
@@ -114,6 +124,7 @@ export class Core {
     this.root = new StructField(this, undefined, "", NO_KEY, { kind: "struct", fields: schema }, 0);
     // Every field of the schema gets its handle now.
     const make = (struct: StructField): void => {
+      this.#structs.push(struct);
       struct.survey();
       for (const name of Object.keys(struct.type.fields as Schema)) {
         const part = struct.part(name);
@@ -121,7 +132,7 @@ export class Core {
       }
     };
     make(this.root);
-    ok(seam.set_changes(this.doc, 0));
+    ok(seam.set_changes(this.doc, this.#report));
   }
 
   /** The same places in a document that was opened anew: all of them may hold something else now. */
@@ -138,8 +149,7 @@ export class Core {
       }
     };
     hold(this.root);
-    ok(seam.set_changes(this.doc, 0));
-    this.#telltale = false;
+    ok(seam.set_changes(this.doc, (this.#report = Report.Nothing)));
     if (this.eager) seam.set_deltas(this.doc, 1);
     this.root.drop();
     if (this.#telling) this.#telling = new Telling(this);
@@ -290,11 +300,24 @@ export class Core {
 
   /** Somebody listens now, or nobody any more. */
   listen(): void {
-    const wanted = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
-    if (wanted === this.#telltale || !this.machine.usable) return;
-    ok(seam.set_changes(this.doc, wanted ? 1 : 0));
-    this.#telltale = wanted;
+    const isHeard = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
+    const wanted = isHeard ? Report.Changes : this.#remembers ? Report.Places : Report.Nothing;
+    if (wanted === this.#report || !this.machine.usable) return;
+    ok(seam.set_changes(this.doc, wanted));
+    this.#report = wanted;
     this.#era++;
+  }
+
+  /** A field is about to keep something that it reads. */
+  remember(): void {
+    if (this.#remembers) return;
+    this.#remembers = true;
+    this.listen();
+  }
+
+  /** Whether Rust looks at what edits touch. */
+  get #telltale(): boolean {
+    return this.#report === Report.Changes;
   }
 
   /**
@@ -308,7 +331,8 @@ export class Core {
   /** Takes in what others changed. Listeners hear of it in {@link deliver}, once all that has arrived is taken in. */
   changed(from: Reader, origin: unknown): void {
     this.#taken++;
-    this.#take(from, origin, false);
+    // A field of another kind may have arrived at a place that was not reported.
+    if (!this.#take(from, origin, false)) for (const struct of this.#structs) struct.survey();
   }
 
   /** Takes in what an undo changed. No field knows of that yet. It is told when the edit ends. */

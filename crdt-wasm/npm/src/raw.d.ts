@@ -44,7 +44,7 @@ export function undo(doc: number, history: number, redo: number): Bytes;
 export function commit(doc: number, flush: number): Bytes;
 export function end(doc: number): number;
 export function changes_made(doc: number): number;
-export function set_changes(doc: number, on: number): number;
+export function set_changes(doc: number, report: number): number;
 export function flush(doc: number, steady: number, wall: number): number;
 
 export function counter(doc: number, handle: number): number;

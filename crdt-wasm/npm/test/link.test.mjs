@@ -547,3 +547,22 @@ for (const ordered of [true, false]) {
     for (const doc of [a, b]) doc.dispose();
   });
 }
+
+test("nothing is reported of where others edit until a field keeps what it has read", async () => {
+  const [a, b] = [make(), make()];
+  portPair().slice(0, 2).forEach((port, at) => connect([a, b][at], port));
+  const { core } = b.inside;
+  let batches = 0;
+  core.batches.push = (batch) => (batches++, Array.prototype.push.call(core.batches, batch));
+  const arrives = async (count) => {
+    a.root.stock.increment();
+    await until(() => b.root.stock.value === count);
+  };
+  await arrives(1);
+  await arrives(2);
+  assert.equal(batches, 0);
+  assert.equal(b.snapshot().stock, 2);
+  await arrives(3);
+  assert.deepEqual([b.snapshot().stock, batches], [3, 1]);
+  for (const doc of [a, b]) doc.dispose();
+});

@@ -51,6 +51,15 @@ test("a field that another program holds as another kind locks nobody out: each 
   assert.equal(createDoc({ schema: mine, documentId: "d", initial: bytes }).root.title.value, "mine again");
 });
 
+test("a field of another kind is told of although nothing was read and nobody listens to changes", () => {
+  const [mine, theirs] = [t.pnCounter(), t.counter()].map((size) => createDoc({ schema: { theme: t.struct({ size }) }, documentId: "d" }));
+  const notices = [];
+  mine.onNotice((notice) => notices.push(notice));
+  theirs.root.theme.size.increment();
+  mine.merge(theirs.encode());
+  assert.deepEqual(notices, [{ kind: "otherKind", path: ["theme", "size"], found: "counter" }]);
+});
+
 test("an entry of a map that is of another kind is not there, whichever way one asks", () => {
   const mine = createDoc({ schema: { notes: t.map(t.lwwRegister()) }, documentId: "d" });
   const theirs = createDoc({ schema: { notes: t.map(t.mvRegister()) }, documentId: "d" });

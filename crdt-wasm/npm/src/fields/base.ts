@@ -101,6 +101,7 @@ export abstract class Base<V> implements Field<V> {
    * object that only edits is another one, and known to nobody: that spares a weak reference for each key that is written.
    */
   settled(): Base<unknown> {
+    this.core.remember();
     const { shadow } = this.core;
     if (!this.up || (this.handle !== undefined && !shadow)) return shadow ?? (this as Base<unknown>);
     return this.up.settled().settle(this as Base<unknown>);
