@@ -16,7 +16,6 @@
 //! load.rs     puts what was read in order
 //! ```
 
-use alloc::boxed::Box;
 use alloc::string::String;
 
 use crate::change::Extent;
@@ -71,8 +70,9 @@ pub(crate) struct Sequence {
     rope: Rope,
     /// How many graves the youngest generation has.
     graves: usize,
-    /// None until restored text was put in.
-    covered: Option<Box<Covered>>,
+    covered: Covered,
+    /// Whether restored text was ever put in.
+    pub(crate) has_restored: bool,
 }
 
 /// What the rope has at the first places of a span.
@@ -95,7 +95,13 @@ impl Meeting {
 
 impl Sequence {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { order: Order::with_seed(seed), rope: Rope::default(), graves: 0, covered: None }
+        Self {
+            order: Order::with_seed(seed),
+            rope: Rope::default(),
+            graves: 0,
+            covered: Covered::new(),
+            has_restored: false,
+        }
     }
 
     pub(crate) fn len(&self) -> Extent {
@@ -140,9 +146,7 @@ impl Sequence {
     }
 
     fn put_by_name(&mut self, mut span: Span, mut text: &str) {
-        if span.restored != ROOT {
-            self.covered.get_or_insert_default();
-        }
+        self.has_restored |= span.restored != ROOT;
         while span.len > 0 {
             let Meeting { gap, len, known, is_last } = self.meet(&span);
             let len = len.min(PIECE);
@@ -257,7 +261,9 @@ impl Sequence {
                 self.rope.point_at(gap);
             }
             // These go first, or they would come to light in between.
-            self.covered_at(span).for_each(|dot| dots.push(dot.into()));
+            for (_, dot) in self.covered_at(span) {
+                dots.push(dot.into());
+            }
             dots.push(self.dots(&span));
         });
         dots
@@ -329,7 +335,7 @@ impl Sequence {
     /// Gives the elements their characters, where they were put in without. False if there are more or fewer.
     pub(crate) fn fill(&mut self, text: &str) -> bool {
         let all = text.chars().count();
-        let fits = all == self.len().len + self.covered_len();
+        let fits = all == self.len().len + self.covered.len();
         if fits {
             let (shown, covered) = text.split_at(byte_at(text, all, self.len().len));
             self.rope.fill(shown);
@@ -360,7 +366,7 @@ impl Sequence {
 
     /// How many runs the elements form.
     pub(crate) fn runs(&self) -> usize {
-        self.live().count() + self.covered_len()
+        self.live().count() + self.covered.len()
     }
 
     fn live(&self) -> impl Iterator<Item = Span> {
@@ -368,6 +374,6 @@ impl Sequence {
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        self.order.heap_bytes() + self.rope.heap_bytes() + self.covered_len() * restored::COVERED_BYTES
+        self.order.heap_bytes() + self.rope.heap_bytes() + self.covered.len() * restored::COVERED_BYTES
     }
 }

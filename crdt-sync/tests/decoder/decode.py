@@ -214,7 +214,7 @@ class Reader:
         for number, index, dot in elements:
             places.setdefault(name(number, index), []).append(dot)
         dots = [sorted(places[place]) for place in sorted(places)]
-        covered = sorted((dot, at) for at, here in enumerate(dots) for dot in here[:-1])
+        covered = [(dot, at) for at, here in enumerate(dots) for dot in here[:-1]]
         return [(here[-1], at) for at, here in enumerate(dots)] + covered   # each dot with its position
 
     def lists(self, count):                     # each entry with the position of the element that inserted its item

@@ -76,7 +76,7 @@ impl<M: Removable> Items<M> {
 
     pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let orders = columns::read(count, from)?;
-        if orders.iter().any(Sequence::has_restored) {
+        if orders.iter().any(|order| order.has_restored) {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
         let mut flags = from.raw(orders.iter().map(|order| order.len().len).sum())?;

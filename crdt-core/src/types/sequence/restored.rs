@@ -14,14 +14,15 @@ use super::branch::{Branch, Hook, Name, Side};
 use super::order::Point;
 use super::rope::Span;
 use crate::small::BTreeMap;
-use crate::sort::Sort as _;
-use crate::{Dot, DotRun, DotSet};
+use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.
 pub(super) type Covered = BTreeMap<Key, (u32, char)>;
 
-/// The dot is `None` only in the bounds of a search.
-type Key = (Point, Option<Dot>);
+type Key = (Point, Dot);
+
+/// No dot is smaller.
+const LEAST: Dot = Dot::new(ReplicaId::from_u128(0), 1).expect("counters begin at 1");
 
 /// The memory that a covered element takes, about.
 pub(super) const COVERED_BYTES: usize = 72;
@@ -60,20 +61,9 @@ impl Sequence {
     /// Visits all elements as their branches number them: first those that a reader sees, in order.
     pub(super) fn visit_owned(&self, visit: &mut dyn FnMut(Span)) {
         self.live().for_each(|span| visit(self.owned(&span)));
-        if let Some(covered) = &self.covered {
-            for ((place, _), &(restored, _)) in covered.iter() {
-                visit(self.owned(&Span { restored, ..Span::new(*place, 1) }));
-            }
+        for ((place, _), &(restored, _)) in self.covered.iter() {
+            visit(self.owned(&Span { restored, ..Span::new(*place, 1) }));
         }
-    }
-
-    /// Whether restored text was ever put in.
-    pub(crate) fn has_restored(&self) -> bool {
-        self.covered.is_some()
-    }
-
-    pub(super) fn covered_len(&self) -> usize {
-        self.covered.as_ref().map_or(0, |covered| covered.len())
     }
 
     /// Whether elements in the rope stay there when others come to their places.
@@ -82,7 +72,7 @@ impl Sequence {
     }
 
     fn key(&self, element: Span) -> Key {
-        (element.first(), Some(self.dots(&element).first()))
+        (element.first(), self.dots(&element).first())
     }
 
     /// Keeps elements out of sight. Their text is empty while the sequence is loaded.
@@ -90,70 +80,78 @@ impl Sequence {
         let mut text = text.chars();
         for element in each(span) {
             let key = self.key(element);
-            self.covered.get_or_insert_default().insert(key, (span.restored, text.next().unwrap_or_default()));
+            self.covered.insert(key, (span.restored, text.next().unwrap_or_default()));
         }
     }
 
     pub(super) fn remove_covered(&mut self, span: Span) {
         for element in each(span) {
-            self.take_covered(self.key(element));
+            self.covered.remove(&self.key(element));
         }
-    }
-
-    fn take_covered(&mut self, key: Key) -> Option<(u32, char)> {
-        self.covered.as_mut()?.remove(&key)
     }
 
     /// Shows the greatest covered dot at each of these places. What stood there is gone.
     #[inline]
     pub(super) fn uncover(&mut self, places: Span) {
-        if self.covered_len() == 0 {
+        if self.covered.is_empty() {
             return;
         }
         for element in each(places) {
-            let greatest = self.covered_at(element).next_back();
-            if let Some((restored, character)) = self.take_covered((element.first(), greatest)) {
+            let Some(greatest) = self.covered_at(element).next_back() else { continue };
+            if let Some((restored, character)) = self.covered.remove(&greatest) {
                 self.put_by_name(Span { restored, ..element }, character.encode_utf8(&mut [0; 4]));
             }
         }
     }
 
-    /// The covered dots at these places, ascending at each.
-    pub(super) fn covered_at(&self, places: Span) -> impl DoubleEndedIterator<Item = Dot> {
-        let range = (places.first(), None)..(places.skip(places.len).first(), None);
-        let covered = self.covered.as_ref().map(|covered| covered.range(range));
-        covered.into_iter().flatten().filter_map(|((_, dot), _)| *dot)
+    /// What is covered at these places, by ascending dot at each.
+    pub(super) fn covered_at(&self, places: Span) -> impl DoubleEndedIterator<Item = Key> {
+        self.covered_from((places.first(), LEAST), places.len)
+    }
+
+    fn covered_from(&self, first: Key, places: u32) -> impl DoubleEndedIterator<Item = Key> {
+        self.covered.range(first..(Point { index: first.0.index + places, ..first.0 }, LEAST)).map(|(key, _)| *key)
+    }
+
+    fn covered_character(&self, key: &Key) -> char {
+        self.covered.get(key).map_or_else(char::default, |(_, character)| *character)
     }
 
     pub(super) fn covered_text(&self, span: Span) -> String {
-        each(span).filter_map(|element| Some(self.covered.as_ref()?.get(&self.key(element))?.1)).collect()
+        let mut text = String::new();
+        each(span).for_each(|element| text.push(self.covered_character(&self.key(element))));
+        text
     }
 
-    /// The covered elements in the order in which their characters are written.
-    fn covered_by_dot(&self) -> Vec<Key> {
-        let Some(covered) = &self.covered else { return Vec::new() };
-        let mut keys: Vec<Key> = covered.keys().copied().collect();
-        keys.order_by_key(|(_, dot)| *dot);
+    /// All that is covered, in the order of the text.
+    fn all_covered(&self) -> Vec<Key> {
+        let mut keys = Vec::new();
+        if !self.covered.is_empty() {
+            self.live().for_each(|span| self.covered_at(span).for_each(|key| keys.push(key)));
+        }
         keys
     }
 
     /// The characters of all covered elements.
     pub(crate) fn all_covered_text(&self) -> String {
-        self.covered_by_dot().iter().filter_map(|key| Some(self.covered.as_ref()?.get(key)?.1)).collect()
+        let mut text = String::new();
+        self.all_covered().iter().for_each(|key| text.push(self.covered_character(key)));
+        text
     }
 
     /// The opposite of [`all_covered_text`](Self::all_covered_text).
     pub(super) fn fill_covered(&mut self, text: &str) {
-        for (key, character) in self.covered_by_dot().iter().zip(text.chars()) {
-            if let Some(element) = self.covered.as_mut().and_then(|covered| covered.get_mut(key)) {
-                element.1 = character;
+        let mut text = text.chars();
+        for key in &self.all_covered() {
+            if let Some((_, character)) = self.covered.get_mut(key) {
+                *character = text.next().unwrap_or_default();
             }
         }
     }
 
     /// The places of these dots of a branch, if other dots may stand there. The dots need not be in the sequence.
     fn shared_places(&self, dots: DotRun, branch: &Branch) -> Option<Span> {
-        let index = branch.index_of(dots.first()).filter(|_| self.has_restored() || branch.is_restored())?;
+        let index = branch.index_of(dots.first()).filter(|_| self.has_restored || branch.is_restored())?;
         let (branch, index) = branch.place(index);
         Some(Span::new(Point { branch: self.find(branch)?, index }, dots.len() as u32))
     }
@@ -168,9 +166,8 @@ impl Sequence {
             let shown = meeting.known.filter(|known| !known.is_dead());
             for element in each(shown.map_or(left.take(0), |shown| shown.take(meeting.len))) {
                 let (place, top) = self.key(element);
-                let covered = self.covered.as_ref().and_then(|covered| covered.range((place, Some(since))..).next());
-                let covered = covered.map(|(key, _)| *key).filter(|key| key.0 == place).and_then(|key| key.1);
-                if let Some(dot) = covered.or(top).filter(|dot| *dot >= since && dot.replica() == since.replica()) {
+                let dot = self.covered_from((place, since), 1).next().map_or(top, |(_, dot)| dot);
+                if dot >= since && dot.replica() == since.replica() {
                     return Some((place.index - places.index, dot));
                 }
             }
@@ -187,7 +184,7 @@ impl Sequence {
             let Some(shown) = meeting.known.filter(|known| !known.is_dead()) else { return };
             for element in each(shown.take(piece.len)) {
                 if sharers.insert(self.dots(&element).first()) {
-                    self.covered_at(element).rev().take(going).for_each(|dot| _ = sharers.insert(dot));
+                    self.covered_at(element).rev().take(going).for_each(|(_, dot)| _ = sharers.insert(dot));
                 }
             }
         });

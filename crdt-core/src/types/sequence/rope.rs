@@ -18,6 +18,8 @@ const FEW: usize = 4;
 const PUSHED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 /// A block is halved when it has more leaves than this.
 const LEAVES_MAX: usize = 64;
+/// The build for browsers does without the shortcuts for typing and the backspace key, to keep the download small.
+const HAS_SHORTCUTS: bool = cfg!(not(crdt_small));
 
 /// Elements that stand beside each other and have consecutive numbers in one branch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -483,13 +485,15 @@ impl Rope {
     /// The branch that the last insert went into, if that ended after so many elements and nothing of the branch follows.
     #[inline]
     pub(crate) fn open_branch(&self, elements: usize) -> Option<u32> {
-        self.recent.tail.filter(|tail| tail.elements == elements).map(|tail| tail.branch)
+        self.recent.tail.filter(|tail| HAS_SHORTCUTS && tail.elements == elements).map(|tail| tail.branch)
     }
 
     /// Appends a span to the last insert. Returns false if it does not go on there, or if the leaf has no room.
     #[inline]
     pub(crate) fn type_on(&mut self, span: Span, text: &str) -> bool {
-        let Recent { block, leaf, tail: Some(tail), .. } = &mut self.recent else { return false };
+        let (true, Recent { block, leaf, tail: Some(tail), .. }) = (HAS_SHORTCUTS, &mut self.recent) else {
+            return false;
+        };
         let block = &mut self.blocks[*block];
         let leaf = &mut block.leaves[*leaf];
         let last = &mut leaf.spans[tail.span];
@@ -537,7 +541,7 @@ impl Rope {
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
         let elements = self.recent.before_leaf + before + len.len;
-        self.recent.tail = (is_last && span.restored == ROOT).then_some(Tail {
+        self.recent.tail = (HAS_SHORTCUTS && is_last && span.restored == ROOT).then_some(Tail {
             span: at,
             byte: byte + text.len(),
             elements,
@@ -565,7 +569,12 @@ impl Rope {
         let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
         let (spans, at) = (&mut leaf.spans, gap.span);
         let mut is_new = false;
-        if remember && before.len > 0 && after.len == 0 && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next)) {
+        if HAS_SHORTCUTS
+            && remember
+            && before.len > 0
+            && after.len == 0
+            && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next))
+        {
             // The backspace key.
             spans[at] = before;
             spans[at + 1] = gone.take(elements + spans[at + 1].len);
