@@ -42,6 +42,8 @@ mod reading;
 mod reclaim;
 #[path = "situations/reopened.rs"]
 mod reopened;
+#[path = "situations/restored.rs"]
+mod restored;
 #[path = "situations/retire.rs"]
 mod retire;
 #[path = "situations/rights.rs"]

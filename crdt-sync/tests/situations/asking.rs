@@ -10,7 +10,7 @@ use crdt_sync::{
 
 use crate::net::{Net, Shop};
 
-fn id(at: usize) -> ReplicaId {
+pub(crate) fn id(at: usize) -> ReplicaId {
     ReplicaId::from_u128(at as u128 + 1)
 }
 
@@ -19,7 +19,7 @@ fn voters(count: usize) -> Option<Voters> {
 }
 
 /// Replicas of which the first `count` vote, all of them linked.
-fn scope(replicas: usize, count: usize) -> Net {
+pub(crate) fn scope(replicas: usize, count: usize) -> Net {
     let mut net = Net::with(replicas, |_, config| Config { voters: voters(count), ..config });
     link_all(&mut net);
     net
@@ -31,14 +31,14 @@ fn link_all(net: &mut Net) {
     }
 }
 
-fn put(net: &mut Net, at: usize, tag: &str) {
+pub(crate) fn put(net: &mut Net, at: usize, tag: &str) {
     net.edit(at, |shop| {
         shop.tags().insert(tag);
     });
 }
 
 /// Takes the answers that have come.
-fn answers(net: &mut Net, at: usize) -> Vec<(Call, Outcome)> {
+pub(crate) fn answers(net: &mut Net, at: usize) -> Vec<(Call, Outcome)> {
     let (answers, others) =
         core::mem::take(&mut net.events[at]).into_iter().partition(|event| matches!(event, Event::Answered { .. }));
     net.events[at] = others;
@@ -47,7 +47,7 @@ fn answers(net: &mut Net, at: usize) -> Vec<(Call, Outcome)> {
     answers.into_iter().filter_map(both).collect()
 }
 
-fn acknowledge(net: &mut Net, at: usize, ack: Ack, ms: u64) -> Call {
+pub(crate) fn acknowledge(net: &mut Net, at: usize, ack: Ack, ms: u64) -> Call {
     let now = net.now();
     let replica = &mut net.replicas[at].0;
     let newest = replica.newest();
@@ -56,7 +56,7 @@ fn acknowledge(net: &mut Net, at: usize, ack: Ack, ms: u64) -> Call {
     call
 }
 
-fn ask(net: &mut Net, at: usize, level: Level, ms: u64) -> Call {
+pub(crate) fn ask(net: &mut Net, at: usize, level: Level, ms: u64) -> Call {
     let now = net.now();
     let call = net.replicas[at].0.ask(&level, None, now.steady + Duration::from_millis(ms), now).unwrap();
     net.drain();
@@ -545,56 +545,6 @@ fn a_voter_that_lost_its_identity_has_no_vote() {
     net.pass(500);
     let missed = answers(&mut net, 0);
     assert!(matches!(&missed[..], [(_, Outcome::Unknown(receipt))] if receipt.by == [id(0), id(1)]), "{missed:?}");
-}
-
-/// It had its vote again after a repair with a voter that lacked the edit, and a quorum of the two missed it.
-#[test]
-fn a_voter_whose_disk_was_put_back_votes_once_it_has_met_each_majority() {
-    let mut net = scope(3, 3);
-    net.pass(15_000);
-    let image = net.replicas[1].1.clone();
-    net.cut(0, 2);
-    net.cut(1, 2);
-    put(&mut net, 0, "milk");
-    acknowledge(&mut net, 0, Ack::Majority, 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
-
-    net.reboot(1, image, 70);
-    net.link(1, 2);
-    net.pass(15_000);
-    assert!(!net.replicas[1].0.votes());
-    ask(&mut net, 2, Level::quorum(), 100);
-    net.pass(100);
-    assert!(matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]));
-    net.link(1, 0);
-    net.pass(15_000);
-    assert!(net.replicas[1].0.votes() && net.replicas[1].0.id() == id(1));
-    assert!(net.replicas[1].0.state().tags().contains("milk"));
-}
-
-/// The image was made while the voter waited for its vote, and had met one of the two others.
-#[test]
-fn meetings_that_an_image_remembers_give_no_vote() {
-    let mut net = scope(3, 3);
-    net.pass(15_000);
-    net.reboot(1, net.replicas[1].1.clone(), 70);
-    net.link(1, 0);
-    net.pass(15_000);
-    let image = net.replicas[1].1.clone();
-    net.link(1, 2);
-    net.pass(15_000);
-    net.cut(0, 2);
-    net.cut(1, 2);
-    put(&mut net, 0, "milk");
-    acknowledge(&mut net, 0, Ack::Majority, 100);
-    assert!(matches!(&answers(&mut net, 0)[..], [(_, Outcome::Acked(_))]));
-
-    net.reboot(1, image, 71);
-    net.link(1, 2);
-    net.pass(15_000);
-    ask(&mut net, 2, Level::quorum(), 100);
-    net.pass(100);
-    assert!(matches!(&answers(&mut net, 2)[..], [(_, Outcome::NoMajority { .. })]));
 }
 
 #[test]
