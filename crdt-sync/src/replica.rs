@@ -102,6 +102,7 @@ pub struct Replica<S: DotStore> {
     writer: Writer,
     /// Who wrote here before, until a peer has shown how far.
     former: Option<FormerId>,
+    back: former::Return,
     /// The ids that it had before in this run.
     earlier: Vec<ReplicaId>,
     /// Told to peers, so that two runs under one id are told apart.

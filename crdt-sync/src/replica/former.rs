@@ -2,31 +2,56 @@
 //!
 //! An image of a disk, or a virtual machine that was put back, brings back everything by which a store could tell that it is
 //! an older one. Its replica would use dots again that others have, and of two edits under one dot one is lost. So a replica
-//! whose machine was started since writes under a fresh id. It takes the former one again, with the rights of bounded
-//! counters that belong to it, once a peer that it knew before has brought all it has in a repair, and no edit of that id
-//! was new. If one was, the store had been put back, and the former id is given up.
+//! whose machine was started since writes under a fresh id. After its first repair it retires the former one. Then it uses no
+//! dot twice, however far its store and that peer lag.
+//!
+//! A vote and the rights of bounded counters belong to an id, so a replica that may have them needs its former id. It takes
+//! that id again once the peers that it knew before have brought all they have, and no edit of the id was new. If one was,
+//! the store had been put back, and the id is given up. One such peer is enough if the others stay away for a few seconds.
 //!
 //! A voter whose store was put back may also lack edits of others that it had acknowledged, and a quorum that counts on it
 //! would miss them. Its vote belongs to its former id, so it waits until it has had repairs with so many other voters that
 //! each majority it was part of has one of them.
 //!
-//! Two cases remain. The store was put back, and no peer that it meets had heard of the lost edits either. Or the image is
-//! a copy, and the original goes on where no peer sees both. Should two edits under one dot meet later,
-//! [`Event::IdentityLost`] and [`Event::Equivocation`] tell of it.
+//! Two cases remain for an id that is needed. The store was put back, and no peer that it meets in time has heard of the lost
+//! edits. Or the image is a copy, and the original goes on where no peer sees both. `unshown.rs` says what is reported then.
 
-use crdt_core::{DotStore, ReplicaId, Writer};
+use core::time::Duration;
+
+use crdt_core::{DotStore, Kind, ReplicaId, Writer};
 
 use super::Replica;
-use crate::{Event, Now, PeerId};
+use crate::{Event, Now, PeerId, Steady};
 
 /// How many ids of this run, besides the present one, are asked about when a node wants to know how far its edits have
 /// spread.
 const EARLIER_MAX: usize = 3;
 
+/// How long a replica waits for its other peers, once enough of them have confirmed its former id.
+const OTHERS_WITHIN: Duration = Duration::from_secs(3);
+
+/// What this run has found out about the former id.
+pub(super) struct Return {
+    /// A vote or rights may belong to it.
+    is_needed: bool,
+    /// It is the id of a relay. A relay has no data of its own to lose, so it waits for voters only.
+    is_relay: bool,
+    /// When the wait for the other peers ends.
+    pub(super) due: Option<Steady>,
+}
+
+impl Return {
+    /// A store that has voted needs its id, also while somebody opens it without voters.
+    pub(super) fn new(has_voted: bool) -> Self {
+        Self { is_needed: has_voted, is_relay: false, due: None }
+    }
+}
+
 impl<S: DotStore> Replica<S> {
     /// A repair with this peer has ended: everything that it had is here.
     pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
-        let Some(former) = &mut self.former else { return };
+        // The stores of browsers keep no former id.
+        let Some(former) = self.former.as_mut().filter(|_| cfg!(not(crdt_small))) else { return };
         // One that may only read here has brought nothing.
         let witness = self.peers.get(&peer).filter(|peer| peer.member().is_some() && !peer.only_reads);
         let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
@@ -40,13 +65,37 @@ impl<S: DotStore> Replica<S> {
                 self.pending.meta = true;
             }
         }
+        let id = former.replica;
+        let is_voter = self.electorate().is_some_and(|all| all.everybody().any(|voter| voter == id));
+        self.back.is_needed = self.back.is_needed || is_voter || has_rights::<S>(&self.state);
+        if self.back.is_needed {
+            self.look_at_former(false, now);
+        } else if let Some(former) = self.former.take() {
+            // The table of retirements spreads with repairs. A record would take a dot, and so add an id to every summary.
+            let rows: Vec<_> = former.since.into_iter().chain([id]).map(|id| (id, self.received.last(id))).collect();
+            self.pending.meta = true;
+            self.take_retirements(rows);
+        }
+    }
+
+    /// Takes the former id again if enough peers have confirmed it, and the others have answered or have had their time.
+    pub(super) fn look_at_former(&mut self, has_waited: bool, now: Now) {
+        let Some(former) = &self.former else { return };
+        let voters = self.config.voters.as_ref().filter(|voters| voters.contains(former.replica));
+        let votes = |id: &&ReplicaId| voters.is_some_and(|voters| voters.contains(**id));
         // Other voters count although they are new: a voter may be restarted before it has met anybody.
         let is_shown = !former.met.is_empty();
         let enough = voters.map_or(0, |voters| voters.ids().len() - voters.majority() + 1);
-        if is_shown && former.met.iter().filter(|met| votes(met)).count() >= enough {
+        if !is_shown || former.met.iter().filter(|id| **id != former.replica).filter(votes).count() < enough {
+            return;
+        }
+        let is_heard = |id| former.met.contains(id) || self.roster.retired().contains_key(id);
+        if has_waited || self.back.is_relay || former.witnesses.iter().all(is_heard) {
             // What it has promised and accepted is in no repair.
             self.doubt_vote(true, now);
             self.resume_former_id(now);
+        } else {
+            self.back.due.get_or_insert(now.steady + OTHERS_WITHIN);
         }
     }
 
@@ -71,6 +120,9 @@ impl<S: DotStore> Replica<S> {
     ///
     /// It is useful for a replica without peers: the rights of its bounded counters belong to the former id, and so does
     /// its vote. Rights that it received since the restart remain with the id that it has had since then.
+    ///
+    /// A replica that is no voter, and whose data has no bounded counter, retires its former id after its first repair.
+    /// From then on this call does nothing.
     pub fn take_former_id(&mut self, now: Now) {
         if !self.disk.failed {
             self.doubt_vote(false, now);
@@ -120,6 +172,18 @@ impl<S: DotStore> Replica<S> {
     }
 }
 
+/// Whether the data has a bounded counter. Any counts: a grant to the former id may still be on its way.
+fn has_rights<S: DotStore>(store: &S) -> bool {
+    let mut kinds = Vec::new();
+    store.visit(&mut |dots, place| {
+        if !kinds.contains(&Kind::BoundedCounter) {
+            kinds.clear();
+            S::kinds_of(&store.entry(dots.first(), &place), &mut kinds);
+        }
+    });
+    kinds.contains(&Kind::BoundedCounter)
+}
+
 #[cfg(feature = "relay")]
 impl<S: DotStore> Replica<S> {
     /// Wants to write under this id, which somebody else has kept for it: a relay has one for all its documents. Whether
@@ -128,6 +192,10 @@ impl<S: DotStore> Replica<S> {
     pub(crate) fn stand_as(&mut self, id: ReplicaId) {
         let was_used = self.received.last(id) > 0 || self.roster.retired().contains_key(&id);
         let is_standing = self.former.as_ref().is_some_and(|former| former.replica == id);
+        // It needs the id even before it is one of the voters.
+        if is_standing || !was_used {
+            self.back = Return { is_needed: true, is_relay: true, due: None };
+        }
         if self.writer.id() == id || is_standing || was_used {
             return;
         }

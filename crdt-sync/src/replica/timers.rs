@@ -41,6 +41,8 @@ impl<S: DotStore> Replica<S> {
             self.order.due,
             self.change.due(),
             self.gathering.due,
+            #[cfg(not(crdt_small))]
+            self.back.due,
         ]
         .into_iter()
         .flatten()
@@ -62,6 +64,9 @@ impl<S: DotStore> Replica<S> {
             self.announce();
         }
         self.greet_again(now);
+        if cfg!(not(crdt_small)) && self.back.due.take_if(|due| *due <= now.steady).is_some() {
+            self.look_at_former(true, now);
+        }
         if self.gaps.due.is_some_and(|due| due <= now.steady) {
             self.look_at_gaps(now);
         }
