@@ -85,6 +85,22 @@ pub enum Event {
         /// A dot with this replica's id that was not made here, if one was seen.
         dot: Option<Dot>,
     },
+    /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. So the store was
+    /// put back to an older copy, and the dots were used twice. Of two edits with one dot, one or both may be lost.
+    ///
+    /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
+    /// make again what is missing. Do not repeat them blindly: they may have survived. The event also comes if the peer got
+    /// these very edits from a copy of the store or of the state. Then nothing is missing.
+    ///
+    /// [`IdentityLost`](Self::IdentityLost) comes as well if the peer's edits are known to be other ones.
+    #[cfg(not(crdt_small))]
+    Contested {
+        /// The dots of all edits that were not sent yet.
+        dots: DotSet,
+        /// What these edits wrote and had not removed again, as the bytes of a [`Delta`](crdt_core::Delta). Merge it into
+        /// an empty [`Causal`](crdt_core::Causal) to read it. It does not say what the edits removed.
+        entries: Vec<u8>,
+    },
     /// The same dot arrived with two different values, so two processes write under one replica id. Replicas that
     /// receive both values keep the same one: the one whose canonical bytes are greater.
     ///

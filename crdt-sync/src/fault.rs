@@ -146,6 +146,8 @@ pub enum Fault {
     SlotBeforeAnswer,
     /// The hash of a peer's content is not compared, so two edits under one dot stay unnoticed. (`Told`.)
     ContentUnread,
+    /// A replica does not look whether a peer has dots that it has shown nobody. (`Told`.)
+    UnshownUnchecked,
 }
 
 /// The faults that are switched on; none by default.

@@ -51,6 +51,9 @@ pub(crate) struct Peer {
     pub(crate) is_too_narrow: bool,
     /// A repair on this link has succeeded.
     pub(crate) is_repaired: bool,
+    /// Unshown edits wait until it has said what it has, or so many more repairs have failed. On some links none succeeds.
+    #[cfg(not(crdt_small))]
+    pub(crate) tries_left: u8,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -106,6 +109,8 @@ impl Peer {
             behind: false,
             is_too_narrow: false,
             is_repaired: false,
+            #[cfg(not(crdt_small))]
+            tries_left: 3,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,

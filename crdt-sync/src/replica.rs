@@ -8,6 +8,7 @@
 //!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs)
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
+//!   stores that may have been put back                         (former.rs, unshown.rs)
 //!   links on which one end only reads                         (reading.rs)
 //!   calls that wait for edits, and for what others say         (wait.rs, ask.rs, answer.rs)
 //!   what a read gets, how old it is, and its token             (achieved.rs, age.rs, cover.rs)
@@ -45,6 +46,8 @@ mod rights;
 mod spread;
 mod timers;
 mod turns;
+#[cfg(not(crdt_small))]
+mod unshown;
 mod wait;
 mod ways;
 mod window;
@@ -107,6 +110,8 @@ pub struct Replica<S: DotStore> {
     earlier: Vec<ReplicaId>,
     /// Told to peers, so that two runs under one id are told apart.
     instance: u64,
+    #[cfg(not(crdt_small))]
+    unshown: unshown::Unshown,
     clock: HybridClock,
     state: Causal<S>,
     received: DotSet,

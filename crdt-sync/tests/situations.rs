@@ -52,6 +52,8 @@ mod rights;
 mod sessions;
 #[path = "situations/strange.rs"]
 mod strange;
+#[path = "situations/unshown.rs"]
+mod unshown;
 #[path = "situations/upgrade.rs"]
 mod upgrade;
 #[path = "situations/voters.rs"]

@@ -120,6 +120,7 @@ impl Stored {
             stable: DotSet::new(),
             former: None,
             lent: Vec::new(),
+            unshown: None,
         };
         let loaded = Loaded {
             frontier: frontier.collect(),

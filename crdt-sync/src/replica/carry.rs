@@ -47,6 +47,8 @@ impl<S: DotStore> Replica<S> {
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
         self.check_identity(asked.received(), now);
+        #[cfg(not(crdt_small))]
+        self.check_unshown(asked.received());
         self.answer(&asked, self.config.limits.staged_bytes_max, frame_bytes_max, now)
     }
 
@@ -91,6 +93,8 @@ impl<S: DotStore> Replica<S> {
         let carried = self.with_view(None, now, |_, view| read(messages, view))?;
         let Carried { received, frontier, news, retirements } = carried;
         let fresh = received.difference(&self.received);
+        #[cfg(not(crdt_small))]
+        self.check_unshown(&received);
         match news {
             CarriedNews::Records(records) => {
                 self.check_records(&records, &received)?;
@@ -151,6 +155,11 @@ impl<S: DotStore> Replica<S> {
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
         let bytes = pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)?;
+        #[cfg(not(crdt_small))]
+        {
+            self.show();
+            self.commit(now);
+        }
         Ok((bytes, self.disk.last))
     }
 

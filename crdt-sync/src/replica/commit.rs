@@ -126,6 +126,8 @@ impl<S: DotStore> Replica<S> {
 
     pub(super) fn write_record(&mut self, own: Own, payload: Payload<S>, now: Now) {
         self.move_frontier();
+        #[cfg(not(crdt_small))]
+        self.note_unshown(own);
         // Its own previous record goes without saying.
         let after: DotSet = self.frontier.iter().filter(|dot| dot.replica() != own.replica).collect();
         let time = self.clock.tick(now.wall.0);

@@ -144,6 +144,8 @@ impl<S: DotStore> Replica<S> {
         if !self.roster.retired().contains_key(&former.replica) {
             former.since.push(self.writer.id());
             self.write_as(Writer::resume(former.replica, former.last));
+            #[cfg(not(crdt_small))]
+            self.unshown.resume(&self.writer);
             self.roster.forget(former.replica);
             self.disk.lease = (0, self.disk.last);
             self.introduce_again();

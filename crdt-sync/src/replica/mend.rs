@@ -133,6 +133,8 @@ impl<S: DotStore> Replica<S> {
 
     fn carry_out(&mut self, actions: Vec<RepairAction<S>>, now: Now) {
         for action in actions {
+            #[cfg(not(crdt_small))]
+            self.follow_repair(&action);
             match action {
                 RepairAction::Send(to, message) => self.send(to, message),
                 RepairAction::PushFromLog { peer, dots, then } => self.push_from_log(peer, dots, then, now),
@@ -234,6 +236,8 @@ impl<S: DotStore> Replica<S> {
         if self.disk.failed || !seen.is_subset(&self.received) || !delta.retired().is_subset(&received) {
             return Ok(false);
         }
+        #[cfg(not(crdt_small))]
+        self.check_unshown(&received);
         self.check_identity(&received, now);
         if received.is_subset(&self.received) && self.state.moves_of(delta) == Moves::default() {
             return Ok(true);

@@ -103,7 +103,12 @@ impl<S: DotStore> Replica<S> {
         // Not of the seed alone: a copy of this store may be opened with the same one.
         let mut unlike = Draw::new(seed_with(seed, fresh));
         let instance = unlike.next();
+        // The original of a copy may have shown what the copy takes for unshown.
+        #[cfg(not(crdt_small))]
+        let unshown = meta.as_ref().filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
         let mut replica = Self {
+            #[cfg(not(crdt_small))]
+            unshown: unshown.map(|meta| super::unshown::Unshown::open(meta, &writer)).unwrap_or_default(),
             instance,
             writer,
             former,
@@ -214,6 +219,10 @@ impl<S: DotStore> Replica<S> {
             stable: self.roster.stable().clone(),
             former: self.former.clone(),
             lent: self.lent.iter().map(|(replica, last)| (*replica, *last)).collect(),
+            #[cfg(not(crdt_small))]
+            unshown: self.first_unshown(),
+            #[cfg(crdt_small)]
+            unshown: None,
         }
     }
 }

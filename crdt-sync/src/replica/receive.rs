@@ -188,6 +188,9 @@ impl<S: DotStore> Replica<S> {
             }
             if record.own.is_within(&self.received) {
                 self.stats.records_repeated += 1;
+                if cfg!(not(crdt_small)) && writer == self.writer.id() && self.log.contradicts(&record) {
+                    self.identity_lost(Some(record.own.last_dot()), now);
+                }
                 self.compare_repeated(&record, &mut news);
                 if faulty!(self.config, PushedAgain) {
                     self.outbox.push((record, Some(from)));
@@ -411,6 +414,10 @@ impl<S: DotStore> Replica<S> {
 
     /// A peer has these durably: it said so, or it showed them.
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        #[cfg(not(crdt_small))]
+        if self.unshown.is_pending() && self.peers.get(&from).is_some_and(|peer| !peer.only_reads) {
+            self.check_unshown(dots);
+        }
         let Some(peer) = self.peers.get_mut(&from) else { return };
         if peer.kind == LinkKind::Hint {
             return;

@@ -98,6 +98,12 @@ pub(super) struct Oracle<S: Enrolled> {
     pub(super) tainted: bool,
     /// A disk went back in time in a way that nothing shows, so dots may be made twice before it is found out.
     pub(super) rewound: bool,
+    /// The dots that were made twice.
+    pub(super) reused: DotSet,
+    /// Whether a replica has reported one of their writers since.
+    pub(super) is_told: bool,
+    /// A replica was put back unnoticed, and all others have the next dot that it will make. With the number of edits until then.
+    owed: Option<(usize, Dot, EventId)>,
     /// A stranger played a connection again under somebody's name. What is believed of that one may be wrong: who is
     /// behind a link is for drivers to prove.
     pub(super) deceived: bool,
@@ -135,6 +141,9 @@ impl<S: Enrolled> Oracle<S> {
             nodes: (0..nodes).map(|_| Knowledge::new(DotSet::new())).collect(),
             tainted: false,
             rewound: false,
+            reused: DotSet::new(),
+            is_told: false,
+            owed: None,
             deceived: false,
             sessions: sessions::Truth::default(),
             commits: commits::Commits::default(),
@@ -226,7 +235,10 @@ impl<S: Enrolled> Oracle<S> {
     fn bind(&mut self, dots: &DotSet, name: Named) -> Result<(), Violation> {
         for dot in dots.iter() {
             let before = self.names.insert(dot, name);
-            self.tainted |= self.rewound && before.is_some();
+            if self.rewound && before.is_some() {
+                self.tainted = true;
+                self.reused.insert(dot);
+            }
             self.blind.holds(Check::OneDotOneEdit, before.is_none() || self.has_reused_dots(), || {
                 format!("{dot} named {before:?} and is now given to {name:?}")
             })?;
@@ -316,6 +328,37 @@ impl<S: Enrolled> Oracle<S> {
         for edit in &mut self.edits {
             edit.excused |= !disks.iter().any(|disk| edit.dots.is_subset(disk));
         }
+    }
+
+    /// A replica reports a clash, perhaps with the writer that it is about.
+    pub(super) fn reported(&mut self, writer: Option<ReplicaId>) {
+        let is_apt = |writer| self.reused.is_empty() || self.reused.last(writer) > 0;
+        self.is_told |= self.tainted && writer.is_none_or(is_apt);
+    }
+
+    /// Whichever peer this replica meets first has this dot. So it can know if it makes the dot again.
+    pub(super) fn owe(&mut self, owed: Option<(usize, Dot)>) {
+        self.owed = owed.map(|(node, dot)| (node, dot, self.edits.len()));
+    }
+
+    /// A repair of this replica has failed. After a few of those it shows its edits without a word from the peer.
+    pub(super) fn repair_failed(&mut self, node: usize) {
+        self.owed.take_if(|(debtor, ..)| *debtor == node);
+    }
+
+    /// A replica hands the edits under these dots to its application. Says whether it owed that.
+    pub(super) fn handed_back(&mut self, node: usize, dots: &DotSet) -> bool {
+        self.is_told |= !self.reused.is_disjoint(dots);
+        self.owed.take_if(|(debtor, dot, _)| *debtor == node && dots.contains(*dot)).is_some()
+    }
+
+    /// In the end: a replica that could know of a clash has handed back the edit that it had acknowledged.
+    pub(super) fn check_owed(&self) -> Result<(), Violation> {
+        let Some((node, dot, since)) = self.owed.filter(|_| !self.deceived) else { return Ok(()) };
+        let is_owed = |edit: &Edit<S>| edit.node == node && edit.acknowledged && edit.dots.contains(dot);
+        self.blind.holds(Check::Told, !self.edits[since..].iter().any(is_owed), || {
+            format!("replica {node} has made {dot} again, which all its peers had, and has not said so")
+        })
     }
 
     /// Looks at a replica after an input.

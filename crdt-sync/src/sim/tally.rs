@@ -103,6 +103,10 @@ tally! {
     tainted: "runs with a dot made twice after an unnoticed rewind", 3;
     /// Of those, runs that ended with replicas that differed, until they found it out.
     reconciled: "runs in which replicas found out that they differ", 0;
+    /// Of the runs with a dot made twice, those in which nobody reported it. One of the two edits may have been on no disk.
+    untold: "runs in which nobody reported such a dot", 0;
+    /// Edits that were handed to the application, as all peers had other edits under their dots.
+    handed_back: "edits handed back after an unnoticed rewind", 0;
     /// Repairs that found different states where the same was received.
     divergences: "divergences reported", 0;
     /// Clocks that jumped.

@@ -91,7 +91,8 @@ pub enum Check {
     OneAnswer,
     /// Damage is never deletion: a replica counts an entry as removed only if an edit has removed it.
     NotDeleted,
-    /// Replicas that differ after an unnoticed restore become equal again, and the run has reported a violation.
+    /// Replicas that differ after an unnoticed restore become equal again, and one of them reports the clash. If all peers had
+    /// a dot that a restored replica uses again, that replica hands the edit to its application, even if all replicas agree.
     Told,
     /// Links that only introduce themselves take no repair slot from anybody.
     Served,

@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use crdt_core::laws::{Enrolled, StoreOp};
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::chance::Chance;
 use super::disk::Flush;
@@ -359,7 +359,13 @@ impl<S: Enrolled> World<S> {
                 self.tell_commits(node, ticket)?;
             }
             Event::Answered { call, outcome } => self.answered(node, call, outcome)?,
-            Event::IdentityLost { .. } => {
+            Event::Contested { dots, .. } => {
+                self.tally.handed_back += u64::from(self.oracle.handed_back(node, &dots));
+                let has_cause = self.tally.restores + self.tally.clones > 0 || self.oracle.deceived;
+                self.oracle.blind.holds(Check::Peace, has_cause, || format!("replica {node} doubts {dots:?}"))?;
+            }
+            Event::IdentityLost { dot } => {
+                self.oracle.reported(Some(dot.map_or(self.nodes[node].id, Dot::replica)));
                 self.tally.identities_lost += 1;
                 let wait = self.chance.below(50);
                 self.after(wait, Happening::Adopt { node, life });
@@ -388,17 +394,22 @@ impl<S: Enrolled> World<S> {
             Event::Diverged { peer } => {
                 // A stranger may say whatever it likes.
                 let stranger = self.nodes[node].strangers.contains(&peer);
-                self.tally.divergences += u64::from(!stranger);
+                if !stranger {
+                    self.tally.divergences += 1;
+                    self.oracle.reported(None);
+                }
                 self.oracle.blind.holds(Check::Peace, stranger || self.oracle.tainted, || {
                     format!("replica {node} reports {event:?}")
                 })?;
             }
-            Event::Equivocation(_) => {
+            Event::Equivocation(dot) => {
+                self.oracle.reported(Some(dot.replica()));
                 self.tally.equivocations += 1;
                 self.oracle
                     .blind
                     .holds(Check::Peace, self.oracle.tainted, || format!("replica {node} reports {event:?}"))?;
             }
+            Event::RepairFailed { .. } => self.oracle.repair_failed(node),
             Event::Skewed { .. } => self.tally.skews += 1,
             Event::Dormant(_) => self.tally.dormant += 1,
             _ => {}

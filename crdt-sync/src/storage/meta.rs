@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! meta := 3 · scope (16) · replica (16) · last · time_hi · marker (8 each) · clean (1) · former · acked · stable · lent
+//!       | 4 · the same · unshown: replica · counter (8)
 //! former := count, 0 or 1 (4) · (replica · last (8) · three times count (4) · replica*: witnesses, since, met)*
 //! acked := count (4) · (replica · set)*
 //! lent  := count (4) · (replica · given back? (1) · counter (8), 0 if not)*
@@ -9,18 +10,19 @@
 //! ```
 //! Integers are little-endian and of fixed width: this never travels, and it is small.
 
-use crdt_core::{Canonical as _, DotSet, ReplicaId};
+use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
 
 use super::{FormerId, Meta, StorageFault};
 use crate::ScopeId;
 
 const VERSION: u8 = 3;
+const WITH_UNSHOWN: u8 = 4;
 
 impl Meta {
     /// Its bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![VERSION];
+        let mut out = vec![if self.unshown.is_some() { WITH_UNSHOWN } else { VERSION }];
         out.extend(self.scope.to_bytes());
         out.extend(self.replica.to_bytes());
         for number in [self.last, self.time_hi, self.marker] {
@@ -48,6 +50,10 @@ impl Meta {
             out.push(u8::from(last.is_some()));
             out.extend(last.unwrap_or(0).to_le_bytes());
         }
+        if let Some(dot) = self.unshown {
+            out.extend(dot.replica().to_bytes());
+            out.extend(dot.counter().to_le_bytes());
+        }
         out
     }
 
@@ -58,9 +64,9 @@ impl Meta {
     pub fn decode(bytes: &[u8]) -> Result<Self, StorageFault> {
         let mut from = Reader { rest: bytes };
         let [version] = from.take("version")?;
-        if version != VERSION {
+        if version != VERSION && version != WITH_UNSHOWN {
             return Err(StorageFault::Damaged(format!(
-                "an identity of version {version}, but {VERSION} is known here"
+                "an identity of version {version}, but {VERSION} and {WITH_UNSHOWN} are known here"
             )));
         }
         let meta = Self {
@@ -77,6 +83,7 @@ impl Meta {
                 let (replica, back, last) = (from.replica("lent")?, from.take("lent")? == [1], from.number("lent")?);
                 Ok((replica, back.then_some(last)))
             })?,
+            unshown: (version == WITH_UNSHOWN).then(|| from.dot("unshown")).transpose()?,
         };
         if from.rest.is_empty() { Ok(meta) } else { Err(broken("end")) }
     }
@@ -113,6 +120,10 @@ impl Reader<'_> {
 
     fn number(&mut self, field: &str) -> Result<u64, StorageFault> {
         self.take(field).map(u64::from_le_bytes)
+    }
+
+    fn dot(&mut self, field: &str) -> Result<Dot, StorageFault> {
+        Dot::new(self.replica(field)?, self.number(field)?).ok_or_else(|| broken(field))
     }
 
     fn count(&mut self, field: &str, size: usize) -> Result<usize, StorageFault> {
@@ -168,12 +179,15 @@ mod tests {
             stable: dots,
             former: Some(FormerId { replica: b, last: 3, witnesses: vec![a], since: vec![a, b], met: vec![b] }),
             lent: vec![(a, None), (b, Some(2))],
+            unshown: Dot::new(a, 8),
         }
     }
 
     #[test]
     fn the_identity_survives_its_bytes() {
-        assert_eq!(Meta::decode(&sample().encode()).unwrap(), sample());
+        for meta in [sample(), Meta { unshown: None, ..sample() }] {
+            assert_eq!(Meta::decode(&meta.encode()).unwrap(), meta);
+        }
     }
 
     #[test]

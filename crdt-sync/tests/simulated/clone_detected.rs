@@ -141,6 +141,8 @@ fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_
 fn a_difference_that_nobody_notices_turns_the_check_red() {
     let settled = |faults: &[Fault]| {
         let mut profile = Profile::calm(2);
+        // Without a log, no record can be compared.
+        profile.config.limits.log_bytes_max = 0;
         profile.config.faults = faults.iter().copied().collect();
         let mut world = met(profile, 12);
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, put(1))]);
@@ -148,6 +150,21 @@ fn a_difference_that_nobody_notices_turns_the_check_red() {
         world.settle().map(|()| world.tally().reconciled).map_err(|violation| violation.check)
     };
     assert_eq!([settled(&[]), settled(&[Fault::ContentUnread])], [Ok(1), Err(Check::Told)]);
+}
+
+/// The peer has removed what it had under the dot. So the new edit vanishes, and all replicas agree.
+#[test]
+fn a_silent_loss_turns_the_check_red() {
+    let settled = |faults: &[Fault]| {
+        let mut profile = Profile::calm(2);
+        profile.config.faults = faults.iter().copied().collect();
+        let mut world = met(profile, 12);
+        play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, earn(1))]);
+        play(&mut world, [Step::Wait(100), Step::Edit(0, earn(1)), Step::Wait(100), Step::Cut(0, 1)]);
+        play(&mut world, [Step::Restore(0, Marker::Matches), Step::Edit(0, put(2)), Step::Wait(100)]);
+        world.settle().map(|()| world.tally().handed_back).map_err(|violation| violation.check)
+    };
+    assert_eq!([settled(&[]), settled(&[Fault::UnshownUnchecked])], [Ok(1), Err(Check::Told)]);
 }
 
 /// What an operator does who puts a disk back: without its marker, nothing of this can happen.

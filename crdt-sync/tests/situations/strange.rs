@@ -71,11 +71,12 @@ fn all_that_was_said_played_again_a_thousand_times_changes_nothing() {
 #[test]
 fn records_in_the_reverse_of_their_order_take_effect_in_it() {
     let mut net = Net::new(2);
+    let mut asker = net.stranger(0, 900);
+    net.say(&mut asker, Message::Prune(vec![id(1)]));
     for n in 0..30 {
         net.edit(0, |shop| shop.note().write(format!("note {n}")));
         net.pass(10);
     }
-    let mut asker = net.stranger(0, 900);
     let all = net.replicas[0].0.received().clone();
     net.say(&mut asker, Message::Want(all));
     let told = asker.told.iter().filter_map(|message| match message {

@@ -64,6 +64,8 @@ impl<S: Enrolled> World<S> {
             None => replica.export_all(now),
         };
         let received = replica.received().clone();
+        // A parcel may show edits before any peer has said what it has now.
+        self.oracle.owe(None);
         self.tally.parcels_for_all += u64::from(of.is_none());
         self.put(node, What::Answer { of, received }, packed)
     }

@@ -82,6 +82,8 @@ impl<S: Enrolled> World<S> {
         if self.oracle.has_reused_dots() && !self.have_equal_bytes() {
             self.reconcile()?;
         }
+        self.tally.untold += u64::from(!self.oracle.reused.is_empty() && !self.oracle.is_told);
+        self.oracle.check_owed()?;
         self.look_closely()?;
         self.oracle.check_history()?;
         let first = self.nodes[0].replica.as_ref().map(|replica| replica.state().encode()).unwrap_or_default();
@@ -124,8 +126,7 @@ impl<S: Enrolled> World<S> {
             self.until_equal()?;
         }
         self.tally.reconciled += 1;
-        let reports = self.tally.equivocations + self.tally.divergences + self.tally.identities_lost;
-        Check::Told.holds(reports > 0, || "replicas differed, and none of them has reported it".into())
+        Check::Told.holds(self.oracle.is_told, || "replicas differed, and none of them has reported it".into())
     }
 
     fn until_equal(&mut self) -> Result<(), Violation> {

@@ -1,8 +1,8 @@
 //! How each step is taken.
 
-use crdt_core::DotSet;
 use crdt_core::laws::Refused;
 use crdt_core::laws::{Enrolled, StoreOp};
+use crdt_core::{Dot, DotSet};
 
 use super::{Happening, World};
 use crate::Fault;
@@ -148,6 +148,11 @@ impl<S: Enrolled> World<S> {
         }
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
+        let id = self.nodes[node].id;
+        let all_have = |dot: &Dot| disks.iter().enumerate().all(|(other, disk)| other == node || disk.contains(*dot));
+        // A message system takes edits without a word.
+        let next = Dot::new(id, disks[node].last(id) + 1).filter(|dot| all_have(dot) && !self.profile.engine);
+        self.oracle.owe(next.map(|dot| (node, dot)));
         self.open(node)
     }
 

@@ -25,6 +25,7 @@ fn meta(marker: u64) -> Meta {
         stable: DotSet::new(),
         former: None,
         lent: Vec::new(),
+        unshown: None,
     }
 }
 

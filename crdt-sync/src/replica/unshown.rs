@@ -1,0 +1,142 @@
+//! Edits that nobody was shown yet, in a store that may have been put back.
+//!
+//! Sometimes nothing on a machine shows that its store is an older copy. The replica keeps its id, and its next edits take
+//! dots that peers already have. So it notes the first dot that it makes after an opening, or while it has no link. It sends
+//! none of these dots on a link before the peer has said what it has. A peer that has one of them did not get it from here,
+//! and [`Event::Contested`] hands the edits to the application before anything is merged.
+//!
+//! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
+//! record of the first dot since the opening instead. Another record than its own costs it the id. That needs the record in
+//! both logs. Without it, a clash is reported only while both entries are live.
+//!
+//! The replica does not make the edits again by itself. A copy of its store can bring the very same edits to a peer, and an
+//! increment would then count twice. Nor can an entry just take another dot: the row of a `PnCounter` holds the sum of all
+//! edits of its writer, and characters name their neighbours by dots.
+
+use std::sync::Arc;
+
+use crdt_core::{Dot, DotSet, DotStore, Writer};
+
+use super::Replica;
+use crate::peer::Peer;
+use crate::repair::{LogIndex as _, RepairAction};
+use crate::{Event, LinkKind, Message, Meta, Own, PeerId, Record};
+
+/// Which own edits have not left this replica, and which records it compares with those of its peers.
+#[derive(Default)]
+pub(super) struct Unshown {
+    /// Nobody was shown this dot or a later one of its writer. It may not be made yet.
+    first: Option<Dot>,
+    /// Dots that a store which was put back would have made twice.
+    probes: DotSet,
+}
+
+impl Unshown {
+    /// For a replica that opens this store, and goes on with this writer.
+    pub(super) fn open(meta: &Meta, writer: &Writer) -> Self {
+        let next = Dot::new(meta.replica, writer.last() + 1).filter(|_| writer.id() == meta.replica);
+        Self { first: meta.unshown.or(next), probes: meta.unshown.into_iter().chain(next).collect() }
+    }
+
+    /// The replica goes on with a writer that it had before.
+    pub(super) fn resume(&mut self, writer: &Writer) {
+        self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
+    }
+
+    pub(super) fn is_pending(&self) -> bool {
+        self.first.is_some()
+    }
+
+    fn covers(&self, own: Own) -> bool {
+        self.first.is_some_and(|first| first.replica() == own.replica && first.counter() <= own.last)
+    }
+}
+
+impl<S: DotStore> Replica<S> {
+    /// The first edit that was made and not shown. The store keeps it.
+    pub(super) fn first_unshown(&self) -> Option<Dot> {
+        self.unshown.first.filter(|first| self.received.contains(*first))
+    }
+
+    /// A record of own edits was closed.
+    pub(super) fn note_unshown(&mut self, own: Own) {
+        if self.has_disk() && self.first_unshown().is_none() && !self.peers.values().any(Peer::is_open) {
+            self.unshown.first = Dot::new(own.replica, own.first);
+        }
+        self.pending.meta |= self.unshown.first.is_some_and(|first| own.to_dot_set().contains(first));
+    }
+
+    /// From now on others may have all edits. The store says so before any frame shows one.
+    pub(super) fn show(&mut self) {
+        if self.first_unshown().is_some() {
+            (self.pending.meta, self.disk.is_awaited) = (true, true);
+            self.disk.lease.1 = self.next_ticket();
+        }
+        self.unshown.first = None;
+    }
+
+    /// Leaves out the records that this peer may not be shown yet.
+    pub(super) fn hold_back(&mut self, to: PeerId, mut records: Vec<Arc<Record<S>>>) -> Vec<Arc<Record<S>>> {
+        if !records.iter().any(|record| self.unshown.covers(record.own)) {
+            return records;
+        }
+        if self.peers.get(&to).is_some_and(|peer| peer.tries_left > 0 && peer.kind != LinkKind::Hint) {
+            records.retain(|record| !self.unshown.covers(record.own));
+        } else {
+            self.show();
+        }
+        records
+    }
+
+    /// Somebody has these dots. Call this before any of its data is merged.
+    pub(super) fn check_unshown(&mut self, theirs: &DotSet) {
+        let Some(first) = self.unshown.first.filter(|_| !faulty!(self.config, UnshownUnchecked)) else { return };
+        let id = first.replica();
+        let (theirs, mine) = (theirs.last(id), self.received.last(id));
+        if theirs < first.counter() {
+            return;
+        }
+        if mine >= first.counter() {
+            let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
+            let entries = self.state.restrict(&dots).encode();
+            self.events.push_back(Event::Contested { dots, entries });
+            self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
+        }
+        self.show();
+        if theirs <= mine {
+            self.unshown.first = Dot::new(id, mine + 1);
+        }
+    }
+
+    /// Looks at a step of a repair before it is carried out.
+    pub(super) fn follow_repair(&mut self, action: &RepairAction<S>) {
+        match action {
+            RepairAction::Has { peer: from, received } => {
+                let Some(peer) = self.peers.get_mut(from) else { return };
+                let is_first = core::mem::take(&mut peer.tries_left) > 0;
+                if !is_first || peer.only_reads {
+                    return;
+                }
+                let is_member = peer.member().is_some();
+                self.check_unshown(received);
+                let probes = self.unshown.probes.intersection(received);
+                let probes: DotSet =
+                    probes.iter().filter(|dot| self.log.holds(&[*dot].into_iter().collect())).collect();
+                if is_member && !probes.is_empty() {
+                    self.send(*from, Message::Want(probes));
+                }
+            }
+            RepairAction::Ended { peer, tier: None } => {
+                if let Some(peer) = self.peers.get_mut(peer) {
+                    peer.tries_left = peer.tries_left.saturating_sub(1);
+                }
+            }
+            RepairAction::Send(_, Message::Finish(_))
+            | RepairAction::PushFromLog { .. }
+            | RepairAction::Ended { .. } => {
+                self.show();
+            }
+            _ => {}
+        }
+    }
+}
