@@ -1,4 +1,4 @@
-//! Sets of dots that are known to be here, told in fewer bytes.
+//! Sets of dots that are known to be here, told in fewer bytes or in pieces.
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -28,6 +28,29 @@ pub(crate) fn without_gap(dots: &DotSet, writer: ReplicaId, last: u64) -> u64 {
         if has(middle) { low = middle } else { high = middle - 1 }
     }
     low
+}
+
+/// The same dots in pieces of at most `len` dots.
+pub(crate) fn pieces(dots: &DotSet, len: u64) -> Vec<DotSet> {
+    let mut pieces = Vec::new();
+    let (mut piece, mut count) = (DotSet::new(), 0);
+    for (replica, first, last) in dots.runs() {
+        let mut first = first;
+        while first <= last {
+            let end = last.min(first.saturating_add(len - count - 1));
+            piece.insert_run(replica, first, end);
+            count += end - first + 1;
+            if count == len {
+                pieces.push(core::mem::take(&mut piece));
+                count = 0;
+            }
+            first = end + 1;
+        }
+    }
+    if count > 0 {
+        pieces.push(piece);
+    }
+    pieces
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use crdt_core::codec::DecodeLimits;
 use crdt_core::small::BTreeMap;
 use crdt_core::{Canonical as _, Causal, Delta, Dot, DotSet, DotStore, ReplicaId};
 
+use crate::prefix::pieces;
 use crate::{Batch, OpenError};
 
 /// Entries have rows of their own if these take at most this many times what the entries take together …
@@ -33,6 +34,9 @@ const FEW_BYTES: usize = 768;
 
 /// A row takes at least this, as it names a replica.
 const ROW_BYTES_MIN: u64 = 16;
+
+/// What the head of a row takes more for a run of dots than for one dot, about.
+const RUN_BYTES: usize = 8;
 
 /// A row of its own above this is a long one: others may share what is in it.
 const LONG_BYTES: usize = 100;
@@ -66,8 +70,9 @@ impl Rows {
         if dots.len() < 2 {
             rows.put_alone(copy, dots, usize::MAX);
         } else if dots.len() > FEW || !rows.put_alone(copy, dots, FEW_BYTES) {
-            let len = len_of(copy, dots);
-            rows.put_within(copy, dots, len, with_repeats(len));
+            let all = Part::of(copy, dots);
+            let bytes_max = with_repeats(all.bytes.len());
+            rows.put_within(copy, all, bytes_max);
         }
         rows
     }
@@ -76,26 +81,27 @@ impl Rows {
         self.put.iter().map(|(_, row)| row.len()).sum()
     }
 
-    /// Puts in entries that take `len` bytes together. If they share rows, these take at most `bytes_max`.
-    fn put_within<S: DotStore>(
-        &mut self,
-        copy: &dyn Fn(&DotSet) -> Delta<S>,
-        dots: &DotSet,
-        len: usize,
-        bytes_max: usize,
-    ) {
+    /// Puts in these entries. If they share rows, these take at most `bytes_max`.
+    fn put_within<S: DotStore>(&mut self, copy: &dyn Fn(&DotSet) -> Delta<S>, all: Part, bytes_max: usize) {
+        let (dots, len) = (&all.dots, all.bytes.len());
         let alone_max = with_repeats(len) + HEAD_BYTES * dots.len() as usize;
         if self.put_alone(copy, dots, alone_max.min(ALONE_TIMES * len)) {
             return;
         }
-        let halves = halves(dots).map(|half| (len_of(copy, &half), half));
-        let together = halves[0].0 + halves[1].0;
-        if together > bytes_max {
-            return self.put_shared(&copy(dots));
+        let spare = bytes_max.saturating_sub(len);
+        if spare < ROW_BYTES_MIN as usize || dots.len() < 2 {
+            return self.put_shared(all);
         }
-        for (len, half) in halves {
-            let share = bytes_max as u128 * len as u128 / together as u128;
-            self.put_within(copy, &half, len, share as usize);
+        // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds apart.
+        let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
+        let many = Some(spare / repeated + 1).filter(|count| *count > 2);
+        let Some(parts) = many.into_iter().chain([2]).find_map(|count| cut(copy, dots, count, bytes_max)) else {
+            return self.put_shared(all);
+        };
+        let together: usize = parts.iter().map(|part| part.bytes.len()).sum();
+        for part in parts {
+            let share = bytes_max as u128 * part.bytes.len() as u128 / together as u128;
+            self.put_within(copy, part, share as usize);
         }
     }
 
@@ -121,13 +127,25 @@ impl Rows {
         true
     }
 
-    fn put_shared<S: DotStore>(&mut self, entries: &Delta<S>) {
-        let Some(first) = first_of(entries.own()) else { return };
-        let dots = entries.own().encode();
+    fn put_shared(&mut self, part: Part) {
+        let Some(first) = first_of(&part.dots) else { return };
+        let dots = part.dots.encode();
         let len = u32::try_from(dots.len()).expect("the dots of a row take less than 4 GiB");
-        let row = [&[SEVERAL][..], &len.to_be_bytes(), &dots, &entries.encode()].concat();
-        self.put.push((first, row));
-        self.shared.push(entries.own().clone());
+        self.put.push((first, [&[SEVERAL][..], &len.to_be_bytes(), &dots, &part.bytes].concat()));
+        self.shared.push(part.dots);
+    }
+}
+
+/// Entries as the bytes of one delta.
+struct Part {
+    dots: DotSet,
+    bytes: Vec<u8>,
+}
+
+impl Part {
+    fn of<S: DotStore>(copy: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
+        let entries = copy(dots);
+        Self { dots: entries.own().clone(), bytes: entries.encode() }
     }
 }
 
@@ -137,22 +155,20 @@ fn with_repeats(len: usize) -> usize {
     len + len / 2
 }
 
-fn len_of<S: DotStore>(copy: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> usize {
-    copy(dots).encode().len()
-}
-
-/// The earlier half of the dots, and the later one.
-fn halves(dots: &DotSet) -> [DotSet; 2] {
-    let (mut earlier, mut left) = (DotSet::new(), dots.len() / 2);
-    for (replica, first, last) in dots.runs() {
-        let len = left.min(last - first + 1);
-        if len > 0 {
-            earlier.insert_run(replica, first, first + len - 1);
-        }
-        left -= len;
-    }
-    let later = dots.difference(&earlier);
-    [earlier, later]
+/// The entries in at most so many parts of equal numbers. None if these would take more than `bytes_max`.
+fn cut<S: DotStore>(
+    copy: &dyn Fn(&DotSet) -> Delta<S>,
+    dots: &DotSet,
+    count: usize,
+    bytes_max: usize,
+) -> Option<Vec<Part>> {
+    let mut room = bytes_max;
+    let part = |dots: DotSet| {
+        let part = Part::of(copy, &dots);
+        room = room.checked_sub(part.bytes.len())?;
+        Some(part)
+    };
+    pieces(dots, dots.len().div_ceil(count as u64)).into_iter().map(part).collect()
 }
 
 fn first_of(dots: &DotSet) -> Option<Dot> {
@@ -417,6 +433,25 @@ mod tests {
         // In turn, so that none has the same key as the one before it.
         let keys = ["a", "b", "c"].map(|key| key.repeat(1_000));
         follow_the_state::<Votes>(6_000, |votes, n| votes.entry(keys[n as usize % 3].as_str()).add(1));
+    }
+
+    /// They were cut in halves again and again, and each level copied and encoded all of them.
+    #[test]
+    fn equal_increments_are_copied_twice_on_their_way_into_rows() {
+        let mut state = Causal::<Counter>::new();
+        let mut writer = crdt_core::Writer::new(ReplicaId::from_u128(1));
+        for _ in 0..3 {
+            let (delta, ()) = state.edit(&mut writer, |counter| (0..64_000).for_each(|_| counter.add(1)));
+            let copied = core::cell::Cell::new(0);
+            let copy = |dots: &DotSet| {
+                copied.set(copied.get() + dots.len());
+                state.restrict(dots)
+            };
+            let rows = Rows::of(&copy, delta.own());
+            assert_eq!(dots_of(&rows.put), *delta.own());
+            assert!(copied.get() <= 2 * 64_000 + 100, "{} entries were copied", copied.get());
+            assert!(rows.put.len() >= 16, "{} rows", rows.put.len());
+        }
     }
 
     #[test]

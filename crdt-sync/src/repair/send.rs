@@ -7,6 +7,7 @@ use crdt_core::{Delta, DotSet, DotStore};
 
 use super::plan::Choice;
 use super::{RepairAction, View};
+use crate::prefix::pieces;
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
 use crate::{CancelReason, Cell, Message, PeerId, Plan, RepairId};
 
@@ -44,7 +45,7 @@ impl<S: DotStore> Sender<'_, S> {
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
         let mut index = 0;
         let mut bytes = 0;
-        for batch in batches(dots) {
+        for batch in pieces(dots, BATCH) {
             for (part, len) in parts(view.state.restrict(&batch), view.room()) {
                 bytes += len;
                 if bytes > bytes_max && index > 0 {
@@ -78,29 +79,6 @@ impl<S: DotStore> Sender<'_, S> {
             self.send(Message::LiveSet { repair: self.repair, live });
         }
     }
-}
-
-/// The same dots in pieces of bounded size.
-fn batches(dots: &DotSet) -> Vec<DotSet> {
-    let mut batches = Vec::new();
-    let (mut batch, mut count) = (DotSet::new(), 0);
-    for (replica, first, last) in dots.runs() {
-        let mut first = first;
-        while first <= last {
-            let end = last.min(first.saturating_add(BATCH - count - 1));
-            batch.insert_run(replica, first, end);
-            count += end - first + 1;
-            if count == BATCH {
-                batches.push(core::mem::take(&mut batch));
-                count = 0;
-            }
-            first = end + 1;
-        }
-    }
-    if count > 0 {
-        batches.push(batch);
-    }
-    batches
 }
 
 /// The same entries in parts that fit the room, as far as single entries do, each with its size.
