@@ -63,7 +63,8 @@ pub enum Event {
     /// To solve the problem, raise that limit at both replicas.
     ///
     /// It is also reported, once for each link, if a single entry does not fit a frame of that link. Later edits wait for that
-    /// entry, so connect the replicas by a [stream](crate::LinkKind::Stream).
+    /// entry, so connect the replicas by a [stream](crate::LinkKind::Stream). The same holds if a frame cannot list all replicas
+    /// that have written and are not retired.
     TooLarge {
         /// The link.
         peer: PeerId,

@@ -47,7 +47,7 @@ pub(crate) struct Peer {
     pub(crate) held: usize,
     /// Pushes were left out: a repair has to bring what was in them.
     pub(crate) behind: bool,
-    /// An entry did not fit a frame, and the application was told.
+    /// An entry or a summary did not fit a frame, and the application was told.
     pub(crate) is_too_narrow: bool,
     /// A repair on this link has succeeded.
     pub(crate) is_repaired: bool,

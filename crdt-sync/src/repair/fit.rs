@@ -6,8 +6,9 @@ use super::View;
 
 /// The most runs that a summary or a finish lists.
 const LISTED_RUNS_MAX: usize = 8_192;
-/// What a replica takes in a list of dots, in bytes, if its id is new to the link.
-const REPLICA_BYTES: usize = 20;
+/// What a replica takes in each list of dots, in bytes, and once more if its id is new to the link.
+const INDEX_BYTES: usize = 4;
+const ID_BYTES: usize = 16;
 /// What a frame takes beside its only record, in bytes, at most.
 const PUSH_HEAD_BYTES: usize = 32;
 
@@ -17,25 +18,31 @@ impl<S: DotStore> View<'_, S> {
         self.frame_bytes_max - (self.frame_bytes_max / 4).min(4_096)
     }
 
-    /// The first runs of these dots, as many as a summary or a finish can list. Neither can be split over several frames.
-    pub(super) fn listed(&self, dots: &DotSet) -> DotSet {
+    /// The first runs of these dots, as many as a summary or a finish can list beside its other sets. Neither can be split
+    /// over several frames.
+    pub(super) fn listed(&self, dots: &DotSet, beside: &[&DotSet]) -> DotSet {
         let varint_bytes = |number: u64| (number | 1).ilog2() as usize / 7 + 1;
-        let (mut listed, mut bytes) = (DotSet::new(), 0);
-        for (replica, first, last) in dots.runs().take(LISTED_RUNS_MAX) {
-            let before = listed.last(replica);
-            bytes +=
-                varint_bytes(first - before) + varint_bytes(last - first) + REPLICA_BYTES * usize::from(before == 0);
-            if bytes > self.room() {
-                break;
+        let (mut listed, mut named, mut bytes) = (DotSet::new(), DotSet::new(), 0);
+        for set in beside.iter().chain([&dots]).filter(|_| !dots.is_empty()) {
+            listed = DotSet::new();
+            for (replica, first, last) in set.runs().take(LISTED_RUNS_MAX) {
+                let before = listed.last(replica);
+                bytes += varint_bytes(first - before) + varint_bytes(last - first);
+                if before == 0 {
+                    bytes += INDEX_BYTES + ID_BYTES * usize::from(named.insert_run(replica, 1, 1));
+                }
+                if bytes > self.room() {
+                    break;
+                }
+                listed.insert_run(replica, first, last);
             }
-            listed.insert_run(replica, first, last);
         }
         listed
     }
 
-    /// Whether a summary or a finish can list all of these dots.
-    pub(super) fn can_list(&self, dots: &DotSet) -> bool {
-        self.listed(dots).len() == dots.len()
+    /// Whether a summary or a finish can list all of these dots beside its other sets.
+    pub(super) fn can_list(&self, dots: &DotSet, beside: &[&DotSet]) -> bool {
+        self.listed(dots, beside).len() == dots.len()
     }
 
     /// Whether the log has the records of these dots, and each fits a frame.

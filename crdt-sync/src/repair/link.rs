@@ -29,6 +29,8 @@ pub(super) struct Link {
     resting: Option<Steady>,
     /// One end only reads, so a repair ends when that end has what the other one has.
     pub(super) one_way: bool,
+    /// How many entries the peer had kept when it was last sent only a part.
+    pub(super) kept: Option<u64>,
     pub(super) hellos: Allowance,
     /// When it came up.
     pub(super) since: Steady,
@@ -46,6 +48,7 @@ impl Link {
             retired: None,
             resting: None,
             one_way: false,
+            kept: None,
             hellos: Allowance::new(now),
             since: now,
             wasted: 0,

@@ -5,6 +5,7 @@ use core::ops::Range;
 
 use crdt_core::{Delta, DotSet, DotStore};
 
+use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
 use crate::prefix::pieces;
@@ -34,11 +35,15 @@ impl<S: DotStore> Sender<'_, S> {
 
     /// Sends the entries under these dots, which must be live, except those that the peer has `kept`. Returns false if they are
     /// more than one repair may copy.
-    pub(super) fn entries(&mut self, dots: &DotSet, kept: &DotSet, view: &View<'_, S>) -> bool {
+    pub(super) fn entries(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
         let limits = &view.config.limits;
-        // The next repair goes on where this one stops only if the peer can list what it got.
-        let bytes_max = if view.can_list(dots) { limits.part_bytes_max } else { limits.repair_bytes_max() };
-        self.entries_within(&dots.difference(kept), bytes_max, view)
+        // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
+        // than those from here, and then its list stops growing.
+        let goes_on = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
+        let bytes_max = if goes_on { limits.part_bytes_max } else { limits.repair_bytes_max() };
+        let is_all = self.entries_within(&dots.difference(kept), bytes_max, view);
+        link.kept = (!is_all).then_some(kept.len());
+        is_all
     }
 
     /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.

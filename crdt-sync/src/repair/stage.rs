@@ -62,7 +62,7 @@ impl<S: DotStore> Staged<S> {
         // Also what is in the state: a whole state in several parts needs it again.
         let fresh = entries.restrict(&entries.own().difference(self.dots()));
         if fresh.entry_count() == 0 {
-            return view.can_list(self.dots());
+            return view.can_list(self.dots(), &[view.received, view.frontier]);
         }
         if self.bytes + bytes > view.config.limits.staged_bytes_max {
             return false;

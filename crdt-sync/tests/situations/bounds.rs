@@ -1,10 +1,14 @@
 //! Peers that take more than their share: each is held to it, and the others are served.
 
 use core::time::Duration;
+use std::sync::Arc;
 
 use super::net::{Net, Stranger};
-use crdt_core::{Dot, DotSet, ReplicaId};
-use crdt_sync::{CancelReason, Config, Event, Hello, Limits, Message, Plan, RepairId, Role, SummaryOf, Tier};
+use crdt_core::{Delta, Dot, DotSet, ReplicaId, Timestamp};
+use crdt_sync::{
+    CancelReason, Config, Event, Hello, Limits, Message, Own, Payload, Plan, Record, RepairId, Role, Storage as _,
+    SummaryOf, Tier,
+};
 
 /// A Hello of somebody who has nothing.
 fn hello(repair: u64) -> Hello {
@@ -303,6 +307,75 @@ fn scattered_removals_on_both_sides_cross_a_narrow_link_in_one_repair() {
     net.link(0, 1);
     net.pass(500);
     assert!(net.replicas[1].0.state() == net.replicas[0].0.state());
+}
+
+/// So many other writers have made one edit each, and this replica has them.
+fn hear_writers(net: &mut Net, at: usize, writers: u128) {
+    let record = |writer| {
+        let own = Own { replica: ReplicaId::from_u128(1_000 + writer), first: 1, last: 1 };
+        let payload = Payload::Edit(Delta::retiring(own.to_dot_set(), DotSet::new()));
+        Arc::new(Record { own, after: DotSet::new(), time: Timestamp::new(1, 0), payload, extensions: Vec::new() })
+    };
+    let mut stranger = net.stranger(at, 900);
+    (0..writers).for_each(|writer| net.say(&mut stranger, Message::Push(vec![record(writer)])));
+    let now = net.now();
+    net.replicas[at].0.peer_down(stranger.link, now);
+}
+
+/// A newcomer has got the first part of a state with many holes. It goes on over a link whose frames one end limits.
+fn go_on_with_short_frames_from(narrow: usize) {
+    let mut net = Net::with(2, |_, mut config| {
+        (config.limits.part_bytes_max, config.limits.log_bytes_max) = (20_000, 0);
+        config
+    });
+    net.edit(0, |shop| {
+        for tag in 0..6_000 {
+            shop.tags().insert(format!("{tag} tag"));
+            shop.note().write("each leaves a hole");
+        }
+    });
+    hear_writers(&mut net, 1, 40);
+    net.delay_ms = 10;
+    net.link(0, 1);
+    let has_part = (0..20).any(|_| {
+        net.pass(10);
+        !net.replicas[1].1.load().unwrap().staged.is_empty()
+    });
+    assert!(has_part);
+    net.cut(0, 1);
+
+    net.heard[narrow].clear();
+    net.link(0, 1);
+    let link = net.link_to(narrow, 1 - narrow);
+    net.replicas[narrow].0.limit_frames(link, 2_000);
+    net.pass(20_000);
+    let longest = net.heard[narrow].iter().map(Vec::len).max().unwrap();
+    let has_arrived = net.replicas[1].0.state() == net.replicas[0].0.state();
+    assert!(has_arrived && longest <= 2_000, "arrived: {has_arrived}, in frames of up to {longest} B");
+}
+
+/// The finish listed all that the newcomer had kept.
+#[test]
+fn a_repair_goes_on_where_only_the_sender_limits_its_frames() {
+    go_on_with_short_frames_from(0);
+}
+
+/// The list of kept entries left no room for the rest of the summary. And the sender took that list for complete, so it sent
+/// the same part again.
+#[test]
+fn a_repair_goes_on_where_only_the_newcomer_limits_its_frames() {
+    go_on_with_short_frames_from(1);
+}
+
+/// Each repair ended in silence.
+#[test]
+fn a_summary_that_fits_no_frame_of_a_link_is_reported_once() {
+    let mut net = narrow_link();
+    net.cut(0, 1);
+    hear_writers(&mut net, 0, 300);
+    net.link(0, 1);
+    net.pass(120_000);
+    assert_eq!(too_large(&net, 0), 1);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use super::super::send::Sender;
 use super::super::told::{is_frontier, received_of};
 use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
-use crate::{CancelReason, Message, Plan, RepairTier};
+use crate::{CancelReason, Finish, Message, Plan, RepairTier};
 
 impl<S: DotStore> Exchange<S> {
     /// Draws the conclusions, if all is here.
@@ -138,8 +138,10 @@ impl<S: DotStore> Exchange<S> {
             return self.keep_own(tier, work);
         }
 
+        let since = received_of(view).difference(&self.told.received).difference(&theirs.received);
+        let since_ahead = state.seen().difference(&self.told.seen).difference(&theirs.seen).difference(&since);
         // A set of live dots can be sent in parts.
-        if !view.can_list(&retired) {
+        if !view.can_list(&retired, &[]) {
             self.told = Arc::new(Told::now(view));
             return match self.tell(&theirs, Plan::LiveSet, None, work) {
                 Ok((_, sketched)) => {
@@ -149,17 +151,12 @@ impl<S: DotStore> Exchange<S> {
                 Err(reason) => Step::Cancels(reason),
             };
         }
-        let kept = want.intersection(&theirs.staged);
+        let kept = view.listed(&want.intersection(&theirs.staged), &[&since, &since_ahead, &frontier, &retired]);
         let mut to = Sender { peer: work.peer, repair: self.id, out: &mut *work.out };
-        if !to.entries(&want, &kept, view) {
+        if !to.entries(&want, &kept, work.link, view) {
             return Step::Cancels(CancelReason::Partial);
         }
-        let mut finish = self.finish(kept, &want, check, work);
-        finish.since = received_of(view).difference(&self.told.received).difference(&theirs.received);
-        let later = state.seen().difference(&self.told.seen).difference(&theirs.seen);
-        finish.since_ahead = later.difference(&finish.since);
-        finish.frontier = frontier;
-        finish.retired = retired;
+        let finish = Finish { since, since_ahead, frontier, retired, ..self.finish(kept, &want, check, work) };
         work.send(Message::Finish(Box::new(finish)));
         self.phase = Phase::Told { sketched: None, joined, check: Some(check), tier };
         Step::Goes

@@ -35,12 +35,13 @@ impl<S: DotStore> Exchange<S> {
         knows: bool,
         work: &Work<'_, '_, S>,
     ) -> SummaryOf {
+        let mut summary = self.told.summary(self.id, plan, base, knows, DotSet::new(), work.view);
         // What is staged was not proven to be right, so it is not offered where something was wrong.
-        let staged = match plan {
-            Plan::Whole => DotSet::new(),
-            _ => work.view.listed(work.staged.dots()),
-        };
-        self.told.summary(self.id, plan, base, knows, staged, work.view)
+        if plan != Plan::Whole {
+            let beside = [&summary.received, &summary.ahead, &summary.frontier];
+            summary.staged = work.view.listed(work.staged.dots(), &beside);
+        }
+        summary
     }
 
     pub(super) fn hello(
@@ -85,10 +86,13 @@ impl<S: DotStore> Exchange<S> {
             return Ok((Plan::Log, None));
         }
         let all = if choice.plan == Plan::Whole { view.state.live() } else { want.clone() };
-        let kept = all.intersection(&theirs.staged);
+        // The other side expects records. Should the finish overtake its summary, it must not pass for the end of them.
+        let is_opener = matches!(self.phase, Phase::Asked { .. });
+        let since = if is_opener { self.told.received.difference(&theirs.received) } else { DotSet::new() };
+        let kept = view.listed(&all.intersection(&theirs.staged), &[&since]);
         let (salt, peer, repair) = (work.link.salt, work.peer, self.id);
         let mut to = Sender { peer, repair, out: &mut *work.out };
-        if !to.entries(&all, &kept, view) {
+        if !to.entries(&all, &kept, work.link, view) {
             return Err(CancelReason::Partial);
         }
         let mut sketched = None;
@@ -106,11 +110,7 @@ impl<S: DotStore> Exchange<S> {
             (Plan::LiveSet, _) => to.live_set(&view.state.live().intersection(&common), view),
             _ => {}
         }
-        let mut finish = self.finish(kept, &all, self.told.sum, work);
-        if matches!(self.phase, Phase::Asked { .. }) {
-            // The other side expects records. Should this overtake its summary, it must not pass for the end of them.
-            finish.since = self.told.received.difference(&theirs.received);
-        }
+        let finish = Finish { since, ..self.finish(kept, &all, self.told.sum, work) };
         work.send(Message::Finish(Box::new(finish)));
         Ok((choice.plan, sketched))
     }
