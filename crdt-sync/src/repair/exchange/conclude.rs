@@ -182,6 +182,8 @@ impl<S: DotStore> Exchange<S> {
         let verdict = match leg.read_named(&self.told, &seen, received_hash, whole, work.staged, work.view) {
             Outcome::Ready(verdict) => verdict,
             Outcome::Broken(reason) => return Step::Cancels(reason),
+            // A finish without a frontier belongs to a summary, and has overtaken it.
+            Outcome::Mismatch if finish.frontier.is_empty() => return Step::Goes,
             Outcome::Mismatch => return Step::Diverges,
             Outcome::Wait | Outcome::More { .. } => return Step::Goes,
         };

@@ -31,6 +31,7 @@ struct Bounds {
     spared: [bool; 2],
     mode: Mode,
     plan: Plan,
+    frame_bytes_max: usize,
     fault: Option<Fault>,
 }
 
@@ -44,6 +45,8 @@ const PAIR: Bounds = Bounds {
     spared: [false; 2],
     mode: Mode::Immediate,
     plan: Plan::LiveSet,
+    // One entry to a frame, so that a repair can be cut between any two.
+    frame_bytes_max: 40,
     fault: None,
 };
 
@@ -127,8 +130,7 @@ impl Model for Bounds {
             config.plan = Some(self.plan);
             config.limits.whole_bytes_max = 0;
             config.faults = self.fault.map(Into::into).unwrap_or_default();
-            // One entry to a frame, so that a repair can be cut between any two.
-            config.limits.frame_bytes_max = 40;
+            config.limits.frame_bytes_max = self.frame_bytes_max;
         });
         vec![State { world, left: [self.edits, self.records, self.opened, self.cuts, self.losses], id: 0 }.described()]
     }
@@ -291,6 +293,13 @@ fn two_replicas_with_whole_states() {
 #[test]
 fn two_replicas_over_a_link_that_loses_frames() {
     assert!(exhausted(Bounds { opened: 1, cuts: 0, losses: 2, ..PAIR }.without_crossing()) > 4_000);
+}
+
+/// The opener sends a summary and a set of live dots instead. When the summary was lost, the finish passed for a wrong sum.
+#[test]
+fn removals_that_fit_no_finish_raise_no_alarm_over_a_link_that_loses_frames() {
+    let bounds = Bounds { opened: 1, cuts: 0, losses: 2, frame_bytes_max: 20, ..PAIR };
+    exhausted(bounds.without_crossing().without_news());
 }
 
 #[test]
