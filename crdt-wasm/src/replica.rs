@@ -36,10 +36,10 @@ const LOG_BYTES_MAX: usize = 512 << 10;
 /// Bytes on their way to one peer, above which pushes are dropped for a repair to bring: what a page queues is its memory.
 const LINK_BYTES_MAX: usize = 1 << 20;
 
-/// A record is closed at about this size between two batches, so that it fits a datagram.
+/// A record is closed once it has about this size between two batches. So records of small batches fit a datagram.
 const RECORD_BYTES: usize = 1_200;
 
-/// The same within a batch. Peers get a smaller batch in one step, and a record of this size still fits a frame of a WebSocket.
+/// The same within a batch. Peers get a smaller batch in one step. If it fits no frame of a link, a repair brings it.
 const BATCH_BYTES: usize = 24 << 10;
 
 /// One document.

@@ -300,17 +300,28 @@ export class Core {
 
   /** Somebody listens now, or nobody any more. */
   listen(): void {
-    const isHeard = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
-    const wanted = isHeard ? Report.Changes : this.#remembers ? Report.Places : Report.Nothing;
-    if (wanted === this.#report || !this.machine.usable) return;
+    if (this.#wanted === this.#report || !this.#catchUp()) return;
+    const wanted = this.#wanted;
     ok(seam.set_changes(this.doc, wanted));
     this.#report = wanted;
     this.#era++;
   }
 
+  get #wanted(): Report {
+    const isHeard = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
+    return isHeard ? Report.Changes : this.#remembers ? Report.Places : Report.Nothing;
+  }
+
+  /** Tells what has arrived, before anything is switched: listeners run then, and may subscribe, read or dispose. */
+  #catchUp(): boolean {
+    if (this.machine.usable) this.machine.catchUp();
+    return this.machine.usable;
+  }
+
   /** A field is about to keep something that it reads. */
   remember(): void {
     if (this.#remembers) return;
+    this.#catchUp();
     this.#remembers = true;
     this.listen();
   }

@@ -566,3 +566,25 @@ test("nothing is reported of where others edit until a field keeps what it has r
   assert.deepEqual([b.snapshot().stock, batches], [3, 1]);
   for (const doc of [a, b]) doc.dispose();
 });
+
+test("a listener that subscribes during the first snapshot hears of later edits", async () => {
+  const [a, b] = [make(), make()];
+  const inbox = [];
+  const [left, right] = portPair();
+  connect(a, left);
+  const link = connect(b, { ...right, open: (receive) => right.open((frame) => inbox.push(() => receive(frame))) });
+  let [batches, isSubscribed] = [0, false];
+  link.status.subscribe(() => {
+    if (!isSubscribed) b.onChange(() => batches++);
+    isSubscribed = true;
+  });
+  // The first snapshot takes in the frame that changes the status.
+  await until(() => inbox.length > 0);
+  inbox.splice(0).forEach((deliver) => deliver());
+  assert.equal(isSubscribed, false);
+  b.root.stock.snapshot();
+  assert.equal(isSubscribed, true);
+  b.root.stock.increment();
+  assert.equal(batches, 1);
+  for (const doc of [a, b]) doc.dispose();
+});
