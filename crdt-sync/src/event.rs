@@ -87,11 +87,11 @@ pub enum Event {
         dot: Option<Dot>,
     },
     /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. So the store was
-    /// put back to an older copy, and the dots were used twice. Of two edits with one dot, one or both may be lost.
+    /// put back to an older copy, and the dots may have been used twice. Of two edits with one dot, one or both may be lost.
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
     /// make again what is missing. Do not repeat them blindly: they may have survived. The event also comes if the peer got
-    /// these very edits from a copy of the store or of the state. Then nothing is missing.
+    /// these very edits from a copy of the store or of the state. Then what is missing was removed on purpose.
     ///
     /// [`IdentityLost`](Self::IdentityLost) comes as well if the peer's edits are known to be other ones.
     #[cfg(not(crdt_small))]

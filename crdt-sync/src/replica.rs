@@ -445,8 +445,8 @@ impl<S: DotStore> Replica<S> {
                         self.ready.push_front((peer, Message::Have(last.intersection(&self.disk.received))));
                         self.ready.push_front((peer, Message::NotInLog(last)));
                     }
-                    // A repair cannot split a single entry or a summary, so each later one fails in the same way.
-                    Message::Entries { .. } | Message::Hello(_) | Message::Summary(_)
+                    // A repair cannot split a single entry, a summary or a finish, so each later one fails in the same way.
+                    Message::Entries { .. } | Message::Hello(_) | Message::Summary(_) | Message::Finish(_)
                         if !core::mem::replace(&mut link.is_too_narrow, true) =>
                     {
                         self.events.push_back(Event::TooLarge { peer });

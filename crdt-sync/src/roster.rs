@@ -175,7 +175,7 @@ impl Roster {
             if let Some(member) = self.members.get_mut(&replica).filter(|member| news && member.repaired) {
                 member.heard = now;
             }
-        } else if !self.retired.contains_key(&replica) && self.heard(replica, has, now, limits) {
+        } else if self.heard(replica, has, now, limits) {
             // Only those that count are told of.
             self.caught_up(replica, now);
         }
@@ -290,8 +290,6 @@ impl Roster {
             Arc::make_mut(&mut self.retired_dots).insert_run(replica, 1, last);
         }
         self.retired.insert(replica, last);
-        // It may never say that it has its own last dots, and would hold them back until it is dormant.
-        self.members.remove(&replica);
         self.newest += 1;
         self.changes.insert(self.newest, (replica, self.retired_hash));
         if self.changes.len() > 2 * self.retired.len() {

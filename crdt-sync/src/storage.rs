@@ -233,8 +233,7 @@ pub struct Loaded {
     pub marker: Option<u64>,
     /// Whether the computer has lost sight of the store since the last write, for example because it or its container was
     /// restarted. Somebody may then have restored an old image of the whole disk, including the marker. The replica writes
-    /// under a fresh id. It returns to the former one only for a vote or for rights, once peers have confirmed that no edits
-    /// are missing.
+    /// under a fresh id until a peer has confirmed that no edits are missing.
     ///
     /// If your own store can't prove that it is the newest copy, set this at every opening.
     pub restarted: bool,

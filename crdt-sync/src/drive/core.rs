@@ -64,7 +64,7 @@ struct Machine<S: Data> {
     calls: Calls,
     /// The application's presence, while it is open.
     room: Option<Arc<super::presence::Shared>>,
-    /// What the opening of the store had to tell, for the first who listens: nobody could before.
+    /// Signs of a restored store, kept for the first subscriber.
     opening: Vec<Event>,
     /// The newest batch that the disk was given.
     given: Ticket,

@@ -209,8 +209,8 @@ impl<S: Data> Node<S> {
         self.core.read(|replica| f(replica.state()))
     }
 
-    /// The replica id under which this node writes. It changes if the identity is lost, and when the computer
-    /// is restarted; see [`take_former_id`](Self::take_former_id).
+    /// The replica id under which this node writes. It changes if the identity is lost. It is also a temporary one for
+    /// a while after the computer was restarted; see [`take_former_id`](Self::take_former_id).
     #[must_use]
     pub fn id(&self) -> ReplicaId {
         self.core.read(Replica::id)
@@ -219,9 +219,9 @@ impl<S: Data> Node<S> {
     /// Confirms that no older copy of the store was restored, so that the node can use its former id at once.
     ///
     /// After the computer was restarted, the node can't know whether somebody restored an old disk or virtual machine
-    /// image. It therefore writes under a fresh id. Most nodes keep that id, and retire the former one after their first
-    /// repair. A [voter](crate::Voters), or a node whose data has a bounded counter, returns to its former id by itself once
-    /// the peers that it knew have shown that no edits are missing. A voter needs repairs with several other voters first.
+    /// image. It therefore writes under a fresh id, until a repair with a peer that it knew before shows that no edits
+    /// are missing. Then it returns to its former id by itself. A [voter](crate::Voters) has its vote again at that moment,
+    /// and needs repairs with several other voters first.
     ///
     /// Call this if there is no such peer and you need to spend from bounded counters, or a vote: both belong to the former
     /// id. If the store is an older copy after all, edits may be lost, also acknowledged ones.
@@ -257,6 +257,7 @@ impl<S: Data> Node<S> {
 
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
     /// caused it.
+    /// It also receives each earlier [`Event::Contested`].
     #[must_use]
     pub fn subscribe(&self) -> Subscription {
         Subscription { events: self.core.subscribe() }

@@ -2,23 +2,23 @@
 //!
 //! An image of a disk, or a virtual machine that was put back, brings back everything by which a store could tell that it is
 //! an older one. Its replica would use dots again that others have, and of two edits under one dot one is lost. So a replica
-//! whose machine was started since writes under a fresh id. After its first repair it retires the former one. Then it uses no
-//! dot twice, however far its store and that peer lag.
+//! whose machine was started since writes under a fresh id. It takes the former one again, with its vote and its rights,
+//! once the peers that it knew before have brought all they have, and no edit of that id was new. If one was, the store had
+//! been put back, and the id is given up. One such peer is enough if the others stay away for a few seconds.
 //!
-//! A vote and the rights of bounded counters belong to an id, so a replica that may have them needs its former id. It takes
-//! that id again once the peers that it knew before have brought all they have, and no edit of the id was new. If one was,
-//! the store had been put back, and the id is given up. One such peer is enough if the others stay away for a few seconds.
+//! Keeping the fresh id for good would never use a dot twice. But each restart would add a writer to all summaries, and
+//! those of 33 writers fit no datagram.
 //!
 //! A voter whose store was put back may also lack edits of others that it had acknowledged, and a quorum that counts on it
 //! would miss them. Its vote belongs to its former id, so it waits until it has had repairs with so many other voters that
 //! each majority it was part of has one of them.
 //!
-//! Two cases remain for an id that is needed. The store was put back, and no peer that it meets in time has heard of the lost
+//! Two cases remain. The store was put back, and no peer that it meets in time has heard of the lost
 //! edits. Or the image is a copy, and the original goes on where no peer sees both. `unshown.rs` says what is reported then.
 
 use core::time::Duration;
 
-use crdt_core::{DotStore, Kind, ReplicaId, Writer};
+use crdt_core::{DotStore, ReplicaId, Writer};
 
 use super::Replica;
 use crate::{Event, Now, PeerId, Steady};
@@ -30,21 +30,13 @@ const EARLIER_MAX: usize = 3;
 /// How long a replica waits for its other peers, once enough of them have confirmed its former id.
 const OTHERS_WITHIN: Duration = Duration::from_secs(3);
 
-/// What this run has found out about the former id.
+/// The wait for peers to confirm the former id.
+#[derive(Default)]
 pub(super) struct Return {
-    /// A vote or rights may belong to it.
-    is_needed: bool,
     /// It is the id of a relay. A relay has no data of its own to lose, so it waits for voters only.
     is_relay: bool,
     /// When the wait for the other peers ends.
     pub(super) due: Option<Steady>,
-}
-
-impl Return {
-    /// A store that has voted needs its id, also while somebody opens it without voters.
-    pub(super) fn new(has_voted: bool) -> Self {
-        Self { is_needed: has_voted, is_relay: false, due: None }
-    }
 }
 
 impl<S: DotStore> Replica<S> {
@@ -65,17 +57,7 @@ impl<S: DotStore> Replica<S> {
                 self.pending.meta = true;
             }
         }
-        let id = former.replica;
-        let is_voter = self.electorate().is_some_and(|all| all.everybody().any(|voter| voter == id));
-        self.back.is_needed = self.back.is_needed || is_voter || has_rights::<S>(&self.state);
-        if self.back.is_needed {
-            self.look_at_former(false, now);
-        } else if let Some(former) = self.former.take() {
-            // The table of retirements spreads with repairs. A record would take a dot, and so add an id to every summary.
-            let rows: Vec<_> = former.since.into_iter().chain([id]).map(|id| (id, self.received.last(id))).collect();
-            self.pending.meta = true;
-            self.take_retirements(rows);
-        }
+        self.look_at_former(false, now);
     }
 
     /// Takes the former id again if enough peers have confirmed it, and the others have answered or have had their time.
@@ -120,9 +102,6 @@ impl<S: DotStore> Replica<S> {
     ///
     /// It is useful for a replica without peers: the rights of its bounded counters belong to the former id, and so does
     /// its vote. Rights that it received since the restart remain with the id that it has had since then.
-    ///
-    /// A replica that is no voter, and whose data has no bounded counter, retires its former id after its first repair.
-    /// From then on this call does nothing.
     pub fn take_former_id(&mut self, now: Now) {
         if !self.disk.failed {
             self.doubt_vote(false, now);
@@ -174,18 +153,6 @@ impl<S: DotStore> Replica<S> {
     }
 }
 
-/// Whether the data has a bounded counter. Any counts: a grant to the former id may still be on its way.
-fn has_rights<S: DotStore>(store: &S) -> bool {
-    let mut kinds = Vec::new();
-    store.visit(&mut |dots, place| {
-        if !kinds.contains(&Kind::BoundedCounter) {
-            kinds.clear();
-            S::kinds_of(&store.entry(dots.first(), &place), &mut kinds);
-        }
-    });
-    kinds.contains(&Kind::BoundedCounter)
-}
-
 #[cfg(feature = "relay")]
 impl<S: DotStore> Replica<S> {
     /// Wants to write under this id, which somebody else has kept for it: a relay has one for all its documents. Whether
@@ -194,10 +161,7 @@ impl<S: DotStore> Replica<S> {
     pub(crate) fn stand_as(&mut self, id: ReplicaId) {
         let was_used = self.received.last(id) > 0 || self.roster.retired().contains_key(&id);
         let is_standing = self.former.as_ref().is_some_and(|former| former.replica == id);
-        // It needs the id even before it is one of the voters.
-        if is_standing || !was_used {
-            self.back = Return { is_needed: true, is_relay: true, due: None };
-        }
+        self.back.is_relay |= is_standing || !was_used;
         if self.writer.id() == id || is_standing || was_used {
             return;
         }

@@ -27,8 +27,8 @@ impl<S: DotStore> Replica<S> {
     /// former one is missing, was retired, or may not be safe to use:
     ///
     /// - the store was copied or restored, so its marker does not match;
-    /// - the machine was restarted, perhaps from an older image of its disk. If a vote or rights may belong to the former
-    ///   id, the replica takes it back once peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
+    /// - the machine was restarted, perhaps from an older image of its disk. The replica takes its former id back
+    ///   once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
     /// - the store was not closed cleanly, in [lease](Durability::Lease) mode.
     ///
     /// `seed` determines random waiting times and the random choice of peers.
@@ -112,7 +112,7 @@ impl<S: DotStore> Replica<S> {
             instance,
             writer,
             former,
-            back: super::former::Return::new(config.voters.is_none() && loaded.slot.is_some()),
+            back: super::former::Return::default(),
             earlier: Vec::new(),
             clock,
             state,

@@ -149,6 +149,13 @@ impl<S: DotStore> Replica<S> {
     /// The same for all that a record names. What it was made on, and what it retires, may be the only sign of dots
     /// that were made here before the store was put back, and whose own record nobody has any more.
     pub(super) fn check_named(&mut self, record: &Record<S>, now: Now) {
+        #[cfg(not(crdt_small))]
+        if self.unshown.is_pending() {
+            self.check_unshown(&record.after);
+            if let Payload::Edit(delta) = &record.payload {
+                self.check_unshown(delta.retired());
+            }
+        }
         self.check_used(record.own.replica, record.own.last, now);
         self.check_identity(&record.after, now);
         match &record.payload {

@@ -186,15 +186,13 @@ impl<S: Enrolled> Oracle<S> {
 
     /// It goes on under the identity it had before its machine was started, and has retired those of the time between. If
     /// edits of that one are missing there, its disk had been put back, and the peer that it asked had not heard of them
-    /// either. Only a voter is excused for that: simulated data has no rights, so nobody else needs its former identity.
-    pub(super) fn resumed(&mut self, node: usize, replica: &Replica<S>) -> Result<(), Violation> {
-        let (id, received) = (replica.id(), replica.received());
-        let is_voter = replica.config().voters.as_ref().is_some_and(|voters| voters.contains(id));
+    /// either.
+    pub(super) fn resumed(&mut self, node: usize, id: ReplicaId, received: &DotSet) -> Result<(), Violation> {
         self.renamed(node, id);
         let new = received.difference(&self.nodes[node].received);
         let retirements: DotSet = new.iter().filter(|dot| dot.replica() == id).collect();
         let next = Dot::new(id, received.last(id) + 1);
-        self.rewound |= is_voter && retirements.iter().chain(next).any(|dot| self.names.contains_key(&dot));
+        self.rewound |= retirements.iter().chain(next).any(|dot| self.names.contains_key(&dot));
         self.edited_roster(node, &retirements)
     }
 

@@ -286,7 +286,7 @@ impl<S: Enrolled> World<S> {
         let Some(replica) = place.replica.as_ref().filter(|replica| replica.id() != place.id) else { return Ok(()) };
         place.id = replica.id();
         self.tally.former_ids += 1;
-        self.oracle.resumed(node, replica)
+        self.oracle.resumed(node, place.id, replica.received())
     }
 
     fn poll<R>(&mut self, node: usize, poll: impl FnOnce(&mut Replica<S>) -> Option<R>) -> Option<R> {

@@ -55,13 +55,12 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// computer's memory: on Linux in `/dev/shm`, or in the folder that the variable `CRDT_SYNC_MEMOS` names, which must not be
 /// put back with the store. A volume that was put back in place is then found out in the same way. That memo is missing
 /// after a restart of the computer, in a new container, on another device, and on other systems. Then, and after a jump of
-/// the wall clock, the replica takes a fresh id. If it is a voter, or its data has a bounded counter, it returns to its
-/// former id once peers have confirmed that no edit is missing; see
+/// the wall clock, the replica writes under a fresh id until peers have confirmed that no edit is missing; see
 /// [`Replica::take_former_id`](crate::Replica::take_former_id).
 ///
 /// **What nobody can notice in time.** A replica reuses the identifiers of edits that a snapshot lacks
 ///
-/// - if it returns to its former id, and the peers that confirm have not heard of these edits either;
+/// - if the peers that confirm have not heard of these edits either;
 /// - if a virtual machine is put back with its memory, and the store was open or the wall clock is still behind;
 /// - if another computer made these edits, and the volume is put back to the very state in which this computer left it.
 ///

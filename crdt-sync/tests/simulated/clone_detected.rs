@@ -41,8 +41,8 @@ fn a_rewind_that_nothing_shows_is_found_out_by_the_first_dot_that_comes_back() {
 }
 
 #[test]
-fn after_a_start_of_the_machine_a_voter_takes_its_id_again_once_a_peer_has_shown_that_nothing_is_missing() {
-    let mut world = met(Profile { machines_stop: true, voters: 2, ..Profile::calm(2) }, 9);
+fn after_a_start_of_the_machine_a_replica_takes_its_id_again_once_a_peer_has_shown_that_nothing_is_missing() {
+    let mut world = met(Profile { machines_stop: true, ..Profile::calm(2) }, 9);
     let id = at(&world, 0).id();
     play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Crash(0, 0), Step::Restart(0)]);
     assert_ne!(at(&world, 0).id(), id);
@@ -99,11 +99,20 @@ fn put_back_and_cut_off_from(other: usize) -> World<Household> {
 }
 
 #[test]
-fn a_machine_that_was_put_back_loses_nothing_whichever_peer_it_meets_first() {
-    for other in [1, 2] {
-        let world = put_back_and_cut_off_from(other);
-        assert_eq!([0, 1, 2].map(|node| tags(&world, node)), [[1, 10, 11]; 3]);
-    }
+fn a_machine_that_was_put_back_and_meets_the_peer_that_knows_more_loses_nothing() {
+    let world = put_back_and_cut_off_from(2);
+    assert_eq!([0, 1, 2].map(|node| tags(&world, node)), [[1, 10, 11]; 3]);
+    assert_eq!(world.tally().tainted, 0, "no dot was made twice");
+}
+
+/// Neither of the two can know of the edit that replica 1 has, so its dot is used again.
+#[test]
+fn a_machine_that_was_put_back_and_meets_only_the_peer_that_knows_less_keeps_its_offline_edits_and_the_clash_is_told() {
+    let world = put_back_and_cut_off_from(1);
+    assert!(tags(&world, 0).ends_with(&[10, 11]), "{:?}", tags(&world, 0));
+    assert_eq!([tags(&world, 1), tags(&world, 2)], [tags(&world, 0), tags(&world, 0)]);
+    let violations = [0, 1, 2].map(|node| at(&world, node).stats().violations.total());
+    assert_ne!(violations, [0; 3], "nobody was told");
 }
 
 /// Nothing of the id is new to the copy, and still it is not its own.

@@ -56,20 +56,17 @@ fn meetings_that_an_image_remembers_give_no_vote() {
 }
 
 /// Three replicas that know each other. Replica 0 has made its first edit.
-fn acquainted(has_rights: bool) -> Net {
+fn acquainted() -> Net {
     let mut net = Net::new(3);
     [(0, 1), (0, 2), (1, 2)].into_iter().for_each(|(a, b)| net.link(a, b));
     put(&mut net, 0, "before");
-    if has_rights {
-        net.edit(0, |shop| shop.seats().at("front").mint(5).unwrap());
-    }
     net.pass(15_000);
     net
 }
 
 /// Replica 0 is put back to an image. Replica 1 has an edit that the image lacks, and replica 2 has not heard of it.
-fn put_back(has_rights: bool) -> Net {
-    let mut net = acquainted(has_rights);
+fn put_back() -> Net {
+    let mut net = acquainted();
     let image = net.replicas[0].1.clone();
     net.cut(0, 2);
     net.cut(1, 2);
@@ -85,22 +82,23 @@ fn assert_all_have(net: &Net, tags: &[&str]) {
     assert!(tags.iter().all(|tag| net.replicas[0].0.state().tags().contains(*tag)));
 }
 
-/// It took its former id back after the first repair, and used the dot of "since" again.
+/// Neither of the two can know of "since", so its dot is used again.
 #[test]
-fn a_restored_store_loses_no_edit_although_its_first_peer_lags_too() {
-    let mut net = put_back(false);
+fn a_restored_store_whose_only_peer_lags_too_reports_the_clash_later() {
+    let mut net = put_back();
     net.link(0, 2);
     net.pass(60_000);
     put(&mut net, 0, "after");
     net.pass(100);
     net.link(0, 1);
     net.pass(30_000);
-    assert_all_have(&net, &["before", "since", "after"]);
+    assert!(net.events[0].iter().any(|event| matches!(event, Event::IdentityLost { .. })));
 }
 
+/// It took its former id back after the first repair, and used the dot of "since" again.
 #[test]
-fn a_store_with_rights_waits_a_moment_for_the_peer_that_knows_more() {
-    let mut net = put_back(true);
+fn a_restarted_store_waits_a_moment_for_the_peer_that_knows_more() {
+    let mut net = put_back();
     net.link(0, 2);
     net.pass(2_000);
     put(&mut net, 0, "after");
@@ -111,36 +109,12 @@ fn a_store_with_rights_waits_a_moment_for_the_peer_that_knows_more() {
 }
 
 #[test]
-fn a_store_with_rights_takes_its_id_back_when_all_peers_have_answered_or_after_a_wait() {
+fn a_restarted_store_takes_its_id_back_when_all_peers_have_answered_or_after_a_wait() {
     for (peers, ms) in [(&[1, 2][..], 100), (&[1], 3_100)] {
-        let mut net = acquainted(true);
+        let mut net = acquainted();
         net.reboot(0, net.replicas[0].1.clone(), 70);
         peers.iter().for_each(|peer| net.link(0, *peer));
         net.pass(ms);
         assert_eq!(net.replicas[0].0.id(), id(0));
-    }
-}
-
-/// Replica 2 has no link to the restarted one any more. It counts the old id, and tells replica 1 of it.
-#[test]
-fn ids_from_before_a_restart_hold_back_nothing_and_cost_no_dot() {
-    let mut net = acquainted(false);
-    let before = net.replicas[0].0.received().clone();
-    for fresh in 70..75 {
-        net.reboot(0, net.replicas[0].1.clone(), fresh);
-        net.link(0, 1);
-        net.pass(30_000);
-    }
-    assert_eq!(net.replicas[0].0.received(), &before);
-    // Nobody else hears from this id that it has its last edit.
-    put(&mut net, 0, "last");
-    net.pass(10);
-    net.reboot(0, net.replicas[0].1.clone(), 75);
-    net.link(0, 1);
-    put(&mut net, 1, "after");
-    net.pass(90_000);
-    for (replica, _) in &net.replicas {
-        assert_eq!((replica.stable(), replica.active().count()), (replica.received(), 2));
-        assert_eq!(replica.retired().count(), 6);
     }
 }

@@ -1,7 +1,7 @@
 //! Stores that were put back although nothing on their machine shows it, and that are edited before a peer is met.
 
-use crdt_core::{Causal, Delta, Merge};
-use crdt_sync::{Event, LinkKind, PeerId};
+use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
+use crdt_sync::{Event, LinkKind, Message, Own, Payload, PeerId, Record};
 
 use crate::asking::{id, put};
 use crate::net::{Net, Shop};
@@ -85,6 +85,20 @@ fn no_edit_is_pushed_before_the_peer_has_said_what_it_has() {
     net.pass(110);
     put(&mut net, 0, "a");
     net.pass(1_000);
+    assert_eq!(handed_back(&net), ["a"]);
+}
+
+/// The removal took "a" out before the peer's summary came, so the event lacked it.
+#[test]
+fn a_removal_that_overtakes_the_summary_reveals_it_too() {
+    let mut net = put_back(true);
+    put_offline(&mut net, &["a"]);
+    let mut stranger = net.stranger(0, 90);
+    let own = Own { replica: ReplicaId::from_u128(90), first: 1, last: 1 };
+    let delta = Delta::retiring(own.to_dot_set(), Dot::new(id(0), 2).into_iter().collect());
+    let (after, time) = (DotSet::new(), Timestamp::new(net.now().wall.0, 0));
+    let record = Record { own, after, time, payload: Payload::Edit(delta), extensions: Vec::new() };
+    net.say(&mut stranger, Message::Push(vec![record.into()]));
     assert_eq!(handed_back(&net), ["a"]);
 }
 

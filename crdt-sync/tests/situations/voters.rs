@@ -252,8 +252,6 @@ fn a_voter_that_is_put_back_to_before_a_change_must_hear_the_new_voters() {
 fn a_server_whose_store_is_in_doubt_does_not_become_the_only_voter() {
     for operator in [0, 3] {
         let mut scene = three(None);
-        // Without rights it would go on under a fresh id, which is in no doubt.
-        scene.net.edit(3, |shop| shop.seats().at("front").mint(1).unwrap());
         scene.hops(300);
         scene.crash(3);
         scene.net.reboot(3, scene.net.replicas[3].1.clone(), 77);

@@ -113,7 +113,7 @@ impl<S: Data> Core<S> {
             }
             _ => {}
         }
-        if matches!(event, Event::RolledBack { .. }) && machine.subscribers.is_empty() {
+        if matches!(event, Event::RolledBack { .. } | Event::Contested { .. }) && machine.subscribers.is_empty() {
             machine.opening.push(event.clone());
         }
         machine.subscribers.retain(|subscriber| match subscriber.upgrade() {

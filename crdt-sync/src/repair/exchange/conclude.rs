@@ -141,7 +141,7 @@ impl<S: DotStore> Exchange<S> {
         let since = received_of(view).difference(&self.told.received).difference(&theirs.received);
         let since_ahead = state.seen().difference(&self.told.seen).difference(&theirs.seen).difference(&since);
         // A set of live dots can be sent in parts.
-        if !view.can_list(&retired, &[]) {
+        if !view.can_list(&retired, &[&since, &since_ahead, &frontier]) {
             self.told = Arc::new(Told::now(view));
             return match self.tell(&theirs, Plan::LiveSet, None, work) {
                 Ok((_, sketched)) => {

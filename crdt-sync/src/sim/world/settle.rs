@@ -142,10 +142,6 @@ impl<S: Enrolled> World<S> {
 
     /// At rest a repair finds nothing to do, whoever opens it.
     fn check_rest(&mut self) -> Result<(), Violation> {
-        let retired = |world: &Self| -> usize {
-            world.nodes.iter().filter_map(|node| Some(node.replica.as_ref()?.retired().count())).sum()
-        };
-        let retired_before = retired(self);
         self.run(REST_MS)?;
         let up: Vec<usize> = (0..self.links.len()).filter(|link| self.links[*link].is_up()).collect();
         if up.is_empty() || self.oracle.tainted {
@@ -160,10 +156,6 @@ impl<S: Enrolled> World<S> {
         let start = self.now;
         loop {
             self.run(LOOK_EVERY_MS)?;
-            // A restarted replica may have its first repair only now. It retires its former id then, so there is no rest.
-            if retired(self) != retired_before {
-                return Ok(());
-            }
             let (same_now, others_now) = self.repairs_so_far();
             Check::Same.holds(others == others_now, || {
                 format!("all have received the same, and repairs found something to do: {others:?}, now {others_now:?}")

@@ -2,7 +2,7 @@
 //!
 //! A volume that is put back to a snapshot brings the store and its marker back together, so nothing on the volume shows
 //! it. The memo lies in the computer's memory instead. A replica keeps its id only if the memo vouches for its store.
-//! Without a memo, as after a restart of the computer or in a new container, it takes a fresh id (`replica/former.rs`).
+//! Without a memo, as after a restart of the computer or in a new container, it asks its peers first (`replica/former.rs`).
 //! So a memo that can't be written is no error.
 //!
 //! A memo is the target of a symbolic link in `/dev/shm`. A link is replaced in one step, and needs neither an open file nor
