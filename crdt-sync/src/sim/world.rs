@@ -308,10 +308,10 @@ impl<S: Enrolled> World<S> {
         Check::Rest.holds(place.wakes.1 < WAKES_MAX, || format!("replica {node} wants to be woken again and again"))?;
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let before = replica.received().clone();
+        let (me, before) = (replica.id(), replica.received().clone());
         replica.handle_timeout(now);
         // A home retires ids that vanished, by itself.
-        let (me, new) = (replica.id(), replica.received().difference(&before));
+        let new = replica.received().difference(&before);
         let own: DotSet = new.iter().filter(|dot| dot.replica() == me).collect();
         if !own.is_empty() {
             self.tally.retired_vanished += 1;
