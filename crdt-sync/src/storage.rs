@@ -183,9 +183,9 @@ pub struct Meta {
     /// Ids lent to browser tabs: with the counter of the last dot if the id was returned, with `None` while a tab may
     /// write under it.
     pub lent: Vec<(ReplicaId, Option<u64>)>,
-    /// The first of the edits that were made here and not sent to anybody yet; see
+    /// For each id, the first of the edits that were made here and not sent to anybody yet; see
     /// [`Event::Contested`](crate::Event::Contested).
-    pub unshown: Option<Dot>,
+    pub unshown: DotSet,
 }
 
 /// An id that a replica used before its computer was restarted. If the store is an older copy, the id may have been used

@@ -120,7 +120,7 @@ impl Stored {
             stable: DotSet::new(),
             former: None,
             lent: Vec::new(),
-            unshown: None,
+            unshown: Default::default(),
         };
         let loaded = Loaded {
             frontier: frontier.collect(),

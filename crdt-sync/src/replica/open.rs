@@ -40,12 +40,13 @@ impl<S: DotStore> Replica<S> {
         let store_seed = draw.next();
         let state = loaded.state::<S>(store_seed)?;
         let stored = Stored::load(&loaded.rows, &state);
-        let replica = Self::open_on(state, loaded, config, fresh, (seed, draw, store_seed), now)?;
+        let replica = Self::open_on((state, true), loaded, config, fresh, (seed, draw, store_seed), now)?;
         Ok(Self { stored, ..replica })
     }
 
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
-    /// `loaded.rows` and `loaded.seen` are ignored.
+    /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
+    /// unnoticed, so it never reports `Event::Contested`.
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
@@ -62,11 +63,12 @@ impl<S: DotStore> Replica<S> {
         }
         let mut draw = Draw::new(seed);
         let store_seed = draw.next();
-        Self::open_on(state, loaded, config, fresh, (seed, draw, store_seed), now)
+        Self::open_on((state, false), loaded, config, fresh, (seed, draw, store_seed), now)
     }
 
+    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers have no stores of rows"))]
     fn open_on(
-        state: Causal<S>,
+        (state, has_rows): (Causal<S>, bool),
         loaded: Loaded,
         mut config: Config,
         fresh: ReplicaId,
@@ -108,7 +110,7 @@ impl<S: DotStore> Replica<S> {
         let unshown = meta.as_ref().filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
         let mut replica = Self {
             #[cfg(not(crdt_small))]
-            unshown: unshown.map(|meta| super::unshown::Unshown::open(meta, &writer)).unwrap_or_default(),
+            unshown: if has_rows { super::unshown::Unshown::open(unshown, &writer) } else { Default::default() },
             instance,
             writer,
             former,
@@ -222,7 +224,7 @@ impl<S: DotStore> Replica<S> {
             #[cfg(not(crdt_small))]
             unshown: self.first_unshown(),
             #[cfg(crdt_small)]
-            unshown: None,
+            unshown: DotSet::new(),
         }
     }
 }

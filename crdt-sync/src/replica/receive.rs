@@ -195,7 +195,8 @@ impl<S: DotStore> Replica<S> {
             }
             if record.own.is_within(&self.received) {
                 self.stats.records_repeated += 1;
-                if cfg!(not(crdt_small)) && writer == self.writer.id() && self.log.contradicts(&record) {
+                #[cfg(not(crdt_small))]
+                if self.unshown.is_on && writer == self.writer.id() && self.log.contradicts(&record) {
                     self.identity_lost(Some(record.own.last_dot()), now);
                 }
                 self.compare_repeated(&record, &mut news);

@@ -25,17 +25,23 @@ use crate::{Event, LinkKind, Message, Meta, Own, PeerId, Record};
 /// Which own edits have not left this replica, and which records it compares with those of its peers.
 #[derive(Default)]
 pub(super) struct Unshown {
-    /// Nobody was shown this dot or a later one of its writer. It may not be made yet.
-    first: Option<Dot>,
+    /// Off for a store that keeps the state in its own form, as those of browsers do. Their build leaves this code out.
+    pub(super) is_on: bool,
+    /// One dot for each id of this replica. Nobody was shown that dot or a later one of its id. It may not be made yet.
+    firsts: DotSet,
     /// Dots that a store which was put back would have made twice.
     probes: DotSet,
 }
 
 impl Unshown {
-    /// For a replica that opens this store, and goes on with this writer.
-    pub(super) fn open(meta: &Meta, writer: &Writer) -> Self {
-        let next = Dot::new(meta.replica, writer.last() + 1).filter(|_| writer.id() == meta.replica);
-        Self { first: meta.unshown.or(next), probes: meta.unshown.into_iter().chain(next).collect() }
+    /// For a replica that goes on with this writer. `meta` is that of its store, if that tells what was shown.
+    pub(super) fn open(meta: Option<&Meta>, writer: &Writer) -> Self {
+        let mut firsts = meta.map(|meta| meta.unshown.clone()).unwrap_or_default();
+        let is_resumed = meta.is_some_and(|meta| meta.replica == writer.id());
+        let next = Dot::new(writer.id(), writer.last() + 1).filter(|_| is_resumed);
+        let probes = firsts.iter().chain(next).collect();
+        firsts.extend(next.filter(|_| firsts.last(writer.id()) == 0));
+        Self { is_on: true, firsts, probes }
     }
 
     /// The replica goes on with a writer that it had before.
@@ -44,35 +50,36 @@ impl Unshown {
     }
 
     pub(super) fn is_pending(&self) -> bool {
-        self.first.is_some()
+        !self.firsts.is_empty()
     }
 
     fn covers(&self, own: Own) -> bool {
-        self.first.is_some_and(|first| first.replica() == own.replica && first.counter() <= own.last)
+        (1..=own.last).contains(&self.firsts.last(own.replica))
     }
 }
 
 impl<S: DotStore> Replica<S> {
-    /// The first edit that was made and not shown. The store keeps it.
-    pub(super) fn first_unshown(&self) -> Option<Dot> {
-        self.unshown.first.filter(|first| self.received.contains(*first))
+    /// The first edit of each id that was made and not shown. The store keeps them.
+    pub(super) fn first_unshown(&self) -> DotSet {
+        self.unshown.firsts.intersection(&self.received)
     }
 
     /// A record of own edits was closed.
     pub(super) fn note_unshown(&mut self, own: Own) {
-        if self.has_disk() && self.first_unshown().is_none() && !self.peers.values().any(Peer::is_open) {
-            self.unshown.first = Dot::new(own.replica, own.first);
+        let is_alone = !self.peers.values().any(Peer::is_open);
+        if self.unshown.is_on && self.has_disk() && is_alone && self.unshown.firsts.last(own.replica) == 0 {
+            self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
-        self.pending.meta |= self.unshown.first.is_some_and(|first| own.to_dot_set().contains(first));
+        self.pending.meta |= (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica));
     }
 
     /// From now on others may have all edits. The store says so before any frame shows one.
     pub(super) fn show(&mut self) {
-        if self.first_unshown().is_some() {
+        if !self.first_unshown().is_empty() {
             (self.pending.meta, self.disk.is_awaited) = (true, true);
             self.disk.lease.1 = self.next_ticket();
         }
-        self.unshown.first = None;
+        self.unshown.firsts = DotSet::new();
     }
 
     /// Leaves out the records that this peer may not be shown yet.
@@ -90,21 +97,25 @@ impl<S: DotStore> Replica<S> {
 
     /// Somebody has these dots. Call this before any of its data is merged.
     pub(super) fn check_unshown(&mut self, theirs: &DotSet) {
-        let Some(first) = self.unshown.first.filter(|_| !faulty!(self.config, UnshownUnchecked)) else { return };
-        let id = first.replica();
-        let (theirs, mine) = (theirs.last(id), self.received.last(id));
-        if theirs < first.counter() {
+        if faulty!(self.config, UnshownUnchecked) {
             return;
         }
-        if mine >= first.counter() {
-            let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
-            let entries = self.state.restrict(&dots).encode();
-            self.events.push_back(Event::Contested { dots, entries });
-            self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
-        }
-        self.show();
-        if theirs <= mine {
-            self.unshown.first = Dot::new(id, mine + 1);
+        for first in self.unshown.firsts.clone().iter() {
+            let id = first.replica();
+            let (theirs, mine) = (theirs.last(id), self.received.last(id));
+            if theirs < first.counter() {
+                continue;
+            }
+            if mine >= first.counter() {
+                let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
+                let entries = self.state.restrict(&dots).encode();
+                self.events.push_back(Event::Contested { dots, entries });
+                self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
+            }
+            let others = self.unshown.firsts.difference(&[first].into_iter().collect());
+            self.show();
+            self.unshown.firsts = others;
+            self.unshown.firsts.extend(Dot::new(id, mine + 1).filter(|_| theirs <= mine));
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! meta := 3 · scope (16) · replica (16) · last · time_hi · marker (8 each) · clean (1) · former · acked · stable · lent
-//!       | 4 · the same · unshown: replica · counter (8)
+//!       | 4 · the same · unshown: set
 //! former := count, 0 or 1 (4) · (replica · last (8) · three times count (4) · replica*: witnesses, since, met)*
 //! acked := count (4) · (replica · set)*
 //! lent  := count (4) · (replica · given back? (1) · counter (8), 0 if not)*
@@ -10,7 +10,7 @@
 //! ```
 //! Integers are little-endian and of fixed width: this never travels, and it is small.
 
-use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
+use crdt_core::{Canonical as _, DotSet, ReplicaId};
 
 use super::{FormerId, Meta, StorageFault};
 use crate::ScopeId;
@@ -22,7 +22,7 @@ impl Meta {
     /// Its bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![if self.unshown.is_some() { WITH_UNSHOWN } else { VERSION }];
+        let mut out = vec![if self.unshown.is_empty() { VERSION } else { WITH_UNSHOWN }];
         out.extend(self.scope.to_bytes());
         out.extend(self.replica.to_bytes());
         for number in [self.last, self.time_hi, self.marker] {
@@ -50,9 +50,8 @@ impl Meta {
             out.push(u8::from(last.is_some()));
             out.extend(last.unwrap_or(0).to_le_bytes());
         }
-        if let Some(dot) = self.unshown {
-            out.extend(dot.replica().to_bytes());
-            out.extend(dot.counter().to_le_bytes());
+        if !self.unshown.is_empty() {
+            put_set(&mut out, &self.unshown);
         }
         out
     }
@@ -83,8 +82,12 @@ impl Meta {
                 let (replica, back, last) = (from.replica("lent")?, from.take("lent")? == [1], from.number("lent")?);
                 Ok((replica, back.then_some(last)))
             })?,
-            unshown: (version == WITH_UNSHOWN).then(|| from.dot("unshown")).transpose()?,
+            unshown: if version == WITH_UNSHOWN { from.set("unshown")? } else { DotSet::new() },
         };
+        // Its dots are walked one by one.
+        if meta.unshown.runs().any(|(_, first, last)| first != last) {
+            return Err(broken("unshown"));
+        }
         if from.rest.is_empty() { Ok(meta) } else { Err(broken("end")) }
     }
 }
@@ -120,10 +123,6 @@ impl Reader<'_> {
 
     fn number(&mut self, field: &str) -> Result<u64, StorageFault> {
         self.take(field).map(u64::from_le_bytes)
-    }
-
-    fn dot(&mut self, field: &str) -> Result<Dot, StorageFault> {
-        Dot::new(self.replica(field)?, self.number(field)?).ok_or_else(|| broken(field))
     }
 
     fn count(&mut self, field: &str, size: usize) -> Result<usize, StorageFault> {
@@ -179,13 +178,13 @@ mod tests {
             stable: dots,
             former: Some(FormerId { replica: b, last: 3, witnesses: vec![a], since: vec![a, b], met: vec![b] }),
             lent: vec![(a, None), (b, Some(2))],
-            unshown: Dot::new(a, 8),
+            unshown: crdt_core::Dot::new(a, 8).into_iter().collect(),
         }
     }
 
     #[test]
     fn the_identity_survives_its_bytes() {
-        for meta in [sample(), Meta { unshown: None, ..sample() }] {
+        for meta in [sample(), Meta { unshown: DotSet::new(), ..sample() }] {
             assert_eq!(Meta::decode(&meta.encode()).unwrap(), meta);
         }
     }

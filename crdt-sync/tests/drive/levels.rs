@@ -38,7 +38,7 @@ pub(super) fn voter_of<S: Data>(number: u128) -> Node<S> {
         stable: DotSet::new(),
         former: None,
         lent: Vec::new(),
-        unshown: None,
+        unshown: Default::default(),
     };
     store.commit(&[Batch { meta: Some(meta), ..Batch::default() }]).unwrap();
     Node::open(store, config).unwrap()

@@ -76,6 +76,25 @@ fn a_store_remembers_which_edits_it_has_not_shown() {
     }
 }
 
+/// Only the edits of the former id were watched, so the clash under the fresh one was not reported.
+#[test]
+fn unshown_edits_of_two_ids_are_both_watched() {
+    let mut net = Net::new(2);
+    put_offline(&mut net, &["old"]);
+    net.reboot(0, net.replicas[0].1.clone(), 70);
+    let image = net.replicas[0].1.clone();
+    put_offline(&mut net, &["lost"]);
+    net.link(0, 1);
+    net.pass(1_000);
+    net.cut(0, 1);
+    net.replicas[0].1 = image;
+    net.restart(0, 71);
+    put_offline(&mut net, &["new"]);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(handed_back(&net), ["new", "old"]);
+}
+
 /// The peer has introduced itself, and its summary is still on its way.
 #[test]
 fn no_edit_is_pushed_before_the_peer_has_said_what_it_has() {

@@ -52,7 +52,7 @@ fn written(marker: &Path, closed: bool) -> (Vec<u8>, Loaded) {
         stable: crdt_core::DotSet::new(),
         former: None,
         lent: Vec::new(),
-        unshown: None,
+        unshown: Default::default(),
     };
     store.commit(&[Batch { meta: Some(meta), ..Batch::default() }]).unwrap();
     let all: Vec<Batch> = (1..=ENTRIES).map(batch).collect();

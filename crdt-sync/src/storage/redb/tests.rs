@@ -25,7 +25,7 @@ fn meta(marker: u64) -> Meta {
         stable: DotSet::new(),
         former: None,
         lent: Vec::new(),
-        unshown: None,
+        unshown: Default::default(),
     }
 }
 
