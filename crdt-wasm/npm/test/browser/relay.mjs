@@ -1,11 +1,20 @@
 // The native relay, built from the workspace, that can be killed and started again at the same address.
 import { execFileSync, spawn } from "node:child_process";
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { until } from "../help.mjs";
+
+/** Whether a thread of a process is not stopped. Only Linux tells. */
+function runs(pid) {
+  try {
+    return readdirSync(`/proc/${pid}/task`).some((thread) => !/\) [TZ] /.test(readFileSync(`/proc/${pid}/task/${thread}/stat`, "utf8")));
+  } catch {
+    return false;
+  }
+}
 
 const workspace = new URL("../../../../", import.meta.url).pathname;
 
@@ -32,7 +41,11 @@ async function makeRelay(settings = "") {
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
     configure: (lines) => appendFileSync(config, lines),
     /** It stands still, and its connections stay open. */
-    pause: () => running.kill("SIGSTOP"),
+    pause() {
+      running.kill("SIGSTOP");
+      // The signal stops one thread first. On a busy machine, the others could still pass a message on.
+      for (const end = Date.now() + 2_000; runs(running.pid) && Date.now() < end; );
+    },
     resume: () => running.kill("SIGCONT"),
     async start() {
       running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"] });
