@@ -3,6 +3,8 @@
 //! The standard one has a fold, a search and a size hint of its own, each made anew for each caller and each level. Sets of dots
 //! nest three deep and are walked everywhere, so that was a fifth of all generated code: time to build, and bytes for browsers.
 
+use alloc::vec::Vec;
+
 /// What every item of an outer iterator leads to, one after the other.
 #[derive(Clone)]
 pub struct Through<O, I, F> {
@@ -30,6 +32,19 @@ pub trait Nested: Iterator + Sized {
     /// As [`flat_map`](Iterator::flat_map).
     fn through<I: IntoIterator, F: FnMut(Self::Item) -> I>(self, lead: F) -> Through<Self, I::IntoIter, F> {
         Through { outer: self, inner: None, lead }
+    }
+
+    /// As [`collect`](Iterator::collect). A page gets a plain loop, which takes less code.
+    #[inline]
+    fn into_vec(self) -> Vec<Self::Item> {
+        if cfg!(not(crdt_small)) {
+            return self.collect();
+        }
+        let mut all = Vec::new();
+        for item in self {
+            all.push(item);
+        }
+        all
     }
 }
 

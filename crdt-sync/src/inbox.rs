@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crdt_core::small::Nested as _;
 use crdt_core::small::{BTreeMap, BTreeSet};
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
@@ -156,7 +157,7 @@ impl<S: DotStore> Inbox<S> {
 
     /// Drops what a repair has brought in the meantime.
     pub(crate) fn drop_received(&mut self, received: &DotSet) {
-        let here: Vec<Own> = self.parked.keys().filter(|own| own.is_within(received)).copied().collect();
+        let here: Vec<Own> = self.parked.keys().filter(|own| own.is_within(received)).copied().into_vec();
         for own in here {
             self.take(own);
         }

@@ -35,6 +35,7 @@ pub use frontier::join_frontiers;
 use core::time::Duration;
 use std::sync::Arc;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
 
 use crate::few::Few;
@@ -558,7 +559,7 @@ impl<S: DotStore> Repairs<S> {
     pub fn timeout(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
         let idle = |exchange: &Exchange<S>| view.now.steady >= exchange.deadline();
         let late: Vec<PeerId> =
-            self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).collect();
+            self.open.iter().filter(|(_, exchange)| idle(exchange)).map(|(peer, _)| *peer).into_vec();
         for peer in late {
             if let Some(exchange) = self.open.remove(&peer) {
                 self.settle(peer, exchange, Step::Cancels(CancelReason::Idle), view, out);

@@ -1,5 +1,6 @@
 //! What comes out: frames, rows, changes and events, in one buffer.
 
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{DotSet, ReplicaId};
 use crdt_sync::{Event, LinkKind, Outcome, PeerId, RepairTier};
 
@@ -173,7 +174,7 @@ impl Doc {
 
     pub(crate) fn inspect(&self, out: &mut Out) {
         write_runs(self.replica.received(), out);
-        let active: Vec<_> = self.replica.active().collect();
+        let active: Vec<_> = self.replica.active().into_vec();
         out.u32(active.len());
         for (replica, known) in active {
             out.id(replica);

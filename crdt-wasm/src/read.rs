@@ -1,5 +1,6 @@
 //! What is at a place: as an answer to JavaScript, and as a reader sees it for changes.
 
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::types::record::{Name as Named, Nodes};
 use crdt_sync::crdt_core::{
     Document, DocumentItem, DocumentList, DocumentMap, Kind, Node, Observed, Path, ReplicaId, Step, Value,
@@ -133,7 +134,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::OrSet(set)) => items(set.iter(), out),
             Self::Leaf(Node::RwSet(set)) => items(set.iter(), out),
             Self::Leaf(Node::LwwMap(map)) => {
-                let entries: Vec<_> = map.iter().collect();
+                let entries: Vec<_> = map.iter().into_vec();
                 out.u32(entries.len());
                 for (key, value) in entries {
                     out.value(key);
@@ -205,9 +206,9 @@ fn present(item: &Value, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) 
 
 /// Texts in one run, as that is how JavaScript reads many of them soonest.
 fn items<'v>(items: impl Iterator<Item = &'v Value>, out: &mut Out) {
-    let items: Vec<&Value> = items.collect();
+    let items: Vec<&Value> = items.into_vec();
     let texts: Vec<&str> =
-        items.iter().filter_map(|item| if let Value::Text(text) = item { Some(&**text) } else { None }).collect();
+        items.iter().filter_map(|item| if let Value::Text(text) = item { Some(&**text) } else { None }).into_vec();
     let all_texts = texts.len() == items.len();
     out.u8(u8::from(all_texts));
     out.u32(items.len());

@@ -4,6 +4,7 @@
 //! an edit of the replica. Here only the first write of a batch can be refused, so the window never cuts one in half.
 
 use crdt_sync::crdt_core::DotSet;
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::{Ack, Call, Outcome};
 
 use crate::replica::Doc;
@@ -46,7 +47,7 @@ impl Doc {
             return others.map(|(_, known)| lacking(known)).max().unwrap_or(0);
         };
         // What linked voters have said counts, too: the store remembers that over a restart.
-        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(has)).collect();
+        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(has)).into_vec();
         each.extend(self.replica.votes().then_some(0));
         let holds_for_most = |most: &u64| each.iter().filter(|one| *one <= most).count() >= voters.majority();
         each.iter().copied().filter(holds_for_most).fold(lacking(&window.confirmed), u64::min)

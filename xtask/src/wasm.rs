@@ -23,7 +23,7 @@ pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 const PAYLOAD_BYTES_MAX: u64 = 202_000;
 
 /// The same for the slim entry: the file `crdt.wasm` and the glue.
-const FILE_BYTES_MAX: u64 = 237_000;
+const FILE_BYTES_MAX: u64 = 236_000;
 
 /// `crdt-wasm/SIZE.md` says what each of these saves.
 const COMPILER: [&str; 4] = [

@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use super::Replica;
@@ -123,7 +124,7 @@ impl<S: DotStore> Replica<S> {
     /// Tells peers whose time is over that it is.
     pub(super) fn answer_late(&mut self, now: Now) {
         let late = self.calls.asked.iter().filter(|(_, asked)| asked.by <= now.steady);
-        let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).collect();
+        let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).into_vec();
         for (from, call) in late {
             self.calls.asked.remove(&(from, call));
             self.send(

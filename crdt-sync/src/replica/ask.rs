@@ -7,6 +7,7 @@
 //! ```
 //! Questions and answers name a few dots each. Edits themselves take the same way as always: by push and repair.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
@@ -169,7 +170,7 @@ impl<S: DotStore> Replica<S> {
         for waiting in self.calls.waiting.values_mut() {
             waiting.told.retain(|told, helped| *helped || *told != link);
         }
-        let calls: Vec<Call> = self.calls.waiting.iter().map(|(call, _)| *call).collect();
+        let calls: Vec<Call> = self.calls.waiting.iter().map(|(call, _)| *call).into_vec();
         calls.into_iter().for_each(|call| self.ask_others(call, now));
     }
 
@@ -177,7 +178,7 @@ impl<S: DotStore> Replica<S> {
     /// any longer; when the voter comes back, it says so again.
     pub(super) fn forget_asked(&mut self, peer: PeerId, replica: Option<ReplicaId>) {
         if replica.is_some() {
-            let linked: Vec<ReplicaId> = self.linked_replicas().collect();
+            let linked: Vec<ReplicaId> = self.linked_replicas().into_vec();
             // Those that were heard through a home were not linked, either.
             let gone = self.calls.ages.iter_mut().filter(|(voter, _)| !linked.contains(voter));
             gone.for_each(|(_, age)| age.give_up());

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use super::Replica;
@@ -151,7 +152,7 @@ impl<S: DotStore> Replica<S> {
             tell(asked, |_| records, bytes_max, &view)
         });
         let mut messages = told.map_err(|reason| ParcelError::of(reason, &self.config))?;
-        let rows: Vec<_> = self.retired().collect();
+        let rows: Vec<_> = self.retired().into_vec();
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
         let bytes = pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)?;

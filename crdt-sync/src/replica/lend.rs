@@ -1,5 +1,6 @@
 //! Ids for pages that edit while they are open: lent by a home, given back, and lent again.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId, Writer};
 
 use super::Replica;
@@ -145,7 +146,7 @@ impl<S: DotStore> Replica<S> {
     /// comes back all the same loses nothing, and is told to take a fresh one.
     pub(super) fn retire_vanished(&mut self, now: Now) {
         // What was out when this replica was opened is heard of from now on.
-        let missing: Vec<ReplicaId> = self.lent.iter().filter(|(_, last)| last.is_none()).map(|(id, _)| *id).collect();
+        let missing: Vec<ReplicaId> = self.lent.iter().filter(|(_, last)| last.is_none()).map(|(id, _)| *id).into_vec();
         for replica in missing {
             self.lent_heard.get_or_insert_with(replica, || now.steady);
         }
@@ -154,7 +155,7 @@ impl<S: DotStore> Replica<S> {
         }
         let silent = |heard: &Steady| now.steady - *heard >= self.config.timing.dormant_after;
         let gone: Vec<ReplicaId> =
-            self.lent_heard.iter().filter(|(_, heard)| silent(heard)).map(|(replica, _)| *replica).collect();
+            self.lent_heard.iter().filter(|(_, heard)| silent(heard)).map(|(replica, _)| *replica).into_vec();
         for replica in gone {
             self.lent_heard.remove(&replica);
             if self.lent.get(&replica) == Some(&None) {

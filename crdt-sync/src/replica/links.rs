@@ -1,5 +1,6 @@
 //! Links that come up, say who is there, break the rules, and go down.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
@@ -109,7 +110,7 @@ impl<S: DotStore> Replica<S> {
     /// Says again who is here, under a new id.
     pub(super) fn introduce_again(&mut self) {
         let links = self.peers.iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
-        let links: Vec<PeerId> = links.map(|(link, _)| *link).collect();
+        let links: Vec<PeerId> = links.map(|(link, _)| *link).into_vec();
         for peer in links {
             let open = self.greeting();
             self.send(peer, Message::Open(open));
@@ -179,7 +180,7 @@ impl<S: DotStore> Replica<S> {
     /// Introduces this side again where nothing was heard yet.
     pub(super) fn greet_again(&mut self, now: Now) {
         let due = |peer: &Peer| peer.greet_again().is_some_and(|due| due <= now.steady);
-        let unheard: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| due(peer)).map(|(id, _)| *id).collect();
+        let unheard: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| due(peer)).map(|(id, _)| *id).into_vec();
         for to in unheard {
             if let Some(peer) = self.peers.get_mut(&to) {
                 peer.greeted = now.steady;

@@ -11,6 +11,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crdt_core::small::Nested as _;
 use crdt_core::small::Sort as _;
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
@@ -272,7 +273,7 @@ impl<S: DotStore> Replica<S> {
     /// The other voters that are linked, each once: two relays have two links to each other.
     pub(crate) fn linked_voters(&self) -> Vec<ReplicaId> {
         let Some(voters) = &self.config.voters else { return Vec::new() };
-        let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).collect();
+        let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).into_vec();
         linked.order();
         linked.dedup();
         linked

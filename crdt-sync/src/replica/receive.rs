@@ -4,6 +4,7 @@ use core::time::Duration;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{Change, Dot, DotSet, DotStore, Merge, Moves, Observed, ReplicaId};
 
 use super::{Replica, Wanted};
@@ -482,7 +483,7 @@ impl<S: DotStore> Replica<S> {
         // One that is broken counts as one that is not there: a repair does without the log.
         let limits = &self.config.limits;
         let decoded = records.iter().filter_map(|record| Record::<S>::decode_within(&record.bytes, limits).ok());
-        let records: Vec<Arc<Record<S>>> = decoded.map(Arc::new).collect();
+        let records: Vec<Arc<Record<S>>> = decoded.map(Arc::new).into_vec();
         let mut came = DotSet::new();
         for record in &records {
             came.insert_run(record.own.replica, record.own.first, record.own.last);

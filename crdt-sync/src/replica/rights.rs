@@ -266,7 +266,7 @@ impl<S: DotStore> Replica<S> {
             (silent, !linked.contains_key(id), !self.ways.contains_key(id), Reverse(*amount))
         };
         let holders = counter.holders().filter(|(id, _)| *id != to && !self.roster.retired().contains_key(id));
-        let holders: Vec<(ReplicaId, u64)> = holders.collect();
+        let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
         let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
         let link = self.way_to(of, None)?;

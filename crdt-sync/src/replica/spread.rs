@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use super::Replica;
@@ -21,7 +22,7 @@ impl<S: DotStore> Replica<S> {
         if news.is_empty() {
             return;
         }
-        let open: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).collect();
+        let open: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).into_vec();
         for to in open {
             let pushed = self.push_new(to, &records);
             let Some(peer) = self.peers.get_mut(&to) else { continue };
@@ -90,7 +91,7 @@ impl<S: DotStore> Replica<S> {
         }
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, HintIsAcked) && self.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Hint) {
-            let members: Vec<_> = self.roster.active().map(|(member, _)| member).collect();
+            let members: Vec<_> = self.roster.active().map(|(member, _)| member).into_vec();
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }
         for frame in self.in_frames(records, self.frame_bytes_max(to)) {
@@ -140,7 +141,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn announce(&mut self) {
         self.due.announce = None;
         let waiting: Vec<PeerId> =
-            self.peers.iter().filter(|(_, peer)| !peer.announce.is_empty()).map(|(id, _)| *id).collect();
+            self.peers.iter().filter(|(_, peer)| !peer.announce.is_empty()).map(|(id, _)| *id).into_vec();
         for to in waiting {
             let Some(peer) = self.peers.get_mut(&to) else { continue };
             let dots = core::mem::take(&mut peer.announce);

@@ -1,5 +1,6 @@
 //! Timers: everything that a replica does by itself after some time.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
@@ -110,7 +111,7 @@ impl<S: DotStore> Replica<S> {
         let mut free = self.partners(|id, peer| !self.repairs.is_open(id) && self.is_worth_a_repair(peer));
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
-            free.iter().copied().filter(|id| self.peers.get(id).is_some_and(|peer| peer.behind)).collect();
+            free.iter().copied().filter(|id| self.peers.get(id).is_some_and(|peer| peer.behind)).into_vec();
         if !behind.is_empty() {
             free = behind;
         }
@@ -230,7 +231,7 @@ impl<S: DotStore> Replica<S> {
         }
         let chosen = partners[self.draw.below(partners.len())];
         let mut rows: Vec<(ReplicaId, DotSet)> =
-            self.roster.active().map(|(replica, known)| (replica, known.clone())).collect();
+            self.roster.active().map(|(replica, known)| (replica, known.clone())).into_vec();
         rows.push((self.writer.id(), self.disk.received.clone()));
         let start = self.draw.below(rows.len());
         let full = self.frame_bytes_max(chosen) / 2;

@@ -339,7 +339,7 @@ impl<S: DotStore> Replica<S> {
         self.answer_late(now);
         let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);
         let due: Vec<Call> =
-            self.calls.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).collect();
+            self.calls.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).into_vec();
         for call in due {
             self.look_at(call, now);
             self.ask_again(call, now);

@@ -6,6 +6,7 @@
 //! write at once, what one asks for cuts the ways of another, and a record that is only announced takes a tenth of a
 //! second more.
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
@@ -56,7 +57,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Asks a peer for dots that should have come and did not, and for the records of their writers from now on.
     pub(super) fn want_from(&mut self, holder: PeerId, dots: DotSet) {
-        let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).collect();
+        let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).into_vec();
         writers.dedup();
         writers.iter().for_each(|writer| self.take_way(*writer, holder));
         self.send(holder, Message::Graft(writers));

@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use crdt_core::small::Nested as _;
 use crdt_core::small::Sort as _;
 use crdt_core::{Dot, DotSet, DotStore};
 
@@ -79,7 +80,7 @@ impl<S: DotStore> Replica<S> {
                 .unwrap_or(0);
         };
         let others = self.active().filter(|(id, _)| voters.contains(*id) && !self.is_me(*id));
-        let mut each: Vec<u64> = others.map(|(_, known)| lacking(known)).collect();
+        let mut each: Vec<u64> = others.map(|(_, known)| lacking(known)).into_vec();
         each.extend(self.votes().then(|| lacking(&self.disk.received)));
         // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
         each.order();

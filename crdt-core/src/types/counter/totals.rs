@@ -211,7 +211,7 @@ impl<T: Total> Totals<T> {
     {
         let dots_of = |store: &'s Self| store.rows.iter().filter_map(|row| Dot::new(row.replica, row.counter));
         to.dots(stores.clone().map(dots_of), ENTRIES_PER_BYTE);
-        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).collect();
+        let totals: Vec<&T> = stores.through(|store| store.rows.iter().map(|row| &row.total)).into_vec();
         T::write_column(&totals, to);
     }
 
@@ -236,7 +236,7 @@ impl<T: Total> Totals<T> {
                 return to.byte(0);
             }
             to.byte(kind.code());
-            let totals: Vec<T> = self.each().map(|(_, total)| total).collect();
+            let totals: Vec<T> = self.each().map(|(_, total)| total).into_vec();
             T::write_column(&totals.iter().collect::<Vec<_>>(), to);
         })
     }

@@ -17,6 +17,7 @@ use super::items::{Item, Items, content_of};
 use super::moves::Moves;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::keyed::Keyed;
+use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::types::sequence::{Point, Sequence, columns};
 use crate::{DotStore as _, EwFlag, Removable};
@@ -43,7 +44,7 @@ impl<M: Removable> Items<M> {
     }
 
     pub(super) fn write(lists: &[&Self], to: &mut Encoder<'_>) {
-        let orders: Vec<Cow<'_, Sequence>> = lists.iter().map(|list| list.all_places()).collect();
+        let orders: Vec<Cow<'_, Sequence>> = lists.iter().map(|list| list.all_places()).into_vec();
         columns::write(&orders.iter().map(|order| &**order).collect::<Vec<_>>(), to);
         let (mut data, mut kept, mut moves) = (Vec::new(), Vec::new(), Vec::new());
         for (list, order) in lists.iter().zip(&orders) {
@@ -110,7 +111,7 @@ impl<M: Removable> Items<M> {
         data: &mut IntoIter<M>,
         seed: u64,
     ) -> Option<Self> {
-        let places: Vec<Point> = order.points_from(0).collect();
+        let places: Vec<Point> = order.points_from(0).into_vec();
         let mut list = Self { sequence: Some(Box::new(order)), items: Keyed::with_seed(seed), moves: Moves::default() };
         for (place, flags) in places.iter().zip(flags).filter(|(_, flags)| **flags & (INSERTED | FULL | KEPT) != 0) {
             // Nothing in an item is written as nothing.

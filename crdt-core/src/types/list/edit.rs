@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::entry::{ItemEntry, What};
 use super::items::Items;
+use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::types::sequence::{Branch, Name, Sequence};
 use crate::types::text::bounds;
@@ -96,7 +97,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
         let along: Vec<Name> =
-            list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).collect();
+            list.slots_from(misplaced.start).take(misplaced.len()).map(|slot| list.name_of(slot)).into_vec();
         let (before, after) = along.split_at(before.min(along.len()));
         let others = |name: &&Name| Some(*name) != known.as_ref();
         before.iter().filter(others).for_each(|name| self.move_into(&branch, name));

@@ -223,7 +223,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         }
         to.column(&keys);
         to.dots(writes.iter().map(|writes| writes.iter().map(|write| write.dot)), ENTRIES_PER_BYTE);
-        let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).collect();
+        let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).into_vec();
         to.stamps(writes.len(), |at| writes[at].stamp);
         writes.iter().for_each(|write| to.byte(u8::from(write.value.is_some())));
         to.column(&writes.iter().filter_map(|write| write.value.as_ref()).collect::<Vec<_>>());

@@ -10,6 +10,7 @@ use super::grow_map::DocumentGrowMap;
 use super::list::DocumentList;
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::nested::Nested as _;
 use crate::types::counter::{BoundedCounter, Counter, GCounter, PnCounter, Rights};
 use crate::types::flag::{DwFlag, EwFlag};
 use crate::types::map::LwwMap;
@@ -220,7 +221,7 @@ macro_rules! nodes {
             pub(super) fn encode_many(kind: Kind, nodes: &[&Self], to: &mut Encoder<'_>) {
                 match kind {
                     $(Kind::$kind => {
-                        let stores: Vec<&$store> = nodes.iter().filter_map(|node| node.$get()).collect();
+                        let stores: Vec<&$store> = nodes.iter().filter_map(|node| node.$get()).into_vec();
                         <$store>::encode_many(&stores, to);
                     })+
                 }

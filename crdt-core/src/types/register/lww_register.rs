@@ -9,6 +9,7 @@ use crate::codec::{
     Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Form, Kind,
     read, write,
 };
+use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::types::siblings::{self, Siblings};
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, Timestamp, Undoing};
@@ -88,7 +89,7 @@ impl<T: Element> LwwRegister<T> {
     /// Returns all concurrent writes that no later write has replaced. The winner is the last one.
     #[must_use]
     pub fn siblings(&self) -> Vec<(Timestamp, &T)> {
-        let mut siblings: Vec<_> = self.siblings.iter().collect();
+        let mut siblings: Vec<_> = self.siblings.iter().into_vec();
         siblings.order_by_key(|(dot, (stamp, value))| (*stamp, *dot, value));
         siblings.into_iter().map(|(_, (stamp, value))| (*stamp, value)).collect()
     }

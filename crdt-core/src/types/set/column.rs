@@ -102,7 +102,7 @@ pub(super) fn write<T: Element>(stores: &[Entries<'_, T>], several: bool, to: &m
             to.varint((at - first) as u64);
         }
     }
-    let mut elements: Vec<&T> = stores.iter().through(|store| &store.elements).copied().collect();
+    let mut elements: Vec<&T> = stores.iter().through(|store| &store.elements).copied().into_vec();
     let mut places = 0..;
     let mut left = repeats.iter().peekable();
     elements.retain(|_| {

@@ -12,6 +12,7 @@ use crate::codec::{
     Canonical, DEPTH_MAX, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Form, Kind, read, write,
 };
 use crate::keyed::Keyed;
+use crate::nested::Nested as _;
 use crate::ordered::Ordered;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Merge};
 
@@ -205,7 +206,7 @@ impl<T: Element> DotStore for GSet<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
         column::write(&entries, true, to);
     }
 
@@ -237,7 +238,7 @@ impl<T: Element> Canonical for GSet<T> {
         write(Form::Plain, [], |to| {
             to.byte(Kind::GSet.code());
             to.varint(self.len() as u64);
-            let mut elements: Vec<&T> = self.iter().collect();
+            let mut elements: Vec<&T> = self.iter().into_vec();
             if !T::ORDERED_AS_VALUES {
                 elements.sort_by_cached_key(|element| element.to_value());
             }

@@ -11,6 +11,7 @@ use super::column::{self, Entries, Found};
 use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::keyed::Keyed;
+use crate::nested::Nested as _;
 use crate::ordered::{At, Ordered};
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
@@ -272,7 +273,7 @@ impl<T: Element> DotStore for OrSet<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
         let several = stores.iter().zip(&entries).any(|(store, entries)| entries.len() > store.len());
         column::write(&entries, several, to);
     }

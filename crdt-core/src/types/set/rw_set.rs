@@ -10,6 +10,7 @@ use super::column::{self, Entries, Found};
 use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::keyed::Keyed;
+use crate::nested::Nested as _;
 use crate::ordered::Ordered;
 use crate::small::SmallVec;
 use crate::sort::Sort as _;
@@ -184,7 +185,7 @@ impl<T: Element> DotStore for RwSet<T> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let entries: Vec<_> = stores.iter().map(|store| store.entries()).collect();
+        let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
         let mut elements = Vec::with_capacity(entries.len());
         for of_store in &entries {
             let mut of_set = Entries::with_capacity(of_store.len());
