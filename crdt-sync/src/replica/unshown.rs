@@ -66,8 +66,9 @@ impl<S: DotStore> Replica<S> {
 
     /// A record of own edits was closed.
     pub(super) fn note_unshown(&mut self, own: Own) {
-        let is_alone = !self.peers.values().any(Peer::is_open);
-        if self.unshown.is_on && self.has_disk() && is_alone && self.unshown.firsts.last(own.replica) == 0 {
+        // A record names the edits that it was made on. So it waits with them, also if they have another id.
+        let waits = !self.first_unshown().is_empty() || !self.peers.values().any(Peer::is_open);
+        if self.unshown.is_on && self.has_disk() && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
         self.pending.meta |= (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica));
