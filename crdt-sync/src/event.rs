@@ -64,7 +64,7 @@ pub enum Event {
     ///
     /// It is also reported, once for each link, if a single entry does not fit a frame of that link. Later edits wait for that
     /// entry, so connect the replicas by a [stream](crate::LinkKind::Stream). The same holds if a frame cannot list all replicas
-    /// that have written and are not retired.
+    /// that have written, also retired ones.
     TooLarge {
         /// The link.
         peer: PeerId,
@@ -91,7 +91,7 @@ pub enum Event {
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
     /// make again what is missing. Do not repeat them blindly: they may have survived. The event also comes if the peer got
-    /// these very edits from a copy of the store or of the state. Then what is missing was removed on purpose.
+    /// these very edits from a copy of the store or of the state. In that case nothing was lost: do not make them again.
     ///
     /// [`IdentityLost`](Self::IdentityLost) comes as well if the peer's edits are known to be other ones.
     #[cfg(not(crdt_small))]
