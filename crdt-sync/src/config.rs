@@ -260,7 +260,7 @@ impl Default for Timing {
 pub struct Limits {
     /// Bytes of one frame, and so the most that an unknown peer can make this replica buffer. Default: 1 MiB.
     pub frame_bytes_max: usize,
-    /// Bytes of one datagram. The default of 1,200 fits any network path.
+    /// Bytes of one datagram. The default of 1,200 fits any network path. A longer frame is sent in up to 1,024 pieces.
     pub datagram_bytes_max: usize,
     /// Bytes of one record. A larger record is neither pushed nor logged; a repair transfers it entry by entry.
     /// Default: 256 KiB.
@@ -280,10 +280,8 @@ pub struct Limits {
     pub set_replicas_max: usize,
     /// Runs in one set of dots.
     pub set_runs_max: usize,
-    /// Replica ids that one stream link remembers to abbreviate them. The default uses up to 1 MiB for each link.
+    /// Replica ids in one frame, and ids that a stream link remembers to abbreviate them. The default uses up to 1 MiB for each link.
     pub dictionary_ids_max: usize,
-    /// Replica ids in one datagram.
-    pub datagram_ids_max: usize,
     /// How far a dot's counter may exceed the highest known one of its replica. Without this limit, one forged dot
     /// could use up all counters of a replica id.
     pub counter_jump_max: u64,
@@ -381,7 +379,6 @@ impl Default for Limits {
             set_replicas_max: 65_536,
             set_runs_max: 65_536,
             dictionary_ids_max: 65_536,
-            datagram_ids_max: 32,
             counter_jump_max: 1 << 32,
             extensions_max: 16,
             extension_bytes_max: 4_096,

@@ -63,7 +63,7 @@ pub enum Event {
     /// To solve the problem, raise that limit at both replicas.
     ///
     /// It is also reported, once for each link, if a single entry does not fit a frame of that link. Later edits wait for that
-    /// entry, so connect the replicas by a [stream](crate::LinkKind::Stream). The same holds if a frame cannot list all replicas
+    /// entry, so give all replicas the same [`frame_bytes_max`](crate::Limits::frame_bytes_max). The same holds if a frame cannot list all replicas
     /// that have written, also retired ones.
     TooLarge {
         /// The link.

@@ -16,6 +16,7 @@
 mod body;
 mod check;
 mod pack;
+pub(crate) mod pieces;
 mod sets;
 
 pub use check::with_check;
@@ -57,17 +58,10 @@ fn names_scope(link: LinkKind, kind: u8) -> bool {
     link != LinkKind::Stream || kind == OPEN
 }
 
-fn ids_max(link: LinkKind, limits: &Limits) -> usize {
-    match link {
-        LinkKind::Stream | LinkKind::Hint => limits.dictionary_ids_max,
-        LinkKind::Datagram => limits.datagram_ids_max,
-    }
-}
-
 fn bytes_max(link: LinkKind, limits: &Limits) -> usize {
     match link {
         LinkKind::Stream | LinkKind::Hint => limits.frame_bytes_max,
-        LinkKind::Datagram => limits.datagram_bytes_max,
+        LinkKind::Datagram => pieces::bytes_max(limits),
     }
 }
 
@@ -85,6 +79,8 @@ pub(crate) fn scope_opened(frame: &[u8]) -> Option<ScopeId> {
 ///
 /// On a stream link, the writer remembers which ids and bytes the peer already knows. You must therefore send every
 /// frame, in the order in which they were written. Create a new writer when the link comes up again.
+///
+/// A frame may be longer than a datagram. A [`Replica`](crate::Replica) cuts it into pieces; this writer does not.
 #[derive(Clone)]
 pub struct FrameWriter {
     link: LinkKind,
@@ -107,7 +103,7 @@ impl FrameWriter {
             scope,
             ids: Ids::default(),
             forget: false,
-            ids_max: ids_max(link, limits),
+            ids_max: limits.dictionary_ids_max,
             bytes_max: bytes_max(link, limits),
             packer: None,
         }
@@ -178,9 +174,9 @@ impl FrameWriter {
     pub(crate) fn try_write_bare<S: DotStore>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
         let frame = self.write_bare(message);
         let error = if frame.len() + CHECK_BYTES > self.bytes_max {
-            too_long(self.link, self.bytes_max)
+            too_long(self.bytes_max)
         } else if self.ids.len() > self.ids_max {
-            too_many_ids(self.link, self.ids_max)
+            too_many_ids(self.ids_max)
         } else {
             return Ok(frame);
         };
@@ -215,14 +211,12 @@ impl FrameWriter {
     }
 }
 
-fn too_long(link: LinkKind, allowed: usize) -> FrameError {
-    let limit = if link == LinkKind::Datagram { "datagram_bytes_max" } else { "frame_bytes_max" };
-    FrameError::too_large(limit, allowed as u64)
+fn too_long(allowed: usize) -> FrameError {
+    FrameError::too_large("frame_bytes_max", allowed as u64)
 }
 
-fn too_many_ids(link: LinkKind, allowed: usize) -> FrameError {
-    let limit = if link == LinkKind::Datagram { "datagram_ids_max" } else { "dictionary_ids_max" };
-    FrameError::too_large(limit, allowed as u64)
+fn too_many_ids(allowed: usize) -> FrameError {
+    FrameError::too_large("dictionary_ids_max", allowed as u64)
 }
 
 /// Decodes the frames of one link, in the order in which they arrive.
@@ -314,7 +308,7 @@ impl FrameReader {
         }
         let bytes_max = bytes_max(self.link, &self.limits);
         let whole = if frame.len() > bytes_max {
-            Err(too_long(self.link, bytes_max))
+            Err(too_long(bytes_max))
         } else {
             checked(frame, self.trusts).ok_or(FrameError::Damaged)
         };
@@ -368,7 +362,7 @@ impl FrameReader {
     fn head(&self, frame: &[u8]) -> Result<Head, FrameError> {
         let bytes_max = bytes_max(self.link, &self.limits);
         if frame.len() > bytes_max {
-            return Err(too_long(self.link, bytes_max));
+            return Err(too_long(bytes_max));
         }
         let mut from = Decoder::new(frame, &self.ids);
         let version = from.byte()?;
@@ -396,9 +390,9 @@ impl FrameReader {
         let count = self.count_of_ids(from)?;
         let keeps = self.link == LinkKind::Stream && flags & FORGET == 0;
         let known = if keeps { self.ids.len() } else { 0 };
-        let ids_max = ids_max(self.link, &self.limits);
+        let ids_max = self.limits.dictionary_ids_max;
         if known + count > ids_max {
-            return Err(too_many_ids(self.link, ids_max));
+            return Err(too_many_ids(ids_max));
         }
         if count == 0 {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());

@@ -62,8 +62,8 @@ pub enum LinkKind {
     Stream,
     /// Frames may be lost, repeated and reordered. Examples: datagrams of QUIC, DTLS, UDP.
     ///
-    /// Each entry must fit one [datagram](crate::Limits::datagram_bytes_max), with its keys. A larger one holds up all later edits
-    /// on this link, and [`Event::TooLarge`](crate::Event::TooLarge) reports it.
+    /// A frame that is longer than a [datagram](crate::Limits::datagram_bytes_max) is sent in pieces. If one is lost, all are sent
+    /// again, and later edits wait. So long values are slow on a link that loses much.
     ///
     /// A repair that loses a frame is repeated for what is missing. That works for up to about 400 runs of dots; the rest has to
     /// arrive without a loss. So give a new replica a large state over a stream.

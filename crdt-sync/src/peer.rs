@@ -5,6 +5,7 @@ use core::time::Duration;
 use crdt_core::{DotSet, ReplicaId};
 
 use crate::few::Few;
+use crate::frame::pieces::Pieces;
 use crate::frame::{FrameReader, FrameWriter};
 use crate::schedule::Allowance;
 use crate::{Config, LinkKind, Open, Role, Steady, Ticket};
@@ -27,6 +28,7 @@ pub(crate) struct Peer {
     pub(crate) confirmed: bool,
     pub(crate) writer: FrameWriter,
     pub(crate) reader: FrameReader,
+    pub(crate) pieces: Pieces,
     /// Received and durable there: only ever an under-estimate.
     pub(crate) acked: DotSet,
     /// At least as many runs as that has.
@@ -96,6 +98,7 @@ impl Peer {
             confirmed: false,
             writer: FrameWriter::new(kind, config.scope, &config.limits).seeded(seed),
             reader: FrameReader::new(kind, config.scope, &config.limits).seeded(seed).with_faults_of(config),
+            pieces: Pieces::default(),
             acked: DotSet::new(),
             acked_runs: 0,
             sent: DotSet::new(),

@@ -215,6 +215,13 @@ impl<S: DotStore> Repairs<S> {
         self.links.get_or_insert_with(peer, || Link::new(now)).one_way = true;
     }
 
+    /// A piece of a frame has arrived, so this peer is not silent.
+    pub(crate) fn hear(&mut self, peer: PeerId, now: Steady) {
+        if let Some(exchange) = self.open.get_mut(&peer) {
+            exchange.heard = now;
+        }
+    }
+
     /// Whether a repair with this peer is under way.
     #[must_use]
     pub fn is_open(&self, peer: PeerId) -> bool {

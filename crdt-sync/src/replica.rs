@@ -76,7 +76,7 @@ use crate::{
 pub struct Transmit {
     /// The link to send it on.
     pub peer: PeerId,
-    /// The bytes of one complete frame.
+    /// The bytes of one frame, or of one datagram.
     pub frame: Vec<u8>,
 }
 
@@ -148,6 +148,8 @@ pub struct Replica<S: DotStore> {
     held: VecDeque<Held<S>>,
     held_bytes: usize,
     ready: VecDeque<(PeerId, Message<S>)>,
+    /// The pieces of a frame that are still to be sent, the last one first.
+    pieces: Vec<Transmit>,
     events: VecDeque<Event>,
     /// Questions without an answer.
     calls: wait::Calls,
@@ -431,7 +433,9 @@ impl<S: DotStore> Replica<S> {
 
     /// The next frame to send. On a stream link, send every frame, in order.
     pub fn poll_transmit(&mut self) -> Option<Transmit> {
-        while let Some((peer, message)) = self.ready.pop_front() {
+        while self.pieces.is_empty()
+            && let Some((peer, message)) = self.ready.pop_front()
+        {
             // The link may have gone, and what was said on it with it.
             let Some(link) = self.peers.get_mut(&peer) else { continue };
             // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
@@ -459,9 +463,13 @@ impl<S: DotStore> Replica<S> {
             if Tier::of(&message) == Tier::Repair {
                 link.repair_bytes += frame.len() as u64;
             }
-            return Some(Transmit { peer, frame });
+            let limits = &self.config.limits;
+            if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {
+                return Some(Transmit { peer, frame });
+            }
+            crate::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
         }
-        None
+        self.pieces.pop()
     }
 
     /// The next event for the application or the driver.

@@ -438,7 +438,7 @@ macro_rules! fields {
 fn every_default_stands_in_the_protocol() {
     let defaults = fields!(Limits::default(),
         frame_bytes_max, datagram_bytes_max, record_bytes_max, record_dots_max, flush_bytes, push_records_max,
-        frame_entries_max, copied_bytes_max, set_replicas_max, set_runs_max, dictionary_ids_max, datagram_ids_max,
+        frame_entries_max, copied_bytes_max, set_replicas_max, set_runs_max, dictionary_ids_max,
         counter_jump_max, extensions_max, extension_bytes_max, after_dots_max, inbox_records_max, inbox_bytes_max,
         held_bytes_max, link_bytes_max, log_bytes_max, log_memory_bytes_max, want_runs_max, want_bytes_max,
         live_set_bytes_max, whole_bytes_max, repairs_max, part_bytes_max, staged_bytes_max, window_cells_max,
@@ -475,12 +475,8 @@ fn a_long_key_with_many_entries_costs_what_it_takes_to_send() {
 #[test]
 fn lengths_of_frames_and_records_are_met_exactly() {
     let gossip = |len: usize| Message::<Set>::Gossip(vec![7; len]);
-    for (link, limit) in [
-        (LinkKind::Hint, "frame_bytes_max"),
-        (LinkKind::Stream, "frame_bytes_max"),
-        (LinkKind::Datagram, "datagram_bytes_max"),
-    ] {
-        let limits = Limits { frame_bytes_max: 200, datagram_bytes_max: 200, ..Limits::default() };
+    for link in [LinkKind::Hint, LinkKind::Stream, LinkKind::Datagram] {
+        let limits = Limits { frame_bytes_max: 200, ..Limits::default() };
         let (mut writer, reader) = if link == LinkKind::Stream {
             stream(&limits)
         } else {
@@ -492,7 +488,7 @@ fn lengths_of_frames_and_records_are_met_exactly() {
             let message = gossip(len - head - 1);
             let frame = writer.write(&message);
             assert_eq!(frame.len(), len);
-            let expected = if fits { Ok(Some(message.clone())) } else { too_large(limit, 200) };
+            let expected = if fits { Ok(Some(message.clone())) } else { too_large("frame_bytes_max", 200) };
             assert_eq!(reader.clone().read(&frame), expected);
             assert_eq!(writer.try_write(&message).is_ok(), fits);
         }
@@ -508,14 +504,14 @@ fn lengths_of_frames_and_records_are_met_exactly() {
 }
 
 #[test]
-fn a_datagram_brings_few_ids() {
-    let limits = Limits::default();
+fn a_frame_brings_no_more_ids_than_a_dictionary_holds() {
+    let limits = Limits { dictionary_ids_max: 32, ..Limits::default() };
     for (count, fits) in [(31, true), (32, true), (33, false)] {
         let mut writer = FrameWriter::new(LinkKind::Datagram, SCOPE, &limits);
         let message = Message::<Set>::Retirements(many(count));
         let frame = writer.write(&message);
         let mut reader = FrameReader::new(LinkKind::Datagram, SCOPE, &limits);
-        let expected = if fits { Ok(Some(message.clone())) } else { too_large("datagram_ids_max", 32) };
+        let expected = if fits { Ok(Some(message.clone())) } else { too_large("dictionary_ids_max", 32) };
         assert_eq!(reader.read(&frame), expected);
         assert_eq!(writer.try_write(&message).is_ok(), fits);
     }

@@ -11,6 +11,8 @@ mod commits;
 mod costs;
 #[path = "situations/crowd.rs"]
 mod crowd;
+#[path = "situations/datagrams.rs"]
+mod datagrams;
 #[path = "situations/door.rs"]
 mod door;
 #[path = "situations/durability.rs"]

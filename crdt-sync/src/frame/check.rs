@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// How long the check is.
 pub(super) const CHECK_BYTES: usize = 4;
 
-fn check_of(frame: &[u8]) -> [u8; CHECK_BYTES] {
+pub(super) fn check_of(frame: &[u8]) -> [u8; CHECK_BYTES] {
     (xxh3_64(frame) as u32).to_le_bytes()
 }
 

@@ -7,7 +7,7 @@
 //! been put back, and the id is given up. One such peer is enough if the others stay away for a few seconds.
 //!
 //! Keeping the fresh id for good would never use a dot twice. But each restart would add a writer to all summaries, and
-//! those of 33 writers fit no datagram.
+//! a vote and rights would be lost.
 //!
 //! A voter whose store was put back may also lack edits of others that it had acknowledged, and a quorum that counts on it
 //! would miss them. Its vote belongs to its former id, so it waits until it has had repairs with so many other voters that

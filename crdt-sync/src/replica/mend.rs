@@ -338,10 +338,7 @@ impl<S: DotStore> Replica<S> {
 
     /// How many ids fit a frame, each with its place in the dictionary and a counter.
     pub(super) fn ids_per_frame(&self, peer: PeerId) -> usize {
-        let limits = &self.config.limits;
-        let datagram = self.peers.get(&peer).is_some_and(|peer| peer.kind == LinkKind::Datagram);
-        let ids_max = if datagram { limits.datagram_ids_max } else { limits.dictionary_ids_max };
-        (self.frame_bytes_max(peer) / 2 / 32).min(ids_max).max(1)
+        (self.frame_bytes_max(peer) / 2 / 32).min(self.config.limits.dictionary_ids_max).max(1)
     }
 
     /// Looks at what that completes once for all of them: there may be as many as fit a frame.

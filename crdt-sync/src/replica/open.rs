@@ -158,6 +158,7 @@ impl<S: DotStore> Replica<S> {
             held: VecDeque::new(),
             held_bytes: 0,
             ready: VecDeque::new(),
+            pieces: Vec::new(),
             events: VecDeque::new(),
             calls: Calls::new(&config, instance, now.steady),
             window: super::window::Window::default(),

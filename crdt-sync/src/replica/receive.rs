@@ -8,6 +8,8 @@ use crdt_core::small::Nested as _;
 use crdt_core::{Change, Dot, DotSet, DotStore, Merge, Moves, Observed, ReplicaId};
 
 use super::{Replica, Wanted};
+use crate::frame::PUSH;
+use crate::frame::pieces::PIECE;
 use crate::inbox::missing_cause;
 use crate::prefix::without_gap;
 use crate::{
@@ -46,6 +48,22 @@ impl<S: DotStore> Replica<S> {
         if self.disk.failed {
             return Ok(());
         }
+        let joined;
+        let frame = if kind == PIECE && peer.kind == LinkKind::Datagram {
+            // A steady flow of long pushes must not keep a repair alive that has lost a frame.
+            if peer.pieces.kind != Some(PUSH) {
+                self.repairs.hear(from, now.steady);
+            }
+            joined = match peer.pieces.join(frame, &self.config.limits) {
+                Ok(Some(frame)) => frame,
+                Ok(None) => return Ok(()),
+                Err(error) => return Err(self.strike(from, kind, error)),
+            };
+            &joined
+        } else {
+            frame
+        };
+        let kind = frame.get(1).copied().unwrap_or_default();
         let message = match peer.reader.read::<S>(frame) {
             Ok(Some(message)) => message,
             Ok(None) => return Ok(()),

@@ -126,7 +126,7 @@ impl<S: DotStore> Replica<S> {
         frames
     }
 
-    /// The largest frame that a peer takes.
+    /// The largest frame that reaches a peer in one piece.
     pub(super) fn frame_bytes_max(&self, to: PeerId) -> usize {
         let limits = &self.config.limits;
         let Some(peer) = self.peers.get(&to) else { return limits.frame_bytes_max };

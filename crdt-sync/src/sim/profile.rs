@@ -151,7 +151,10 @@ impl Profile {
             3 => limits.held_bytes_max = 300,
             4 => limits.link_bytes_max = 200,
             5 => limits.log_memory_bytes_max = 0,
-            6 => limits.push_records_max = 1,
+            6 => {
+                limits.push_records_max = 1;
+                limits.datagram_bytes_max = 128;
+            }
             7 => {
                 limits.record_bytes_max = 120;
                 limits.flush_bytes = 60;

@@ -310,7 +310,7 @@ fn scattered_removals_on_both_sides_cross_a_narrow_link_in_one_repair() {
 }
 
 /// So many other writers have made one edit each, and this replica has them.
-fn hear_writers(net: &mut Net, at: usize, writers: u128) {
+pub(crate) fn hear_writers(net: &mut Net, at: usize, writers: u128) {
     let record = |writer| {
         let own = Own { replica: ReplicaId::from_u128(1_000 + writer), first: 1, last: 1 };
         let payload = Payload::Edit(Delta::retiring(own.to_dot_set(), DotSet::new()));

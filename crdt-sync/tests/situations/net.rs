@@ -46,6 +46,10 @@ pub(crate) struct Net {
     wires: VecDeque<Wire>,
     /// How long a frame is on its way.
     pub(crate) delay_ms: u64,
+    /// The shortest time between two frames, if the line is slow.
+    pub(crate) apart_ms: u64,
+    /// Of the frames that a replica sends, each one of this many is lost.
+    pub(crate) loses_every: Option<usize>,
     /// How much longer the frames of each replica take.
     pub(crate) lag_ms: Vec<u64>,
     /// The frames that are on their way, by the time of their arrival.
@@ -78,6 +82,8 @@ impl Net {
             ends: vec![Vec::new(); count],
             wires: VecDeque::new(),
             delay_ms: 0,
+            apart_ms: 0,
+            loses_every: None,
             lag_ms: vec![0; count],
             delayed: VecDeque::new(),
             time: 1_000,
@@ -108,13 +114,17 @@ impl Net {
     }
 
     pub(crate) fn link(&mut self, a: usize, b: usize) {
+        self.link_as(LinkKind::Stream, a, b);
+    }
+
+    pub(crate) fn link_as(&mut self, kind: LinkKind, a: usize, b: usize) {
         let (end_a, end_b) = (PeerId(self.links), PeerId(self.links + 1));
         self.links += 2;
         self.ends[a].push((end_a, b, end_b));
         self.ends[b].push((end_b, a, end_a));
         let now = self.now();
-        self.replicas[a].0.peer_up(end_a, LinkKind::Stream, now);
-        self.replicas[b].0.peer_up(end_b, LinkKind::Stream, now);
+        self.replicas[a].0.peer_up(end_a, kind, now);
+        self.replicas[b].0.peer_up(end_b, kind, now);
         self.drain();
     }
 
@@ -240,8 +250,13 @@ impl Net {
                 }
                 while let Some(transmit) = replica.poll_transmit() {
                     self.heard[at].push(transmit.frame.clone());
+                    if self.loses_every.is_some_and(|every| self.heard[at].len().is_multiple_of(every)) {
+                        continue;
+                    }
                     if let Some((_, to, end)) = self.ends[at].iter().find(|(link, ..)| *link == transmit.peer) {
                         let arrives = self.time + self.delay_ms + self.lag_ms[at];
+                        let before = self.delayed.back().filter(|_| self.apart_ms > 0);
+                        let arrives = before.map_or(0, |(at, _)| *at).max(arrives) + self.apart_ms;
                         let place = self.delayed.partition_point(|(other, _)| *other <= arrives);
                         self.delayed.insert(place, (arrives, (*to, *end, transmit.frame)));
                     } else {

@@ -34,7 +34,7 @@ export type Notice =
   /**
    * This replica and another one differ by more than one of them accepts at once. This mostly happens with a new replica and a
    * large document. Nothing has changed, you can go on editing, and it is tried again after ten minutes. Start from `initial`, or
-   * raise the limit at the server. It also comes if one value is too large for an unordered data channel.
+   * raise the limit at the server.
    */
   | { readonly kind: "tooLarge" }
   /**

@@ -22,9 +22,8 @@ export interface DataChannelLike {
  * channel.onopen = () => connect(doc, dataChannel(channel));
  * ```
  * A channel made with `{ ordered: false, maxRetransmits: 0 }` does not wait for lost messages: other edits arrive without delay,
- * and the missing ones are requested again. An edit above 1,200 bytes takes a few round trips.
- * Each value must fit 1,200 bytes then, with its keys. A larger one holds up all later
- * edits on that channel, and you get the notice `tooLarge`.
+ * and the missing ones are requested again. An edit above 1,200 bytes is sent in pieces.
+ * If one of them is lost, all are sent again, so long values are slow on a bad line.
  */
 export function dataChannel(channel: DataChannelLike): Port {
   channel.binaryType = "arraybuffer";

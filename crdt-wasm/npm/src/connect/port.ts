@@ -4,7 +4,7 @@ import type { Bytes } from "../bytes.js";
 export interface Port {
   /**
    * Whether every frame arrives exactly once and in order until the connection breaks, as on a WebSocket or a MessagePort. If
-   * `false`, frames may be lost, repeated and reordered, and are shorter than 1,200 bytes.
+   * `false`, frames may be lost, repeated and reordered, and have at most 1,200 bytes.
    *
    * If this is `true` and the connection does not keep it, no edits are lost, but the link breaks and has to be made again.
    */
