@@ -231,12 +231,11 @@ pub struct Loaded {
     /// A number that is stored outside the store itself, for example in a file next to it. If it differs from
     /// [`Meta::marker`], the store was copied or restored, and the replica takes a fresh id.
     pub marker: Option<u64>,
-    /// Whether the computer has lost sight of the store since the last write, for example because it or its container was
-    /// restarted. Somebody may then have restored an old image of the whole disk, including the marker. The replica writes
-    /// under a fresh id until a peer has confirmed that no edits are missing.
+    /// Whether the store can prove that no newer copy of it was ever written. If not, the replica writes under a fresh id
+    /// until its peers have confirmed that no edits are missing.
     ///
-    /// If your own store can't prove that it is the newest copy, set this at every opening.
-    pub restarted: bool,
+    /// Nothing on a disk is such a proof: an old image of the disk brings back the marker too. Leave this false if in doubt.
+    pub is_newest: bool,
     /// The number of commits that the store once had and now lacks, as far as known. Either somebody restored an older
     /// file, or the newest commits can no longer be read.
     pub commits_missing: u64,

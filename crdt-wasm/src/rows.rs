@@ -128,6 +128,7 @@ impl Stored {
             retired: self.retired,
             meta: Some(meta),
             marker: Some(0),
+            is_newest: true,
             ..Loaded::default()
         };
         (self.state, loaded)

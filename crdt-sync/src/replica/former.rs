@@ -194,7 +194,7 @@ mod tests {
         let mut store = MemoryStorage::new();
         store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
         let voters = Voters::new([1, 2, 3].map(id)).ok();
-        let mut replica = open(Loaded { restarted: true, ..store.load().unwrap() }, Config { voters, ..config }, 71);
+        let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
         replica.stand_as(id(1));
         assert!(replica.stands());
     }

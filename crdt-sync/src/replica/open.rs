@@ -27,8 +27,8 @@ impl<S: DotStore> Replica<S> {
     /// former one is missing, was retired, or may not be safe to use:
     ///
     /// - the store was copied or restored, so its marker does not match;
-    /// - the machine was restarted, perhaps from an older image of its disk. The replica takes its former id back
-    ///   once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
+    /// - the store [may be an older copy](Loaded::is_newest), as after a restart of the machine. The replica takes its
+    ///   former id back once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
     /// - the store was not closed cleanly, in [lease](Durability::Lease) mode.
     ///
     /// `seed` determines random waiting times and the random choice of peers.
@@ -96,7 +96,7 @@ impl<S: DotStore> Replica<S> {
         // All that was issued before lies below what was stored; the clock goes on above it.
         let _ = clock.observe(time_hi, Timestamp::new(time_hi, 0));
         let lent = meta.iter().through(|meta| meta.lent.iter().copied()).collect();
-        let doubted = is_copied(&loaded) || loaded.restarted;
+        let doubted = is_copied(&loaded) || !loaded.is_newest;
         let log = Log::new(&loaded.log);
         let mut repairs = Repairs::new(draw.next());
         repairs.restore(&loaded.staged, &config, now);
@@ -285,7 +285,7 @@ fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Opt
         return (Writer::new(fresh), None);
     }
     let last = meta.last.max(loaded.received.last(meta.replica));
-    let restarted = loaded.restarted && !faulty!(config, FormerKept);
+    let restarted = !loaded.is_newest && !faulty!(config, FormerKept);
     // One that was made a voter under its present id keeps that, or it would lose its vote. Nobody misses the former one.
     let is_voter = config.voters.as_ref().is_some_and(|voters| voters.contains(meta.replica));
     let mut former = meta.former.clone().filter(|_| !is_voter);

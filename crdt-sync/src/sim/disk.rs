@@ -132,7 +132,7 @@ impl Disk {
 
     pub(super) fn load(&mut self) -> Loaded {
         let loaded = self.flushed.store.load().expect("memory does not fail");
-        Loaded { marker: self.flushed.marker, restarted: self.restarted, ..loaded }
+        Loaded { marker: self.flushed.marker, is_newest: !self.restarted, ..loaded }
     }
 
     pub(super) fn records(&self, dots: &DotSet, bytes_max: usize) -> Vec<LogRecord> {
@@ -178,7 +178,7 @@ impl Disk {
     /// replaced.
     pub(super) fn looks_untouched(&mut self) -> bool {
         let loaded = self.load();
-        !loaded.restarted && loaded.meta.is_none_or(|meta| Some(meta.marker) == loaded.marker)
+        loaded.is_newest && loaded.meta.is_none_or(|meta| Some(meta.marker) == loaded.marker)
     }
 }
 

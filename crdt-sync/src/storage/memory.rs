@@ -88,7 +88,7 @@ impl Storage for MemoryStorage {
             marker: self.meta.as_ref().map(|meta| meta.marker),
             slot: self.slot.clone(),
             meta: self.meta.clone(),
-            restarted: false,
+            is_newest: true,
             commits_missing: 0,
         })
     }

@@ -164,10 +164,10 @@ impl RedbStorage {
                 let commits_missing = loaded.commits_missing.max(last.commits - self.commits);
                 Loaded { marker: None, commits_missing, ..loaded }
             }
-            Some(last) if last.has_clock_jumped() => Loaded { restarted: true, ..loaded },
+            Some(last) if last.has_clock_jumped() => Loaded { is_newest: false, ..loaded },
             // A kill may fall between a commit and its memo.
             Some(last) if numbers.contains(&last.marker) && self.commits - last.commits <= 1 => loaded,
-            _ => Loaded { restarted: true, ..loaded },
+            _ => Loaded { is_newest: false, ..loaded },
         }
     }
 

@@ -323,7 +323,7 @@ impl Net {
     }
 
     fn reopen(&mut self, at: usize, config: Config, fresh: u128, restarted: bool) {
-        let loaded = crdt_sync::Loaded { restarted, ..self.replicas[at].1.load().unwrap() };
+        let loaded = crdt_sync::Loaded { is_newest: !restarted, ..self.replicas[at].1.load().unwrap() };
         let id = ReplicaId::from_u128(fresh);
         self.replicas[at].0 = Replica::open(loaded, config, id, [fresh as u8; 32], self.now()).unwrap();
         self.drain();

@@ -1,9 +1,9 @@
 //! Machines that start again, perhaps from an older image of their disk.
 
-use crdt_sync::{Ack, Event, Level, Outcome};
+use crdt_sync::{Ack, Event, Level, Loaded, Outcome, Replica, Storage as _};
 
 use crate::asking::{acknowledge, answers, ask, id, put, scope};
-use crate::net::Net;
+use crate::net::{Net, Shop};
 
 /// It had its vote again after a repair with a voter that lacked the edit, and a quorum of the two missed it.
 #[test]
@@ -117,4 +117,14 @@ fn a_restarted_store_takes_its_id_back_when_all_peers_have_answered_or_after_a_w
         net.pass(ms);
         assert_eq!(net.replicas[0].0.id(), id(0));
     }
+}
+
+/// A store that said nothing about itself was taken for the newest copy.
+#[test]
+fn a_store_that_does_not_vouch_for_itself_writes_under_a_fresh_id() {
+    let mut net = acquainted();
+    let Loaded { rows, seen, received, meta, marker, .. } = net.replicas[0].1.load().unwrap();
+    let loaded = Loaded { rows, seen, received, meta, marker, ..Loaded::default() };
+    let opened = Replica::<Shop>::open(loaded, net.replicas[0].0.config().clone(), id(70), [0; 32], net.now());
+    assert_eq!(opened.unwrap().id(), id(70));
 }

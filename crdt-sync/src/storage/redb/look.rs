@@ -141,7 +141,7 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
     sum.check(Sum::from_row(written.value()))?;
     let inside = loaded.meta.as_ref().map(|meta| meta.marker);
     loaded.marker = marker.number(commits, inside);
-    loaded.restarted = marker.restarted();
+    loaded.is_newest = !marker.restarted();
     loaded.commits_missing = marker.commits_missing(commits);
     Ok(loaded)
 }

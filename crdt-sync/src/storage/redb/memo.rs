@@ -128,7 +128,7 @@ mod tests {
 
     fn is_trusted(path: &Path) -> bool {
         let loaded = RedbStorage::open(path).unwrap().load().unwrap();
-        !loaded.restarted && loaded.marker == loaded.meta.map(|meta| meta.marker)
+        loaded.is_newest && loaded.marker == loaded.meta.map(|meta| meta.marker)
     }
 
     #[test]
