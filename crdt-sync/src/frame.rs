@@ -44,10 +44,11 @@ const PLAIN: u8 = 0;
 
 /// From this kind on, frames of a kind that is not known are skipped.
 const SKIPPED_FROM: u8 = 128;
+const HEARD: u8 = 128;
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
-    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind))
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD && cfg!(not(crdt_small))
 }
 
 const OPEN: u8 = 0;
@@ -350,11 +351,8 @@ impl FrameReader {
             return Err(FrameError::OutOfTurn(head.kind));
         }
         self.opened |= head.kind == OPEN;
-        if head.kind >= SKIPPED_FROM {
-            return Ok(None);
-        }
         if !is_known(head.kind) {
-            return Err(FrameError::Unsupported(head.kind));
+            return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
         }
         self.body(frame, &head).map(Some)
     }

@@ -176,8 +176,8 @@ pub use roster::Standing;
 pub use session::{Session, SessionError};
 pub use stats::{Stats, Tier, Traffic, Violations};
 pub use storage::{
-    Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Persist, Snapshot, Stage, Storage,
-    StorageError, StorageFault, Ticket,
+    Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Opening, Persist, Snapshot, Stage,
+    Storage, StorageError, StorageFault, Ticket,
 };
 #[cfg(feature = "redb")]
 pub use storage::{RedbStorage, Rescued};

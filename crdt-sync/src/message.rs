@@ -123,6 +123,9 @@ pub enum Message<S: DotStore> {
     Slot(SlotMessage<Arc<Record<S>>>),
     /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
     AskRights(Box<AskRights<S>>),
+    /// (128) Says how far the receiver's id was in an earlier opening of its store. A store that does not know that was put back.
+    #[cfg(not(crdt_small))]
+    Heard(crate::Opening),
 }
 
 /// A question about what another replica has on disk.
@@ -187,7 +190,8 @@ pub struct Open {
     pub former: Option<ReplicaId>,
     /// The role of the replica.
     pub role: Role,
-    /// A random number that the replica draws whenever it is opened. It reveals two running replicas with the same id.
+    /// A random number that the replica draws whenever it is opened. It reveals two running replicas with the same id, and
+    /// a store that was put back.
     pub instance: u64,
     /// The largest frame that the replica accepts, in bytes.
     pub frame_bytes_max: u32,
@@ -321,8 +325,8 @@ pub struct SummaryOf {
     pub repair: RepairId,
     /// The method of the answer. In a [`Hello`], the least thorough method that the sender accepts.
     pub plan: Plan,
-    /// The hash of what both had received after their last repair, if `received` leaves that out. Who does not know it
-    /// any more asks for the whole.
+    /// The hash of what both had received after their last repair, if `received` leaves that out. A receiver that
+    /// has forgotten it asks for the complete set.
     pub base: Option<u64>,
     /// Dots of records whose own effect took place here; beyond the base, if there is one.
     pub received: DotSet,
@@ -336,8 +340,8 @@ pub struct SummaryOf {
     pub staged: DotSet,
     /// The number of retired replicas, and a hash of their table.
     pub retired: (u64, u64),
-    /// Where `received` leaves out the dots of those replicas: which of them are missing at the sender. Who knows
-    /// another table asks for the whole.
+    /// Set if `received` leaves out the dots of those replicas. It lists those of them that the sender lacks. A receiver with
+    /// another table asks for the complete set.
     pub left_out: Option<DotSet>,
     /// What the scope's secret was mixed with to get the key of the sketch; 0 for the sketch that is kept up to date.
     pub sketch_key: u64,

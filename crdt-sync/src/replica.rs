@@ -8,7 +8,7 @@
 //!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs)
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
-//!   stores that may have been put back                         (former.rs, unshown.rs)
+//!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs)
 //!   links on which one end only reads                         (reading.rs)
 //!   calls that wait for edits, and for what others say         (wait.rs, ask.rs, answer.rs)
 //!   what a read gets, how old it is, and its token             (achieved.rs, age.rs, cover.rs)
@@ -38,6 +38,8 @@ mod lend;
 mod links;
 mod mend;
 mod open;
+#[cfg(not(crdt_small))]
+mod openings;
 mod order;
 mod pass;
 mod reading;
@@ -112,6 +114,8 @@ pub struct Replica<S: DotStore> {
     instance: u64,
     #[cfg(not(crdt_small))]
     unshown: unshown::Unshown,
+    #[cfg(not(crdt_small))]
+    openings: openings::Openings,
     clock: HybridClock,
     state: Causal<S>,
     received: DotSet,

@@ -186,6 +186,21 @@ pub struct Meta {
     /// For each id, the first of the edits that were made here and not sent to anybody yet; see
     /// [`Event::Contested`](crate::Event::Contested).
     pub unshown: DotSet,
+    /// The last openings of this store, oldest first, each with the last counter of its id when it began.
+    pub openings: Vec<Opening>,
+    /// The last known opening of each peer, with the last counter that the peer was heard to have.
+    pub heard: Vec<Opening>,
+}
+
+/// One opening of a store, and how far its id had got. Replicas compare these to notice a store that was put back.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Opening {
+    /// The id under which it wrote.
+    pub replica: ReplicaId,
+    /// The random number that it drew: its [`instance`](crate::Open::instance).
+    pub nonce: u64,
+    /// The counter of the last dot of the id.
+    pub last: u64,
 }
 
 /// An id that a replica used before its computer was restarted. If the store is an older copy, the id may have been used

@@ -43,7 +43,7 @@ fn every_message_reads_back_on_every_kind_of_link() {
 fn the_samples_hold_every_kind() {
     let mut kinds: Vec<u8> = messages().iter().map(|(_, message)| message.kind()).collect();
     kinds.dedup();
-    assert_eq!(kinds, (0..35).collect::<Vec<u8>>());
+    assert_eq!(kinds, (0..35).chain([128]).collect::<Vec<u8>>());
 }
 
 #[test]

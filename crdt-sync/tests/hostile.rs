@@ -114,7 +114,7 @@ fn kinds_of_later_versions_are_refused_below_128_and_skipped_above() {
     for kind in [35, 63, 64, 127] {
         assert_eq!(read(&alone(kind, &[], &[1, 2, 3])), Err(FrameError::Unsupported(kind)));
     }
-    for kind in [128, 255] {
+    for kind in [129, 255] {
         assert_eq!(read(&alone(kind, &[A], &[1, 2, 3])), Ok(None));
     }
 }
@@ -232,7 +232,10 @@ fn frames_that_decide_have_one_spelling_and_no_part_of_one_is_read() {
         }
     }
     kinds.dedup();
-    assert!(kinds.into_iter().eq(26..=34) && others > 100, "{others} changed frames were other messages");
+    assert!(
+        kinds.into_iter().eq((26..=34).chain([128])) && others > 100,
+        "{others} changed frames were other messages"
+    );
 }
 
 /// 34: more replicas in a set than the limit.

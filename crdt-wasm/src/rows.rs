@@ -121,6 +121,8 @@ impl Stored {
             former: None,
             lent: Vec::new(),
             unshown: Default::default(),
+            openings: Vec::new(),
+            heard: Vec::new(),
         };
         let loaded = Loaded {
             frontier: frontier.collect(),

@@ -124,7 +124,14 @@ impl<S: DotStore> Replica<S> {
             former.since.push(self.writer.id());
             self.write_as(Writer::resume(former.replica, former.last));
             #[cfg(not(crdt_small))]
-            self.unshown.resume(&self.writer);
+            {
+                self.unshown.resume(&self.writer);
+                self.openings.begin(crate::Opening {
+                    replica: former.replica,
+                    nonce: self.instance,
+                    last: former.last,
+                });
+            }
             self.roster.forget(former.replica);
             self.disk.lease = (0, self.disk.last);
             self.introduce_again();

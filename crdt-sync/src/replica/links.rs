@@ -42,6 +42,8 @@ impl<S: DotStore> Replica<S> {
 
     /// Reports that a link is down. The replica assumes that frames on their way to the peer are lost.
     pub fn peer_down(&mut self, peer: PeerId, now: Now) {
+        #[cfg(not(crdt_small))]
+        self.remember_opening(peer);
         self.repair_peer_down(peer, now);
         if let Some(gone) = self.peers.remove(&peer) {
             self.held_bytes -= gone.held;
@@ -125,6 +127,8 @@ impl<S: DotStore> Replica<S> {
         if in_use {
             self.say_refused(from, OPEN, RefuseReason::Busy);
         }
+        #[cfg(not(crdt_small))]
+        self.remember_opening(from);
         let Some(peer) = self.peers.get_mut(&from) else { return };
         let first = peer.open.is_none();
         let before = peer.open.as_ref().map(|before| before.replica);
@@ -147,6 +151,8 @@ impl<S: DotStore> Replica<S> {
         }
         self.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
+        #[cfg(not(crdt_small))]
+        self.tell_opening(from);
         self.ask_newcomer(from, now);
         if self.roster.retired().contains_key(&replica) {
             // It may read on; to write, it needs a fresh id.

@@ -108,7 +108,11 @@ impl<S: DotStore> Replica<S> {
         // The original of a copy may have shown what the copy takes for unshown.
         #[cfg(not(crdt_small))]
         let unshown = meta.as_ref().filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
+        #[cfg(not(crdt_small))]
+        let ids = former.iter().map(|former| (former.replica, former.last)).chain([(writer.id(), writer.last())]);
         let mut replica = Self {
+            #[cfg(not(crdt_small))]
+            openings: super::openings::Openings::open(meta.as_ref(), instance, ids),
             #[cfg(not(crdt_small))]
             unshown: if has_rows { super::unshown::Unshown::open(unshown, &writer) } else { Default::default() },
             instance,
@@ -224,8 +228,16 @@ impl<S: DotStore> Replica<S> {
             lent: self.lent.iter().map(|(replica, last)| (*replica, *last)).collect(),
             #[cfg(not(crdt_small))]
             unshown: self.first_unshown(),
+            #[cfg(not(crdt_small))]
+            openings: self.openings.own.clone(),
+            #[cfg(not(crdt_small))]
+            heard: self.heard_openings(),
             #[cfg(crdt_small)]
             unshown: DotSet::new(),
+            #[cfg(crdt_small)]
+            openings: Vec::new(),
+            #[cfg(crdt_small)]
+            heard: Vec::new(),
         }
     }
 }

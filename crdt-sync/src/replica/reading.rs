@@ -50,6 +50,8 @@ impl<S: DotStore> Replica<S> {
                 None
             }
             Message::NotInLog(_) | Message::Known(_) | Message::Retirements(_) | Message::Answer(_) => None,
+            #[cfg(not(crdt_small))]
+            Message::Heard(_) => None,
             harmless => Some(harmless),
         }
     }

@@ -7,7 +7,7 @@
 //!
 //! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
-//! hold the record. Without it, a clash is reported only while both entries are live.
+//! hold the record. `openings.rs` does without logs, for peers that got the lost edits directly.
 //!
 //! The replica does not make the edits again by itself. A copy of its store can bring the very same edits to a peer, and an
 //! increment would then count twice. Nor can an entry just take another dot: the row of a `PnCounter` holds the sum of all

@@ -367,6 +367,9 @@ impl<S: Enrolled> World<S> {
             Event::IdentityLost { dot } => {
                 self.oracle.reported(Some(dot.map_or(self.nodes[node].id, Dot::replica)));
                 self.tally.identities_lost += 1;
+                // Without a dot, it was told that its id is retired or in use.
+                let has_cause = dot.is_none() || self.oracle.commits.rewinds > 0 || self.oracle.deceived;
+                self.oracle.blind.holds(Check::Peace, has_cause, || format!("replica {node} did not make {dot:?}"))?;
                 let wait = self.chance.below(50);
                 self.after(wait, Happening::Adopt { node, life });
             }

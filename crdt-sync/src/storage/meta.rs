@@ -3,6 +3,8 @@
 //! ```text
 //! meta := 3 · scope (16) · replica (16) · last · time_hi · marker (8 each) · clean (1) · former · acked · stable · lent
 //!       | 4 · the same · unshown: set
+//!       | 5 · the same as 4 · own: openings · heard: openings
+//! openings := count (4) · (replica · nonce (8) · last (8))*
 //! former := count, 0 or 1 (4) · (replica · last (8) · three times count (4) · replica*: witnesses, since, met)*
 //! acked := count (4) · (replica · set)*
 //! lent  := count (4) · (replica · given back? (1) · counter (8), 0 if not)*
@@ -12,17 +14,17 @@
 
 use crdt_core::{Canonical as _, DotSet, ReplicaId};
 
-use super::{FormerId, Meta, StorageFault};
+use super::{FormerId, Meta, Opening, StorageFault};
 use crate::ScopeId;
 
-const VERSION: u8 = 3;
-const WITH_UNSHOWN: u8 = 4;
+const OLDEST: u8 = 3;
+const VERSION: u8 = 5;
 
 impl Meta {
     /// Its bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
-        let mut out = vec![if self.unshown.is_empty() { VERSION } else { WITH_UNSHOWN }];
+        let mut out = vec![VERSION];
         out.extend(self.scope.to_bytes());
         out.extend(self.replica.to_bytes());
         for number in [self.last, self.time_hi, self.marker] {
@@ -50,8 +52,13 @@ impl Meta {
             out.push(u8::from(last.is_some()));
             out.extend(last.unwrap_or(0).to_le_bytes());
         }
-        if !self.unshown.is_empty() {
-            put_set(&mut out, &self.unshown);
+        put_set(&mut out, &self.unshown);
+        for openings in [&self.openings, &self.heard] {
+            put_count(&mut out, openings.len());
+            for Opening { replica, nonce, last } in openings {
+                out.extend(replica.to_bytes());
+                out.extend([nonce, last].into_iter().flat_map(|number| number.to_le_bytes()));
+            }
         }
         out
     }
@@ -63,9 +70,9 @@ impl Meta {
     pub fn decode(bytes: &[u8]) -> Result<Self, StorageFault> {
         let mut from = Reader { rest: bytes };
         let [version] = from.take("version")?;
-        if version != VERSION && version != WITH_UNSHOWN {
+        if !(OLDEST..=VERSION).contains(&version) {
             return Err(StorageFault::Damaged(format!(
-                "an identity of version {version}, but {VERSION} and {WITH_UNSHOWN} are known here"
+                "an identity of version {version}, but {OLDEST} to {VERSION} are known here"
             )));
         }
         let meta = Self {
@@ -82,7 +89,9 @@ impl Meta {
                 let (replica, back, last) = (from.replica("lent")?, from.take("lent")? == [1], from.number("lent")?);
                 Ok((replica, back.then_some(last)))
             })?,
-            unshown: if version == WITH_UNSHOWN { from.set("unshown")? } else { DotSet::new() },
+            unshown: if version >= 4 { from.set("unshown")? } else { DotSet::new() },
+            openings: if version >= 5 { from.list("openings", 32, Reader::opening)? } else { Vec::new() },
+            heard: if version >= 5 { from.list("heard", 32, Reader::opening)? } else { Vec::new() },
         };
         // Its dots are walked one by one.
         if meta.unshown.runs().any(|(_, first, last)| first != last) {
@@ -150,6 +159,10 @@ impl Reader<'_> {
         })
     }
 
+    fn opening(&mut self) -> Result<Opening, StorageFault> {
+        Ok(Opening { replica: self.replica("opening")?, nonce: self.number("opening")?, last: self.number("opening")? })
+    }
+
     fn set(&mut self, field: &str) -> Result<DotSet, StorageFault> {
         let length = self.count(field, 1)?;
         let (bytes, rest) = self.rest.split_at(length);
@@ -179,13 +192,22 @@ mod tests {
             former: Some(FormerId { replica: b, last: 3, witnesses: vec![a], since: vec![a, b], met: vec![b] }),
             lent: vec![(a, None), (b, Some(2))],
             unshown: crdt_core::Dot::new(a, 8).into_iter().collect(),
+            openings: vec![Opening { replica: a, nonce: 5, last: 6 }],
+            heard: vec![Opening { replica: b, nonce: 7, last: 8 }; 2],
         }
     }
 
     #[test]
     fn the_identity_survives_its_bytes() {
-        for meta in [sample(), Meta { unshown: DotSet::new(), ..sample() }] {
-            assert_eq!(Meta::decode(&meta.encode()).unwrap(), meta);
+        assert_eq!(Meta::decode(&sample().encode()).unwrap(), sample());
+    }
+
+    #[test]
+    fn earlier_versions_are_read() {
+        let meta = Meta { unshown: DotSet::new(), openings: Vec::new(), heard: Vec::new(), ..sample() };
+        let bytes = meta.encode();
+        for (version, shorter) in [(4, 8), (3, 12 + DotSet::new().encode().len())] {
+            assert_eq!(Meta::decode(&[&[version], &bytes[1..bytes.len() - shorter]].concat()).unwrap(), meta);
         }
     }
 

@@ -404,6 +404,8 @@ class Reader:
         if kind == 34:
             return {"of": self.id(), "to": self.id(), "hops": self.byte(), "granted": self.int(), "amount": self.int(),
                     "entry": self.root()}
+        if kind == 128:
+            return {"replica": self.id(), "nonce": self.fixed(8), "last": self.int()}
         repair = self.int()
         if kind == 8:
             hashes, has = [self.fixed(8), self.fixed(8)], self.byte()

@@ -39,6 +39,8 @@ pub(super) fn voter_of<S: Data>(number: u128) -> Node<S> {
         former: None,
         lent: Vec::new(),
         unshown: Default::default(),
+        openings: Vec::new(),
+        heard: Vec::new(),
     };
     store.commit(&[Batch { meta: Some(meta), ..Batch::default() }]).unwrap();
     Node::open(store, config).unwrap()

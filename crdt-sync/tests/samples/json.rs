@@ -185,6 +185,7 @@ pub fn message(message: &Message<Page>) -> Value {
             "verdict": format!("{:?}", answer.verdict),
             "frontier": set(&answer.frontier),
         }),
+        Message::Heard(heard) => json!({ "replica": id(heard.replica), "nonce": heard.nonce, "last": heard.last }),
         Message::Slot(message) => slot(message),
         Message::AskRights(ask) => json!({
             "of": id(ask.of),

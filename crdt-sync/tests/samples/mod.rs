@@ -306,6 +306,7 @@ pub fn messages() -> Vec<(&'static str, Message<Page>)> {
     .into_iter()
     .chain(slots())
     .chain([("ask-for-rights", rights())])
+    .chain([("heard", Message::Heard(crdt_sync::Opening { replica: B, nonce: 0x0102_0304_0506_0708, last: 300 }))])
     .collect()
 }
 

@@ -176,7 +176,7 @@ fn every_reserved_kind_is_refused_as_unsupported_however_often_and_the_link_stay
         let refusals = visit.refusals();
         assert!(matches!(&refusals[..], [(of, RefuseReason::Unsupported, _)] if *of == kind), "{kind}: {refusals:?}");
     }
-    for kind in 128..=255 {
+    for kind in 129..=255 {
         let frame = with_byte(visit.writer.write(&Message::<Shop>::Write(vec![7])), 1, kind);
         visit.replica.handle_message(LINK, &frame, NOW).unwrap();
         assert_eq!(visit.refusals(), [], "{kind} may be skipped");

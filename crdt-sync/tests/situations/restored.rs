@@ -92,7 +92,7 @@ fn a_restored_store_whose_only_peer_lags_too_reports_the_clash_later() {
     net.pass(100);
     net.link(0, 1);
     net.pass(30_000);
-    assert!(net.events[0].iter().any(|event| matches!(event, Event::IdentityLost { .. })));
+    assert!(has_lost_its_id(&net));
 }
 
 /// It took its former id back after the first repair, and used the dot of "since" again.
@@ -127,4 +127,76 @@ fn a_store_that_does_not_vouch_for_itself_writes_under_a_fresh_id() {
     let loaded = Loaded { rows, seen, received, meta, marker, ..Loaded::default() };
     let opened = Replica::<Shop>::open(loaded, net.replicas[0].0.config().clone(), id(70), [0; 32], net.now());
     assert_eq!(opened.unwrap().id(), id(70));
+}
+
+/// The peer had removed the lost edit, and no log had it. All replicas agreed that "after" was gone, and nobody was told.
+#[test]
+fn a_peer_that_remembers_a_lost_opening_reveals_the_clash_without_a_log() {
+    for story in ["plain", "another opening was lost", "both were opened again", "the old link still seems up"] {
+        let mut net = Net::with(3, |_, mut config| {
+            config.limits.log_bytes_max = 0;
+            config
+        });
+        [(0, 1), (0, 2)].into_iter().for_each(|(a, b)| net.link(a, b));
+        put(&mut net, 0, "before");
+        net.pass(15_000);
+        let image = net.replicas[0].1.clone();
+        net.cut(0, 2);
+        if story == "another opening was lost" {
+            net.restart(0, 60);
+        }
+        put(&mut net, 0, "since");
+        net.pass(15_000);
+        if story == "the old link still seems up" {
+            net.silence(0, 1)
+        } else {
+            net.cut(0, 1)
+        }
+        net.edit(1, |shop| _ = shop.tags().remove("since"));
+        net.reboot(0, image, 70);
+        net.link(0, 2);
+        net.pass(15_000);
+        put(&mut net, 0, "after");
+        net.pass(15_000);
+        if story == "both were opened again" {
+            net.restart(0, 71);
+            net.restart(1, 72);
+        }
+        assert!(!has_lost_its_id(&net), "{story}");
+        net.link(0, 1);
+        assert!(has_lost_its_id(&net), "{story}");
+    }
+}
+
+/// More openings than a store remembers.
+#[test]
+fn a_peer_that_remembers_an_old_opening_raises_no_alarm() {
+    for openings in [1, 2, 20] {
+        let mut net = acquainted();
+        net.cut(0, 1);
+        for opening in 0..openings {
+            net.restart(0, 70 + opening);
+            put(&mut net, 0, &opening.to_string());
+            net.pass(100);
+        }
+        net.link(0, 1);
+        assert!(!has_lost_its_id(&net), "{openings}");
+    }
+}
+
+/// The store lacks an opening, but no edit.
+#[test]
+fn a_lost_opening_without_edits_costs_no_id() {
+    let mut net = acquainted();
+    let image = net.replicas[0].1.clone();
+    net.restart(0, 60);
+    net.pass(15_000);
+    net.reboot(0, image, 70);
+    [1, 2].into_iter().for_each(|peer| net.link(0, peer));
+    net.pass(15_000);
+    assert!(!has_lost_its_id(&net) && net.replicas[0].0.id() == id(0));
+}
+
+fn has_lost_its_id(net: &Net) -> bool {
+    net.events[0].iter().any(|event| matches!(event, Event::IdentityLost { .. }))
 }

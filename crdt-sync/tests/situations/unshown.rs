@@ -58,7 +58,7 @@ fn offline_edits_under_dots_that_a_peer_has_are_handed_to_the_application() {
         net.link(0, 1);
         net.pass(1_000);
         assert_eq!(handed_back(&net), tags);
-        assert_eq!(lost_identity(&net), has_log, "only a record proves that the peer has another edit");
+        assert!(lost_identity(&net));
     }
 }
 

@@ -53,6 +53,8 @@ fn written(marker: &Path, closed: bool) -> (Vec<u8>, Loaded) {
         former: None,
         lent: Vec::new(),
         unshown: Default::default(),
+        openings: Vec::new(),
+        heard: Vec::new(),
     };
     store.commit(&[Batch { meta: Some(meta), ..Batch::default() }]).unwrap();
     let all: Vec<Batch> = (1..=ENTRIES).map(batch).collect();

@@ -26,6 +26,8 @@ fn meta(marker: u64) -> Meta {
         former: None,
         lent: Vec::new(),
         unshown: Default::default(),
+        openings: Vec::new(),
+        heard: Vec::new(),
     }
 }
 
