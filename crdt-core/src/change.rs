@@ -51,6 +51,15 @@ pub enum Observed {
     Index(usize),
     /// The place is a text, and this is its length in characters. [`Change::splices`] says what changed in it.
     Length(usize),
+    /// The place is a register, or a key of an [`LwwMap`](crate::LwwMap), with more than [`WRITES_MAX`](Self::WRITES_MAX)
+    /// concurrent writes. It was not read, because each further write would cost as much as all of them. Every write there is
+    /// reported as a change. Read the place if you need its value.
+    Crowded,
+}
+
+impl Observed {
+    /// The most concurrent writes to one register that a [`Change`] looks at.
+    pub const WRITES_MAX: usize = 256;
 }
 
 /// One element, key or value that a reader sees differently after a merge.
@@ -125,7 +134,9 @@ impl SubAssign for Extent {
 /// An item that moved may have the index that it had. If another item of the list has a new one, it is told nevertheless:
 /// whoever follows the list takes out and puts in all that moved.
 pub(crate) fn leave_out_unchanged(changes: &mut Vec<Change>) {
-    let differs = |change: &Change| change.before != change.after || !change.splices.is_empty();
+    let differs = |change: &Change| {
+        change.before != change.after || !change.splices.is_empty() || change.after == Observed::Crowded
+    };
     let mut lists = BTreeSet::<Path>::new();
     for change in changes.iter().filter(|change| differs(change)) {
         if [&change.before, &change.after].iter().any(|observed| matches!(observed, Observed::Index(_)))

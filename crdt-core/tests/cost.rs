@@ -437,6 +437,37 @@ fn changes_at_one_place_are_looked_at_once() {
     });
 }
 
+/// Each of so many writers has made this edit on an empty state. Their deltas arrive one by one at a replica that reports changes.
+fn reported<S: DotStore>(what: &str, edit: impl Fn(&mut S::Cursor<'_>)) {
+    is_even(what, 4_000, |count| {
+        let delta = |id| Causal::<S>::new().edit(&mut Writer::new(ReplicaId::from_u128(id)), &edit).0;
+        let (deltas, mut state): (Vec<_>, _) = ((1..=count.into()).map(delta).collect(), Causal::<S>::new());
+        timed(|| deltas.iter().for_each(|delta| drop(state.merge_changes(delta)))).1
+    });
+}
+
+#[test]
+fn concurrent_writes_to_one_place_are_reported_at_their_cost() {
+    let stamp = Timestamp::new(1, 0);
+    reported::<MvRegister<u64>>("values of a register", |register| register.write(7u64));
+    reported::<crdt_core::LwwRegister<u64>>("writes of a register", |register| register.write(stamp, 7u64));
+    reported::<LwwMap<u64, u64>>("writes of a key", |map| map.insert(stamp, 1u64, 7u64));
+    reported::<RwSet<u64>>("inserts of an element", |set| set.insert(7u64));
+    reported::<crdt_core::DwFlag>("calls of a flag", |flag| flag.enable());
+}
+
+#[test]
+fn every_write_to_a_crowded_register_is_a_change() {
+    let mut state = concurrent::<MvRegister<u64>>(Observed::WRITES_MAX as u64, |register| register.write(7u64));
+    let mut write = |id| {
+        let mut writer = Writer::new(ReplicaId::from_u128(id));
+        let (delta, ()) = Causal::<MvRegister<u64>>::new().edit(&mut writer, |register| register.write(8u64));
+        state.merge_changes(&delta).into_iter().map(|change| (change.before, change.after)).collect::<Vec<_>>()
+    };
+    assert_eq!(write(1 << 100), [(Observed::Values(vec![Value::Int(7); Observed::WRITES_MAX]), Observed::Crowded)]);
+    assert_eq!(write(1 << 101), [(Observed::Crowded, Observed::Crowded)]);
+}
+
 /// Keys ascend and their dots descend, with one live dot to a page of the index; 360 kB once took a second.
 #[test]
 fn bytes_whose_dots_descend_are_read_in_their_length() {

@@ -27,7 +27,8 @@ use crate::OpenError;
 /// its data. So a consumer that stores its cursor together with its output gets each change exactly once, whoever crashes.
 /// If changes are missing, it gets [`FeedError::StartAnew`].
 ///
-/// **Limits.** A feed belongs to one store, and has one acknowledged cursor: with several consumers, acknowledge for the
+/// **Limits.** A change of a [crowded](crdt_core::Observed::Crowded) register has no value: read it from the data.
+/// A feed belongs to one store, and has one acknowledged cursor: with several consumers, acknowledge for the
 /// slowest. A repair may bring many edits as one entry, without the values in between.
 ///
 /// **Cost.** Entries stay in memory and in the store until they are acknowledged or exceed the budget. Each own edit is

@@ -200,7 +200,7 @@ fn class(observed: &Observed) -> Option<u8> {
     match observed {
         Observed::Flag(_) => Some(FLAG),
         Observed::Number(_) => Some(NUMBER),
-        Observed::Values(_) => Some(VALUES),
+        Observed::Values(_) | Observed::Crowded => Some(VALUES),
         Observed::Present => Some(PRESENCE),
         Observed::Length(_) => Some(LENGTH),
         _ => None,
@@ -278,6 +278,7 @@ fn write_observed(observed: &Observed, out: &mut Out) {
             out.u32(values.len());
             values.iter().for_each(|value| out.value(value));
         }
+        Observed::Crowded => out.u8(7),
         _ => out.u8(0),
     }
 }

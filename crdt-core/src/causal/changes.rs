@@ -33,7 +33,7 @@ enum Turn {
 
 impl<S: DotStore> Causal<S> {
     /// Merges a delta and returns what a reader would notice: one [`Change`] for each element, key or value that looks
-    /// different now. If a concurrent write loses, it causes no change.
+    /// different now. If a concurrent write loses, it causes no change, unless its place is [crowded](Observed::Crowded).
     ///
     /// Reads each place that the delta touches once before and once after the merge, however many entries are there.
     pub fn merge_changes(&mut self, delta: &Delta<S>) -> Vec<Change> {

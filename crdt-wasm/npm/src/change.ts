@@ -12,7 +12,10 @@ export type Change = { readonly path: Path } & (
   | { readonly kind: "flag"; readonly value: boolean }
   | {
       readonly kind: "register";
-      /** The value before; `undefined` if there was none. */
+      /**
+       * The value before; `undefined` if there was none. A register with more than 256 concurrent writes counts as
+       * `undefined` too, here and in `after`. While it has so many, `conflict` is true: read the register then.
+       */
       readonly before: Value | undefined;
       readonly after: Value | undefined;
       /** Whether there are several values now, written at the same time. */

@@ -31,6 +31,8 @@ const enum Seen {
   Number,
   Values,
   Splices,
+  /** A register with too many concurrent writes to list them. */
+  Crowded,
 }
 
 const enum Step {
@@ -87,7 +89,7 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
   for (const { tag, value } of steps) {
     if (at instanceof LwwMap || tag === Step.Element) {
       // What is there now may not be said, or be said of a field of another kind under the same name.
-      if (at?.core.mixed || (before.tag === Seen.Absent && after.tag === Seen.Absent)) at?.drop();
+      if (at?.core.mixed || after.tag === Seen.Crowded || (before.tag === Seen.Absent && after.tag === Seen.Absent)) at?.drop();
       else at?.note(value, tag === Step.Key ? after.values[0] : after.tag === Seen.Present ? value : undefined);
       return;
     }
@@ -218,7 +220,7 @@ function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
   if (tag === Seen.Number || tag === Seen.Off || tag === Seen.On) return now === (tag === Seen.Number ? number : tag === Seen.On);
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
-  return tag === Seen.Absent || hex(encodeValue(all)) === hex(encodeValue(values));
+  return tag === Seen.Absent || tag === Seen.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
 }
 
 function idOf(at: Base<unknown>): string {
@@ -232,13 +234,13 @@ function hasMap(type: AnyType | undefined): boolean {
 const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {
   ewFlag: [Seen.Off, Seen.On],
   dwFlag: [Seen.Off, Seen.On],
-  lwwRegister: [Seen.Values],
-  mvRegister: [Seen.Values],
+  lwwRegister: [Seen.Values, Seen.Crowded],
+  mvRegister: [Seen.Values, Seen.Crowded],
   text: [Seen.Splices],
 };
 
 function registerChange(path: Path, { before, after }: Pick<RawChange, "before" | "after">): Change {
-  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 };
+  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 || after.tag === Seen.Crowded };
 }
 
 function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {
@@ -253,6 +255,7 @@ function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: Ra
       return { path, kind: "counter", by };
     }
     case Seen.Values:
+    case Seen.Crowded:
       return registerChange(path, { before, after });
     case Seen.Splices:
       return { path, kind: "text", splices: after.splices };

@@ -40,13 +40,15 @@ use crate::{Dot, DotRun, DotStore, Edit, Undoing};
 pub struct DwFlag {
     /// Calls that no later call has seen: true for an enable.
     calls: Siblings<bool>,
+    /// How many of the calls disable it, so that a read need not look at them.
+    disables: u32,
 }
 
 impl DwFlag {
     /// Returns whether the flag is set.
     #[must_use]
     pub fn is_set(&self) -> bool {
-        !self.calls.is_empty() && self.calls.iter().all(|(_, enable)| *enable)
+        !self.calls.is_empty() && self.disables == 0
     }
 }
 
@@ -84,10 +86,12 @@ impl DotStore for DwFlag {
     }
 
     fn graft(&mut self, dot: Dot, enable: bool) -> u32 {
+        self.disables += u32::from(!enable);
         self.calls.insert(dot, enable)
     }
 
     fn prune(&mut self, _: Dot, slot: &u32) {
+        self.disables -= u32::from(!self.calls.get(*slot));
         self.calls.remove(*slot);
     }
 
@@ -123,7 +127,8 @@ impl DotStore for DwFlag {
                 other => return Err(from.error(DecodeErrorKind::Unknown(other))),
             });
         }
-        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { calls }).collect())
+        let disables = |calls: &Siblings<bool>| calls.iter().filter(|(_, enable)| !enable).count() as u32;
+        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { disables: disables(&calls), calls }).collect())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -196,7 +196,11 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
 
     fn observe(&self, (key, ..): &Self::Entry, path: &mut Path) -> Observed {
         path.push(Step::Key(key.to_value()));
-        self.get(key).map_or(Observed::Absent, |value| Observed::Values([value.to_value()].into()))
+        let writes = self.writes.get(key);
+        if writes.is_some_and(|writes| writes.iter().nth(Observed::WRITES_MAX).is_some()) {
+            return Observed::Crowded;
+        }
+        writes.and_then(value).map_or(Observed::Absent, |value| Observed::Values([value.to_value()].into()))
     }
 
     fn undo((key, ..): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {

@@ -186,6 +186,9 @@ impl<T: Element> DotStore for LwwRegister<T> {
 
     /// What is read, and no more: a concurrent write that loses is no change.
     fn observe(&self, _: &Self::Entry, _: &mut Path) -> Observed {
+        if self.siblings.len() > Observed::WRITES_MAX {
+            return Observed::Crowded;
+        }
         self.get().map_or(Observed::Absent, |value| Observed::Values([value.to_value()].into()))
     }
 

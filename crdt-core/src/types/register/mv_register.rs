@@ -160,6 +160,9 @@ impl<T: Element> DotStore for MvRegister<T> {
         if self.is_empty() {
             return Observed::Absent;
         }
+        if self.siblings.len() > Observed::WRITES_MAX {
+            return Observed::Crowded;
+        }
         Observed::Values(self.values().into_iter().map(Element::to_value).collect())
     }
 

@@ -11,7 +11,7 @@ use crate::change::{Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::keyed::Keyed;
 use crate::nested::Nested as _;
-use crate::ordered::Ordered;
+use crate::ordered::{At, Ordered};
 use crate::small::SmallVec;
 use crate::sort::Sort as _;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
@@ -81,7 +81,7 @@ impl<T: Element> RwSet<T> {
 
     fn add_call(&mut self, slot: u32, call: (Dot, bool)) -> u32 {
         let calls = self.calls.at_mut(slot);
-        calls.insert(calls.find(|(other, _)| *other < call.0), call);
+        calls.insert(position(calls, call), call);
         slot
     }
 
@@ -97,7 +97,17 @@ impl<T: Element> RwSet<T> {
 }
 
 fn is_in(calls: &Ordered<(Dot, bool)>) -> bool {
-    calls.iter().all(|(_, insert)| *insert)
+    calls.last().is_some_and(|(_, insert)| *insert)
+}
+
+/// Where a call lies or belongs. Removals come last, so that a read looks at one call only.
+fn position(calls: &Ordered<(Dot, bool)>, (dot, insert): (Dot, bool)) -> At {
+    calls.find(|other| (!other.1, other.0) < (!insert, dot))
+}
+
+/// Whether the call under a live dot inserts.
+fn inserts(calls: &Ordered<(Dot, bool)>, dot: Dot) -> bool {
+    calls.get(position(calls, (dot, true))) == Some(&(dot, true))
 }
 
 impl<T: Element> Edit<'_, RwSet<T>> {
@@ -154,7 +164,7 @@ impl<T: Element> DotStore for RwSet<T> {
 
     fn prune(&mut self, dot: Dot, slot: &u32) {
         let calls = self.calls.at_mut(*slot);
-        calls.remove(calls.find(|(other, _)| *other < dot));
+        calls.remove(position(calls, (dot, inserts(calls, dot))));
         if calls.is_empty() {
             self.calls.remove_slot(*slot);
         }
@@ -162,7 +172,7 @@ impl<T: Element> DotStore for RwSet<T> {
 
     fn entry(&self, dot: Dot, slot: &u32) -> Self::Entry {
         let (element, calls) = self.calls.at(*slot);
-        (element.clone(), calls.get(calls.find(|(other, _)| *other < dot)).is_some_and(|(_, insert)| *insert))
+        (element.clone(), inserts(calls, dot))
     }
 
     fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
