@@ -153,13 +153,17 @@ pub enum RepairAction<S: DotStore> {
     },
 }
 
-/// A peer that says nothing for this long, though all that it was told is out, gives way to one that waits.
+/// A peer that was sent everything and says nothing for this long gives way to one that waits.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+
+/// A peer that keeps a repair going for this long, and brings fewer bytes of entries than that, gives way to a newcomer.
+const ENDS_WITHIN: Duration = Duration::from_secs(3);
+const BRINGS_BYTES: usize = 4_096;
 
 /// All repairs of one replica: one per peer at a time.
 ///
-/// So many go on at once as `repairs_max` allows, as each may hold many entries. A repair takes one of these slots when
-/// the peer answers: whoever never does costs nothing but a Hello. A peer that finds all slots taken waits, and hears a
+/// At most `repairs_max` run at once, because each may hold many entries. A repair takes one of these slots when the
+/// peer answers, so a peer that never does costs only a Hello. A peer that finds all slots taken waits, and hears a
 /// Hello as soon as one is free.
 #[derive(Clone, Debug)]
 pub struct Repairs<S: DotStore> {
@@ -268,17 +272,23 @@ impl<S: DotStore> Repairs<S> {
         self.open.values().filter(|exchange| exchange.has_slot).count()
     }
 
-    /// Whether a slot is free. If none is, one that is held in vain becomes free: by a peer that stays silent though all
-    /// that it was told is out, or by one that has had as long as a repair may stay silent. What came of that repair is
-    /// staged, so the next one goes on from there.
-    fn has_room(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> bool {
+    /// Whether this peer has lost no slot since its last repair. Only such a peer takes one from a slow peer, so slow peers do not take turns.
+    fn is_newcomer(&self, peer: PeerId) -> bool {
+        self.links.get(&peer).is_none_or(|link| link.wasted == 0)
+    }
+
+    /// Whether a slot is free. If none is, this frees one whose peer is silent or slow although it was sent everything, or
+    /// one that was held for `repair_idle_max`. What came of that repair is staged, so the next one goes on from there.
+    fn has_room(&mut self, for_newcomer: bool, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> bool {
         if self.slots_taken() < view.config.limits.repairs_max {
             return true;
         }
         let now = view.now.steady;
         let in_vain = |peer: PeerId, exchange: &Exchange<S>| {
-            let is_silent = now >= exchange.heard + ANSWERS_WITHIN && exchange.awaits_peer();
-            is_silent && !(view.is_sending)(peer) || now >= exchange.started + view.config.timing.repair_idle_max
+            let drags = now >= exchange.started + ENDS_WITHIN && exchange.bytes() < BRINGS_BYTES;
+            let is_late = now >= exchange.heard + ANSWERS_WITHIN || for_newcomer && drags;
+            is_late && exchange.awaits_peer() && !(view.is_sending)(peer)
+                || now >= exchange.started + view.config.timing.repair_idle_max
         };
         let held = self.open.iter().filter(|(peer, exchange)| exchange.has_slot && in_vain(**peer, exchange));
         let Some(peer) = held.min_by_key(|(_, exchange)| exchange.heard).map(|(peer, _)| *peer) else { return false };
@@ -291,7 +301,7 @@ impl<S: DotStore> Repairs<S> {
 
     /// Whether this peer has a slot now. If not, it waits for one.
     fn takes_slot(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> bool {
-        let has_slot = self.has_room(view, out);
+        let has_slot = self.has_room(self.is_newcomer(peer), view, out);
         self.waiting.retain(|other| *other != peer);
         if !has_slot {
             self.waiting.push(peer);
@@ -305,10 +315,11 @@ impl<S: DotStore> Repairs<S> {
         !self.waiting.is_empty()
     }
 
-    /// Who waits for a slot and can have one now: [`open`](Self::open) a repair with it next. The newest link comes first,
+    /// Returns a peer that waits for a slot and can have one now: [`open`](Self::open) a repair with it next. The newest link comes first,
     /// as it has nothing yet; those that let a slot lie idle come last.
     pub fn next_in_turn(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> Option<PeerId> {
-        if self.waiting.is_empty() || !self.has_room(view, out) {
+        let for_newcomer = self.waiting.iter().any(|peer| self.is_newcomer(*peer));
+        if self.waiting.is_empty() || !self.has_room(for_newcomer, view, out) {
             return None;
         }
         let rank = |peer: &PeerId| {

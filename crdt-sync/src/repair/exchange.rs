@@ -216,7 +216,6 @@ impl<S: DotStore> Exchange<S> {
     }
 
     /// Bytes of entries that came.
-    #[cfg(feature = "sim")]
     pub(super) fn bytes(&self) -> usize {
         match &self.phase {
             Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => leg.bytes,

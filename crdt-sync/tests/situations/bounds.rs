@@ -66,7 +66,7 @@ fn a_peer_that_says_a_word_now_and_then_does_not_keep_the_others_out() {
     assert!(was_answered(&slow));
     net.say(&mut other, Message::Hello(hello(6)));
     assert!(was_cancelled(&other, CancelReason::Busy), "there is one at a time, and it has just begun");
-    for _ in 0..35 {
+    for _ in 0..5 {
         net.pass(900);
         net.say(&mut slow, Message::LiveSet { repair: RepairId(5), live: DotSet::new() });
         if was_cancelled(&slow, CancelReason::Busy) {
@@ -89,6 +89,8 @@ enum Rude {
     Silent,
     /// That it wants all there is, and then nothing.
     Asks,
+    /// The same, and then a word every 900 ms.
+    Drips,
 }
 
 /// How long it takes until a newcomer has what is here, beside so many rude links, in milliseconds.
@@ -101,17 +103,20 @@ fn newcomer_waits(rude: Rude, links: u64, newcomer: u128) -> u64 {
         net.replicas[at].0.adopt_id(ReplicaId::from_u128(id), now);
         net.drain();
     }
-    for number in 0..links {
-        let mut stranger = net.stranger(0, 1_000 + u128::from(number));
-        if rude == Rude::Asks {
-            net.say(&mut stranger, Message::Hello(hello(5)));
-        }
+    let mut strangers: Vec<Stranger> = (0..links).map(|number| net.stranger(0, 1_000 + u128::from(number))).collect();
+    for stranger in strangers.iter_mut().filter(|_| rude != Rude::Silent) {
+        net.say(stranger, Message::Hello(hello(5)));
     }
     net.pass(10);
     let start = net.now().steady;
     net.link(0, 1);
     while net.replicas[0].0.received() != net.replicas[1].0.received() {
         net.pass(10);
+        if rude == Rude::Drips && (net.now().steady - start).as_millis().is_multiple_of(900) {
+            for stranger in &mut strangers {
+                net.say(stranger, Message::LiveSet { repair: RepairId(5), live: DotSet::new() });
+            }
+        }
         assert!(net.now().steady - start < Duration::from_secs(60), "it never has it");
     }
     (net.now().steady - start).as_millis() as u64
@@ -132,6 +137,15 @@ fn a_newcomer_is_answered_within_two_seconds_beside_links_that_ask_and_say_nothi
     for newcomer in [1 << 90, 1 << 110] {
         let beside = newcomer_waits(Rude::Asks, 200, newcomer);
         assert!(beside <= 2_000, "{beside} ms");
+    }
+}
+
+/// They kept their slots for half a minute.
+#[test]
+fn a_newcomer_is_answered_within_four_seconds_beside_links_that_say_a_word_now_and_then() {
+    for newcomer in [1 << 90, 1 << 110] {
+        let beside = newcomer_waits(Rude::Drips, 200, newcomer);
+        assert!(beside <= 4_000, "{beside} ms");
     }
 }
 
