@@ -7,17 +7,22 @@
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
 //! ```
+//! A value is stored as `2 · the value · check`, with the check of frames: not every browser notices a bit that has flipped.
+//!
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
 //! belongs to one writer and is joined by the highest.
 
 use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
-use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, ScopeId};
+use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, ScopeId, with_check};
 
 use crate::code::Code;
 use crate::convert::{In, Out};
 
 /// The version of rows that are not records.
 const FORMAT: u8 = 1;
+
+/// The first byte of a value that ends with a check. Earlier drafts wrote values without, which begin with 1.
+const CHECKED: u8 = 2;
 
 const RECORD: u8 = b'r';
 const DELTA: u8 = b'd';
@@ -53,7 +58,7 @@ impl Stored {
         self.left = None;
         let mut from = In::new(rows);
         for _ in 0..from.u32()? {
-            let (key, row) = (from.bytes()?, from.bytes()?);
+            let (key, row) = (from.bytes()?, verified(from.bytes()?)?);
             match key.first() {
                 Some(&RECORD) => self.take_record(row)?,
                 Some(&(DELTA | SNAPSHOT)) => self.take_delta(row)?,
@@ -213,7 +218,7 @@ impl<'o> Rows<'o> {
 
     fn put(&mut self, key: &[u8], row: &[u8]) {
         self.out.bytes(key);
-        self.out.bytes(row);
+        self.out.bytes(&checked(row));
         self.count += 1;
     }
 
@@ -272,6 +277,22 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
         rows.put(&meta_key(meta.replica), &meta_row(meta.time_hi, &[]));
     }
     rows.end();
+}
+
+fn checked(row: &[u8]) -> Vec<u8> {
+    let mut value = Vec::with_capacity(row.len() + 5);
+    value.push(CHECKED);
+    value.extend_from_slice(row);
+    with_check(value)
+}
+
+/// The row in a stored value.
+fn verified(value: &[u8]) -> Result<&[u8], Code> {
+    match value {
+        [FORMAT, ..] => Ok(value),
+        [_, row @ .., _, _, _, _] if checked(row) == value => Ok(row),
+        _ => Err(Code::BadBytes),
+    }
 }
 
 fn format(row: &[u8]) -> Result<In<'_>, Code> {

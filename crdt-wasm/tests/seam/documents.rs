@@ -275,6 +275,8 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     // A row that says that something was received which no row has.
     let rows = fold(&page.rows);
     let (key, mut row) = rows.into_iter().find(|(key, _)| key[0] == b's').unwrap();
+    // Without its check, as earlier drafts wrote it.
+    row.remove(0);
     let received = u32::from_le_bytes(row[1..5].try_into().unwrap()) as usize;
     row.truncate(5 + received);
     row.extend(Delta::<Document>::new().encode());
@@ -283,6 +285,24 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     assert_eq!(crdt_wasm::fold(load), [5]);
     assert_eq!(crdt_wasm::open(&[7; 16], &[9; 16], &[3; 32], 0, load, 1e6, 1.79e12), -5.0);
     assert_eq!(crdt_wasm::load_drop(load), -2.0, "and nothing of it is left");
+}
+
+/// A flipped bit in a value was read as another value, and sent to peers.
+#[test]
+fn a_row_with_any_flipped_bit_is_refused() {
+    let mut page = Page::open(1, 0);
+    fill(&page);
+    page.now += 50.0;
+    page.poll();
+    for (key, row) in fold(&page.rows).into_iter().chain(page.rows.clone()) {
+        for bit in 0..8 * row.len() {
+            let mut damaged = row.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            let load = ok(crdt_wasm::load_begin(3.0));
+            assert_eq!(crdt_wasm::load(load, &pack(&[(key.clone(), damaged)].into())), -5.0, "bit {bit}");
+            ok(crdt_wasm::load_drop(load));
+        }
+    }
 }
 
 #[test]
