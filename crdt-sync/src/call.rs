@@ -45,15 +45,15 @@ pub enum Ack {
     Active,
 }
 
-/// Who has some edits on disk.
+/// Confirms which replicas have some edits on disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Receipt {
-    /// The last dots of the edits. Who has them has everything that they were based on.
+    /// The last dots of the edits. A replica that has them also has everything that they were based on.
     pub dots: DotSet,
-    /// Who was to have them.
+    /// The acknowledgement that the caller asked for.
     pub ack: Ack,
-    /// Who said so, in the order of the answers; this replica too, if it votes. Nobody for [`Ack::Active`], where nobody
-    /// is asked.
+    /// The replicas that confirmed, in the order of their answers. This replica is among them if it votes. The list is empty
+    /// for [`Ack::Active`], which asks nobody.
     pub by: Vec<ReplicaId>,
 }
 
@@ -104,12 +104,12 @@ pub enum Outcome {
     /// The time is over, and the commit may still take effect: [`follow`](crate::Replica::follow) it. It is not known yet
     /// which commit comes next, or nobody remembers.
     Undecided,
-    /// How many rights to spend there are: enough are here, or fewer exist than were asked for, or the time is over. See
+    /// The search for rights to spend has ended: enough are here, or fewer exist than were asked for, or the time is over. See
     /// [`gather_rights`](crate::Replica::gather_rights).
     Rights {
-        /// Those that are here and that no other caller was just told of. They stay.
+        /// The rights of this replica, without those just promised to another caller. It does not give them away.
         here: u64,
-        /// All others, as far as known here, but for those of retired replicas.
+        /// All other rights that this replica knows of, except those of retired replicas.
         elsewhere: u64,
     },
     /// Too many calls wait: [`calls_max`](crate::Limits::calls_max); or others were to confirm more dots than one question

@@ -1,5 +1,5 @@
-//! `cargo xtask quick`: what to run after each edit. It formats, lints, and runs the unit tests of the crates
-//! that differ from the last commit, or that the last commit touched.
+//! `cargo xtask quick`: what to run after each edit. It formats, lints, and runs the fastest tests of the crates
+//! that differ from the last commit, or that the last commit touched. Those of the relay and of the disk are not among them.
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};

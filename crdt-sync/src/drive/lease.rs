@@ -180,7 +180,7 @@ impl<S: Data> Node<S> {
     /// process still sends after the next holder's first word.
     ///
     /// **Cost.** A commit to take it, one for each third of `lasts`, and one to give it back; a thread while it is held. `lasts`
-    /// should be many times longer than a commit takes. Who waits looks at the lease each time that the data changes.
+    /// should be many times longer than a commit takes. A waiting caller checks the lease whenever the data changes.
     ///
     /// ```
     /// use std::time::Duration;
