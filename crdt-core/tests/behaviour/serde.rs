@@ -240,6 +240,8 @@ fn hostile_json_is_refused() {
     }
     let twice = "{\"Record\":{\"a\":\"Null\",\"a\":\"Null\"}}";
     assert!(serde_json::from_str::<Value>(twice).is_err());
+    let unsorted: Value = serde_json::from_str("{\"Record\":{\"b\":\"Null\",\"a\":\"Null\"}}").unwrap();
+    assert_eq!(serde_json::to_string(&unsorted).unwrap(), "{\"Record\":{\"a\":\"Null\",\"b\":\"Null\"}}");
     assert_eq!(
         serde_json::from_str::<Value>("{\"Float\":-0.0}").unwrap(),
         Value::Float(Float::new(0.0).unwrap()),
