@@ -42,6 +42,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("schedules: the judge of histories", linear),
             Step::new("changing voters", voters),
             Step::new("relay: greedy and roaming clients", relay),
+            Step::new("relay: container image", container),
             Step::new("rides on a failing engine", rides),
             Step::new("storm", move || {
                 storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")
@@ -127,6 +128,20 @@ fn schedules(test: &str, seconds_max: u64) -> Result<Verdict, Failure> {
         command
     };
     as_many_as_fit(suite, seconds_max, "schedules")
+}
+
+/// Builds the image of `examples/deploy`, and lets the relay in it check its configuration.
+fn container() -> Result<Verdict, Failure> {
+    const IMAGE: &str = "crdt-relay-soak";
+    let Some(engine) = ["docker", "podman"].into_iter().find(|name| run::succeeds(Command::new(name).arg("info")))
+    else {
+        return Ok(Verdict::Skipped("no container engine runs: install Docker or Podman".into()));
+    };
+    let build = ["build", "--file", "examples/deploy/Containerfile", "--tag", IMAGE, "."];
+    run::run(Command::new(engine).args(build).current_dir(run::root()))?;
+    let check = ["run", "--rm", "--entrypoint", "crdt-relay", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
+    run::run(Command::new(engine).args(check))?;
+    Ok(Verdict::Passed)
 }
 
 /// The faults of the simulator that few schedules bring to light.
