@@ -6,8 +6,8 @@ use crdt_core::{DotSet, ReplicaId};
 
 use crate::{Achieved, Own};
 
-/// Names a question to this replica whose answer takes time. [`Event::Answered`](crate::Event::Answered) brings the
-/// answer, exactly once, by the time that was given at the latest.
+/// Identifies a request to this replica that completes later. [`Event::Answered`](crate::Event::Answered) delivers the
+/// answer exactly once, no later than the request's deadline.
 ///
 /// A call lives in memory: it ends without an answer when the process does.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -37,11 +37,11 @@ pub enum Ack {
     Majority,
     /// All voters.
     All,
-    /// So many other replicas with a disk, whoever they are. This needs no voters.
+    /// This many other replicas with a disk. Any such replicas count. This needs no voters.
     Peers(usize),
-    /// Every active replica: those that were heard of in the last [`dormant_after`](crate::Timing::dormant_after), and at
-    /// least one beside this one. It waits for those that are linked and have not caught up yet. This needs no voters and asks
-    /// nobody, so it may take some seconds.
+    /// Every active replica, and at least one besides this one. A replica is active if it was seen within the last
+    /// [`dormant_after`](crate::Timing::dormant_after). The call also waits for linked replicas that have not caught up
+    /// yet. This needs no voters. It sends no requests, so it may take a few seconds.
     Active,
 }
 
@@ -61,27 +61,27 @@ pub struct Receipt {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Outcome {
-    /// All that was asked for is here. Read now, before the next input and the next edit: this holds for the state at this
-    /// moment.
+    /// The replica has everything that the call asked for. This holds only for the current state, so read before the
+    /// next input or edit.
     Here(Achieved),
     /// The edits are acknowledged.
     Acked(Receipt),
-    /// The time is over, and not enough replicas have said that they have the edits. The edits stand, and go on to
-    /// spread. Ask again to find out more.
+    /// The call timed out before enough replicas confirmed the edits. The edits remain applied and keep replicating.
+    /// Ask again to get further confirmations.
     Unknown(Receipt),
     /// The time is over, and some edits have not arrived.
     NotYet {
         /// The dots that are missing.
         missing: DotSet,
-        /// One of them was made by a replica that is retired, after what was thought to be its last edit. If nobody has
-        /// it, it is lost: [`Token::forget`](crate::Token::forget).
+        /// Whether a retired replica made one of the missing edits after its supposed last edit. If no replica has that
+        /// edit, it is lost; see [`Token::forget`](crate::Token::forget).
         retired: bool,
         /// What a read gets now.
         best: Achieved,
     },
     /// The time is over, and the data may be older than the level allows.
     TooOld {
-        /// How old it may be; none if a voter was never heard.
+        /// The maximum age of the data. `None` if a voter has never answered.
         age: Option<Duration>,
         /// The voter that was silent for the longest time.
         by: ReplicaId,
@@ -90,7 +90,7 @@ pub enum Outcome {
     },
     /// The time is over, and too few voters have answered.
     NoMajority {
-        /// The voters that have.
+        /// The voters that answered.
         heard: Vec<ReplicaId>,
         /// How many were needed.
         of: usize,
@@ -101,8 +101,8 @@ pub enum Outcome {
     Committed(Own),
     /// Another commit came first, so this one never takes effect.
     Passed,
-    /// The time is over, and the commit may still take effect: [`follow`](crate::Replica::follow) it. It is not known yet
-    /// which commit comes next, or nobody remembers.
+    /// The call timed out, and the commit may still take effect: [`follow`](crate::Replica::follow) it. Either the next
+    /// commit is not decided yet, or no replica remembers the decision.
     Undecided,
     /// The search for rights to spend has ended: enough are here, or fewer exist than were asked for, or the time is over. See
     /// [`gather_rights`](crate::Replica::gather_rights).
@@ -112,9 +112,10 @@ pub enum Outcome {
         /// All other rights that this replica knows of, except those of retired replicas.
         elsewhere: u64,
     },
-    /// Too many calls wait: [`calls_max`](crate::Limits::calls_max); or others were to confirm more dots than one question
-    /// may name. Nothing was asked.
+    /// The replica sent no request. Either too many calls are pending ([`calls_max`](crate::Limits::calls_max)), or the
+    /// call needs confirmation of more dots than fit in one request.
     Busy,
-    /// The store has failed. Edits of this replica that were to be acknowledged may be lost, unless another one has them.
+    /// The store has failed. This replica's edits that were waiting for acknowledgement may be lost, unless another
+    /// replica has them.
     Closed,
 }

@@ -74,19 +74,20 @@ pub struct Config {
     /// These are the *founding* voters. Keep the list as it is when you [change the voters](crate::Replica::propose_voters),
     /// also for new servers: replicas find later voters in the data.
     pub voters: Option<Voters>,
-    /// Asks the voters about twice in this time what they have, so that reads at the level
-    /// [`bounded`](crate::Level::bounded) with this age or a higher one cost no message. With `None`, the default, voters
-    /// are asked when somebody reads. One question and its answer take some 70 bytes for each voter.
+    /// Polls the voters about twice in this interval. Reads at the level [`bounded`](crate::Level::bounded) then need
+    /// no messages if they allow this age or a higher one. With `None`, the default, voters are asked when somebody
+    /// reads. One question and its answer take some 70 bytes for each voter.
     pub keep_fresh: Option<Duration>,
-    /// How many edits this replica may make that others are not known to have on disk. Those others are a majority of the
-    /// [`voters`](Self::voters), or all active replicas if there are no voters. Then edits are refused with
-    /// [`WindowFull`](crate::EditError::WindowFull). So the loss of this disk loses no more edits than that, but a replica
-    /// that is cut off soon stops writing. The replica asks voters behind a [home](crate::Replica::set_home) by itself. After
-    /// a restart, it counts its earlier edits until these voters have answered once more.
+    /// The maximum number of this replica's edits that other replicas are not known to have on disk. "Other replicas"
+    /// means a majority of the [`voters`](Self::voters), or all active replicas if there are no voters. At the limit,
+    /// the replica refuses edits with [`WindowFull`](crate::EditError::WindowFull). This bounds the number of edits
+    /// that are lost if this disk fails, but a disconnected replica soon stops writing. The replica asks voters behind
+    /// a [home](crate::Replica::set_home) by itself. After a restart, it counts its earlier edits until these voters
+    /// have answered once more.
     ///
-    /// The last edit that is accepted may have several dots, and go beyond the window by them. Without voters, a replica
-    /// that knows no other one has no limit. Each edit costs a look at what each of the others has. With `None`, the
-    /// default, there is no limit.
+    /// The last edit that is accepted may have several dots, and go beyond the window by them. Without voters, a
+    /// replica that knows no other one has no limit. Each edit checks what each of the other replicas has. With `None`,
+    /// the default, there is no limit.
     pub window: Option<u64>,
     /// Intervals and timeouts.
     pub timing: Timing,
@@ -95,7 +96,8 @@ pub struct Config {
     /// What this replica does wrong on purpose, so that a test can show that it would be noticed.
     #[cfg(any(test, feature = "sim"))]
     pub faults: crate::Faults,
-    /// How this replica answers a repair, whatever that costs; by the sizes if none.
+    /// Forces the method by which this replica answers a repair, regardless of cost. With `None`, the replica chooses
+    /// by size.
     #[cfg(any(test, feature = "sim"))]
     pub plan: Option<crate::Plan>,
 }

@@ -90,7 +90,8 @@ pub enum EditError {
     Frozen,
     /// The store failed. Open it again.
     Failed,
-    /// There is no order of commits: it needs [voters](crate::Config::voters), and [`Mode::Causal`](crate::Mode::Causal).
+    /// The replica can't order commits. That needs [voters](crate::Config::voters), and
+    /// [`Mode::Causal`](crate::Mode::Causal).
     NoOrder,
     /// Two different commits have taken the same place in the order ([`Event::Equivocation`](crate::Event::Equivocation)). A
     /// voter has forgotten its vote, or somebody forged a commit. So what commits protect may be broken, and this replica makes no

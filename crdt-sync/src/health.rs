@@ -6,7 +6,7 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use crate::{EditError, Now, Replica, Violations};
 
-/// How well a replica is. [`is_well`](Self::is_well) sums it up for a load balancer.
+/// The health of a replica. [`is_well`](Self::is_well) sums it up for a load balancer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Health {
@@ -25,7 +25,7 @@ pub struct Health {
     pub is_contradicted: bool,
     /// The number of received records that wait for earlier edits.
     pub parked: usize,
-    /// What has gone wrong since the replica was opened. It has dealt with each case, so it can be well all the same.
+    /// What has gone wrong since the replica was opened. The replica has handled each case, so it can still be healthy.
     pub violations: Violations,
 }
 
@@ -33,8 +33,8 @@ pub struct Health {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct VotersHealth {
-    /// Whether this replica has a vote itself, on commits, too. One whose store may be an older copy has none until it has
-    /// heard from enough others what it may have forgotten.
+    /// Whether this replica can vote, including on commits. If its store may be an older copy, it can't vote until
+    /// enough other replicas have told it what it may have forgotten.
     pub votes: bool,
     /// The voters that are linked, and this replica if it votes. A voter behind a [home](Replica::set_home) counts if it has
     /// answered lately: set [`keep_fresh`](crate::Config::keep_fresh), so that it is asked.
@@ -44,9 +44,9 @@ pub struct VotersHealth {
     pub unreached: Vec<ReplicaId>,
     /// How many make a majority.
     pub majority: usize,
-    /// The lag in time: everything that the voters had so long ago is here. None if one of them was never heard.
-    /// It only says something where
-    /// [`keep_fresh`](crate::Config::keep_fresh) is set, or somebody reads with a bounded age.
+    /// The replication lag: this replica has everything that the voters had this long ago. `None` if a voter has never
+    /// answered. The value is meaningful only if [`keep_fresh`](crate::Config::keep_fresh) is set or some reads use a
+    /// bounded age.
     pub age: Option<Duration>,
 }
 
@@ -71,7 +71,7 @@ impl Health {
 }
 
 impl<S: DotStore> Replica<S> {
-    /// How well this replica is. Costs a look at each link, and at what each active replica is known to have.
+    /// Returns the health of this replica. The call inspects each link, and what each active replica is known to have.
     #[must_use]
     pub fn health(&self, now: Now) -> Health {
         let linked: Vec<ReplicaId> = self.linked_replicas().collect();

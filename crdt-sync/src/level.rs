@@ -46,8 +46,8 @@ impl Guarantees {
     }
 }
 
-/// How much a read must be able to rely on. A level is made of parts that are independent of each other; combine them
-/// with [`and`](Self::and).
+/// The consistency level that a read requires. A level is made of parts that are independent of each other; combine
+/// them with [`and`](Self::and).
 ///
 /// | level | a read shows | messages | cut off from most voters |
 /// |---|---|---|---|
@@ -121,22 +121,22 @@ impl Level {
         Self::of(Guarantees::ALL)
     }
 
-    /// Everything is there that the voters had so long ago. The age is measured by the steady clock of the reader alone;
-    /// it is never under-stated, whatever other clocks say. Every voter has to answer.
+    /// A read shows everything that the voters had `age` ago. Only the reader's steady clock measures the age, so other
+    /// clocks can't make the data seem fresher than it is. Every voter has to answer.
     #[must_use]
     pub fn bounded(age: Duration) -> Self {
         Self { age: Some(age), ..Self::default() }
     }
 
-    /// Everything is there that was acknowledged by a [majority](crate::Ack::Majority) before the read began.
+    /// A read shows everything that a [majority](crate::Ack::Majority) acknowledged before the read began.
     #[must_use]
     pub fn quorum() -> Self {
         Self { quorum: true, ..Self::default() }
     }
 
-    /// Every commit is there that was answered to anybody, or read by anybody at this level, before the read began. So what
-    /// only [commits](crate::Replica::propose) write behaves as if there were one copy of it (Herlihy, Wing 1990). Of
-    /// other edits it shows what a [`quorum`](Self::quorum) read does.
+    /// A read shows every commit that completed for any caller before the read began. It also shows every commit that
+    /// any read at this level had seen by then. So data that only [commits](crate::Replica::propose) write behaves like
+    /// a single copy (Herlihy, Wing 1990). For other edits, the read shows what a [`quorum`](Self::quorum) read does.
     #[must_use]
     pub fn linearizable() -> Self {
         Self { linearizable: true, ..Self::quorum() }
@@ -150,20 +150,20 @@ impl Level {
         Self::session()
     }
 
-    /// Nothing is shown that a crash of a minority of the voters could take back.
+    /// A read shows only edits that survive a crash of any minority of the voters.
     #[must_use]
     pub fn committed() -> Self {
         Self { committed: true, ..Self::default() }
     }
 
-    /// Nothing is shown that an active replica does not have on disk. A replica that is alone waits for another one, as
+    /// A read shows only edits that every active replica has on disk. A replica that is alone waits for another one, as
     /// with [`Ack::Active`](crate::Ack::Active).
     #[must_use]
     pub fn stable() -> Self {
         Self { stable: true, ..Self::default() }
     }
 
-    /// Both: the result promises what either of them does.
+    /// Combines two levels. The result has the guarantees of both.
     #[inline]
     #[must_use]
     pub fn and(self, other: Self) -> Self {
@@ -184,7 +184,7 @@ impl Level {
         self.guarantees
     }
 
-    /// How old the data may be; any age if there is none.
+    /// The maximum age of the data. `None` allows any age.
     #[must_use]
     pub fn age(&self) -> Option<Duration> {
         self.age
@@ -196,7 +196,7 @@ impl Level {
         self.quorum
     }
 
-    /// Whether every commit has to be there that anybody knows of.
+    /// Whether a read must show every commit that anybody knows of.
     #[must_use]
     pub fn is_linearizable(&self) -> bool {
         self.linearizable
@@ -231,15 +231,15 @@ impl Level {
     }
 }
 
-/// What a read got: the parts of a [`Level`], measured and not repeated from the question.
+/// The parts of a [`Level`] that a read achieved. The replica measures them; it does not copy them from the request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Achieved {
     /// What holds for the client whose token was given. Without a token, for a client that has seen nothing yet.
     pub guarantees: Guarantees,
-    /// Everything is there that the voters had so long ago; none if not every voter was heard.
+    /// The read shows everything that the voters had this long ago. `None` if a voter has never answered.
     pub age: Option<Duration>,
-    /// The voters that were heard after the question was asked, if they were a majority; else nobody.
+    /// The voters that answered after the request began. The list is empty unless they form a majority.
     pub quorum: Vec<ReplicaId>,
     /// Every commit is there that was answered or read before the question was asked.
     pub linearizable: bool,
@@ -283,13 +283,13 @@ impl fmt::Display for Achieved {
     }
 }
 
-/// A replica can never answer at this level, as it is configured. Nothing was asked.
+/// The replica's configuration does not support this level. The replica sent no request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LevelError {
     /// The level needs [voters](crate::Config::voters), and there are none.
     NoVoters,
-    /// What one client sees can only be kept in [`Mode::Causal`](crate::Mode::Causal).
+    /// The level's guarantees need [`Mode::Causal`](crate::Mode::Causal).
     NeedsCausal,
 }
 

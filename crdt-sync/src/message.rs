@@ -123,7 +123,8 @@ pub enum Message<S: DotStore> {
     Slot(SlotMessage<Arc<Record<S>>>),
     /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
     AskRights(Box<AskRights<S>>),
-    /// (128) Says how far the receiver's id was in an earlier opening of its store. A store that does not know that was put back.
+    /// (128) Reports the last counter of the receiver's id in an earlier opening of its store. If the store does not
+    /// know that counter, it was restored from an older copy.
     #[cfg(not(crdt_small))]
     Heard(crate::Opening),
 }

@@ -22,7 +22,7 @@ pub struct AskRights<S: DotStore> {
     pub to: ReplicaId,
     /// How often the question was passed on.
     pub hops: u8,
-    /// How many rights the one had granted to the other until then, as far as the other one knows.
+    /// The number of rights that `of` has granted to `to` so far, as far as `to` knows.
     pub granted: u64,
     /// How many more are wanted.
     pub amount: u64,

@@ -173,8 +173,8 @@ impl Session {
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }
 
-    /// Takes note of edits of this client that were not made by [`edit`](Self::edit): those that the replica has made since
-    /// its own dot of that number.
+    /// Records edits that this client made without [`edit`](Self::edit). These are the replica's own edits with a
+    /// counter above `before`.
     pub fn note_edit<S: DotStore>(&mut self, replica: &Replica<S>, before: u64) {
         let last = last_of(replica);
         let written =
@@ -187,7 +187,7 @@ impl Session {
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }
 
-    /// The client has committed this. It comes after all that was here.
+    /// Records a commit of this client. The commit comes after everything that the replica had.
     pub fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);

@@ -34,7 +34,7 @@ const VERSION: u8 = 1;
 const SAME: u8 = 1 << 7;
 
 impl Token {
-    /// The most bytes that are read as a token: as text, they are the largest cookie that browsers keep.
+    /// The maximum size of a token in bytes. As text, such a token fills the largest cookie that browsers keep.
     pub const BYTES_MAX: usize = 3_072;
 
     /// The token of a client that has seen nothing yet.
@@ -67,7 +67,7 @@ impl Token {
         &self.writes
     }
 
-    /// Both.
+    /// The newest dots that the client has read or written.
     #[must_use]
     pub fn dots(&self) -> DotSet {
         let mut dots = self.reads.clone();
@@ -213,8 +213,8 @@ impl FromStr for Token {
     }
 }
 
-/// A token can't be used. The client or somebody before it is at fault, and nothing has changed. Go on with a session
-/// that has seen nothing yet.
+/// A token can't be used. The client or an earlier handler of the token is at fault, and nothing has changed. Go on
+/// with a session that has seen nothing yet.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum TokenError {

@@ -7,23 +7,24 @@ use crdt_core::small::Nested as _;
 use crdt_core::small::Sort as _;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The replicas of a scope that are asked where the answer of one is not enough: for an acknowledgement by a
+/// The replicas of a scope that form its quorums. A replica asks them for an acknowledgement by a
 /// [majority](crate::Ack::Majority), and for reads at the levels [`quorum`](crate::Level::quorum) and
 /// [`bounded`](crate::Level::bounded).
 ///
 /// Any two majorities have a voter in common. So whoever asks a majority hears of every edit that a majority has
 /// acknowledged, whatever is cut off or has crashed meanwhile.
 ///
-/// Set the same voters at all replicas of the scope, including those that only ask. Open each voter once without them to
-/// learn its id. A voter that lost its store comes back under a fresh id and has no vote: it may have forgotten what it
-/// acknowledged. For the same reason a voter whose computer was restarted has none until it has had repairs with enough
-/// others: of three voters with both, of five with three. With five voters, two disks that are put back from old copies at
-/// the same time can still hide an edit that a majority had acknowledged. A single voter has none until the application
-/// [vouches](crate::Replica::take_former_id) for its store.
+/// Set the same voters at all replicas of the scope, including those that only ask. Open each voter once without them
+/// to learn its id. A voter that lost its store comes back under a fresh id and has no vote: it may have forgotten what
+/// it acknowledged. For the same reason, a voter whose computer was restarted can't vote until it has completed repairs
+/// with enough other voters. With three voters, it needs both others. With five voters, it needs three others. In a
+/// scope with five voters, two disks that are restored from old copies at the same time can still hide an edit that a
+/// majority had acknowledged. A sole voter can't vote until the application [vouches](crate::Replica::take_former_id)
+/// for its store.
 ///
-/// A vote is counted by the id under which a peer introduces itself. Where not every peer can be trusted, have links prove
-/// who is there, by certificates, and let [`Config::authorise`](crate::Config::authorise) refuse whoever introduces itself
-/// under an id that is not its own: then it is neither asked nor counted.
+/// A vote is counted by the id under which a peer introduces itself. If you can't trust every peer, authenticate links
+/// with certificates. Then let [`Config::authorise`](crate::Config::authorise) refuse any peer that claims another
+/// replica's id. A refused peer is neither asked nor counted.
 ///
 /// ```
 /// use crdt_sync::crdt_core::ReplicaId;
@@ -77,7 +78,7 @@ impl Voters {
     }
 }
 
-/// There can't be so many voters: one at least, and [`Voters::COUNT_MAX`] at most.
+/// The number of voters is out of range. It must be from 1 to [`Voters::COUNT_MAX`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct VotersError {
     /// How many there were.
@@ -100,8 +101,8 @@ pub enum SealError {
     NotLinked(ReplicaId),
     /// Another change is under way. Wait for its end.
     UnderWay,
-    /// The data has no room for the voters. Only a struct of [`fields!`](crdt_core::fields) and a
-    /// [`Document`](crdt_core::Document) have.
+    /// The data type can't store the list of voters. Only a struct of [`fields!`](crdt_core::fields) or a
+    /// [`Document`](crdt_core::Document) can.
     NotARecord,
     /// The replica can't commit.
     Refused(crate::EditError),

@@ -11,7 +11,7 @@ use super::core::Core;
 use super::{Data, Later, Node, NodeError, Pending};
 use crate::{Ack, Call, LevelError, Now, Outcome, Receipt, Replica};
 
-/// Others did not confirm an edit. The edit stands all the same, unless the node refused it, and goes on to spread.
+/// Other replicas did not confirm an edit. Unless the node refused the edit, it remains applied and keeps replicating.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum AckError<R = ()> {
@@ -23,7 +23,7 @@ pub enum AckError<R = ()> {
         /// Who has confirmed.
         receipt: Receipt,
     },
-    /// The node can't ask for this, as it is configured.
+    /// The node's configuration does not support this acknowledgement.
     Level(LevelError),
     /// Too many calls wait: [`calls_max`](crate::Limits::calls_max). Nobody was asked.
     Busy,
@@ -110,8 +110,9 @@ impl AckError {
 }
 
 impl<R: Send + Unpin + 'static> Pending<R> {
-    /// Also waits until others have confirmed that they have the edit on disk, and whatever else was here when this was
-    /// called. Call it right after the edit. The [`Receipt`] says who has confirmed.
+    /// Also waits until other replicas confirm that they have the edit on disk. The confirmation covers everything else
+    /// that this node had at the time of this call. Call it right after the edit. The [`Receipt`] says who has
+    /// confirmed.
     ///
     /// Costs one round trip and a flush at the others, and some 60 bytes for each of them.
     ///

@@ -17,9 +17,9 @@ use crate::{Call, EditError, Level, Outcome, Own, Steady};
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum CommitError<E> {
-    /// The closure returned this error, and had seen every commit that was answered before. Nothing has changed.
+    /// The closure returned this error. It had seen every commit that completed earlier. Nothing has changed.
     Refused(E),
-    /// The time is over, and the commit may still take effect. Do not send it anew: ask for its
+    /// The call timed out, and the commit may still take effect. Do not retry the commit: ask for its
     /// [`outcome`](Node::outcome).
     Unknown {
         /// The name of the commit at this node, for as long as the node is open.
@@ -28,9 +28,9 @@ pub enum CommitError<E> {
     /// Too few voters could be reached in time, or the [sequencer](super::sequencer) could not be used.
     /// Nothing has changed, and nothing will. Other edits go on.
     NoMajority,
-    /// Other commits came first until the time was over. Nothing has changed, and nothing will.
+    /// The commit kept losing to other commits until the call timed out. Nothing has changed, and nothing will.
     Contended {
-        /// How often.
+        /// The number of attempts that lost to another commit.
         times: u32,
     },
     /// Edits that the client of a [`Session`] has seen have not arrived in time. The closure was not called.
@@ -179,12 +179,12 @@ impl<S: Data> Node<S> {
         later_in_span!("commit", [], async move { commit(&core, by, Rank::Usual, f).await.map(|(value, _)| value) })
     }
 
-    /// What became of a commit that was [`Unknown`](CommitError::Unknown): whether it has taken effect. If it has not, it
-    /// never will. For the commit of a session, call [`Session::outcome`].
+    /// Returns whether a commit has taken effect, after it ended with [`Unknown`](CommitError::Unknown). If it has not,
+    /// it never will. For the commit of a session, call [`Session::outcome`].
     ///
     /// # Errors
-    /// [`Unknown`](CommitError::Unknown) again, if that is not decided within this time. If voters can be reached, nobody
-    /// remembers: look into the data.
+    /// [`Unknown`](CommitError::Unknown) again, if the outcome is not decided within this time. If that happens while
+    /// the voters are reachable, no replica remembers the outcome. Check the data instead.
     pub fn outcome(&self, commit: Call, within: Duration) -> Later<'static, Result<bool, CommitError<Infallible>>> {
         let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
         Later::new(async move {

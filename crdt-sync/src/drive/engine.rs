@@ -75,9 +75,10 @@ pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<
 /// The settings of a ride.
 #[derive(Clone, Debug)]
 pub struct Ride {
-    /// How long the log may lack an edit before the node appends a parcel with it. Each node waits one to three times as
-    /// long, so that one is first and the others need not. Choose many round trips to the engine, and more for hundreds of
-    /// nodes in one scope. Default: 500 ms; at least 1 ms and at most an hour.
+    /// How long the log may lack an edit before the node appends a parcel with it. Each node waits one to three times
+    /// this long, so that one node appends first and the others do not have to. Set it to many times the round-trip
+    /// time to the engine, and higher for hundreds of nodes in one scope. Default: 500 ms; at least 1 ms and at most an
+    /// hour.
     pub patience: Duration,
     /// How often one of the nodes asks all others for what it lacks, although it sees no gap. Default: an hour.
     pub check_every: Duration,

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::thread::{self, Thread};
 
-/// A result that takes time: what was asked for was given a time, and it is here by then. `.await` it, or call
-/// [`wait`](Self::wait). If you drop it instead, nothing waits any longer, and an edit may have been made or not.
+/// The pending result of an operation that has a timeout. The result is ready by the end of that timeout. `.await` it,
+/// or call [`wait`](Self::wait). If you drop it instead, the wait ends, and an edit may or may not have been made.
 #[must_use = "nothing is known before this was awaited or waited for"]
 pub struct Later<'a, T>(Progress<'a, T>);
 

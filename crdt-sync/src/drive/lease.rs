@@ -71,16 +71,16 @@ impl Element for Holder {
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum LeaseError {
-    /// Another node has it, or had it until the time was over.
+    /// Another node holds the lease, or held it until the call timed out.
     Held {
         /// The replica id of that node.
         by: ReplicaId,
     },
     /// Too few voters could be reached in time, or the [sequencer](super::sequencer) could not be used.
     NoMajority,
-    /// Too much was committed or waited at the same time.
+    /// Too many other commits were competing or pending at the same time.
     Busy,
-    /// It is not decided yet who has it. If this node gets it after all, it lapses unused.
+    /// The holder of the lease is not decided yet. If this node gets the lease later, the lease expires unused.
     Unknown,
     /// The node refuses to commit, was closed, or its store has failed.
     Node(NodeError),
@@ -115,7 +115,8 @@ impl LeaseError {
 
 /// A lease that this node has; see [`Node::lease`]. It renews itself until it is dropped.
 ///
-/// To drop it gives it back soon, if the node stays open for as long. [`give_back`](Self::give_back) tells when.
+/// Dropping it releases the lease soon afterwards, if the node stays open long enough. Use
+/// [`give_back`](Self::give_back) to wait for the release.
 pub struct Lease {
     fence: u64,
     term: Arc<Watch<Term>>,
@@ -137,11 +138,12 @@ impl Lease {
         self.term.wait(None, |term| Some(term.is_on(Moment::now()))) == Some(true)
     }
 
-    /// Gives the lease back and waits until it is free. Do this before you close the node or end the process: else the next
-    /// holder has to wait until the time of this one is over.
+    /// Gives the lease back and waits until it is free. Do this before you close the node or end the process. Otherwise
+    /// the next holder has to wait until this lease expires.
     ///
     /// # Errors
-    /// If it is not known to be free when `within` is over. It is no longer held here, and becomes free with time.
+    /// If the release is not confirmed before `within` has passed. This node no longer holds the lease, and the lease
+    /// expires later.
     pub fn give_back(self, within: Duration) -> Later<'static, Result<(), LeaseError>> {
         self.term.update(Term::end);
         (self.give_back)(within)
@@ -161,23 +163,23 @@ impl Drop for Lease {
 }
 
 impl<S: Data> Node<S> {
-    /// Makes this node the only one that does something, for as long as it holds the returned [`Lease`]: to send the mails,
-    /// or to be the leader. The closure says which field has the [`Leases`], and `name` which of them is wanted. If another
-    /// node has it, this one waits until `within` is over.
+    /// Acquires a [`Lease`], which makes this node the only one that does a job, such as sending mail or acting as
+    /// leader. This lasts as long as the node holds the lease. The closure selects the field with the [`Leases`], and
+    /// `name` selects one lease in it. If another node holds that lease, this node waits for at most `within`.
     ///
-    /// The lease renews itself. If the node dies or is cut off from most [voters](crate::Config::voters), a node that wants
-    /// the lease gets it when the holder has been silent for `lasts` and a tenth. It counts from its first call on, so it may
-    /// call again and again with a short `within`. [`Lease::give_back`] frees the lease at once.
+    /// The lease renews itself. If the node dies or is cut off from most [voters](crate::Config::voters), a node that
+    /// wants the lease gets it when the holder has been silent for 1.1 times `lasts`. The waiting node measures that
+    /// time from its first call, so it can retry with a short `within`. [`Lease::give_back`] frees the lease at once.
     ///
-    /// **What the time promises.** At most one node at a time finds that it holds the lease ([`Lease::is_held`]), as long as the
-    /// steady clocks of two computers differ in speed by less than a tenth. Wall clocks may show anything: one that is set
-    /// forward can end a lease early, and no more. But many steady clocks stand still while their computer sleeps, and then
-    /// the wall clock alone tells. A virtual machine that was paused may have both clocks behind: until they are put right,
-    /// `is_held` can say true there although another node has the lease.
+    /// **What the time promises.** At most one node at a time finds that it holds the lease ([`Lease::is_held`]), as
+    /// long as the steady clocks of two computers differ in speed by less than a tenth. Wall clocks may be wrong:
+    /// setting one forward can only end a lease early. But many steady clocks stop while their computer sleeps, and
+    /// then only the wall clock detects the expiry. A virtual machine that was paused may have both clocks behind:
+    /// until they are put right, `is_held` can say true there although another node has the lease.
     ///
-    /// **What only the fence promises.** A process can stand still at any moment, and act on what it had found before. So look
-    /// at `is_held` before each step, and let other systems check the [fence](Lease::fence): they then refuse what such a
-    /// process still sends after the next holder's first word.
+    /// **What only the fence promises.** A process can pause at any moment, and then act on an outdated check. So check
+    /// `is_held` before each step, and let other systems check the [fence](Lease::fence). Once such a system has heard
+    /// from the next holder, it refuses late requests from the paused process.
     ///
     /// **Cost.** A commit to take it, one for each third of `lasts`, and one to give it back; a thread while it is held. `lasts`
     /// should be many times longer than a commit takes. A waiting caller checks the lease whenever the data changes.

@@ -241,7 +241,7 @@ impl<S: Data> Node<S> {
         self.core.read(Replica::stats)
     }
 
-    /// How well the node is: whether it accepts edits, who is linked, and how far the voters can be reached.
+    /// Returns the node's health: whether it accepts edits, which peers are linked, and which voters are reachable.
     /// [`Health::is_well`] sums it up for a load balancer.
     #[must_use]
     pub fn health(&self) -> Health {

@@ -21,14 +21,16 @@ use crate::Steady;
 /// The most that somebody may show.
 const STATE_BYTES_MAX: usize = 4_096;
 
-/// Shows a small state, such as a name and a cursor, to all who are linked at the moment. Get it from [`Node::presence`].
-/// Dropping it leaves, so do not drop it inside a closure that its node runs.
+/// Shows a small state, such as a name and a cursor, to all who are linked at the moment. Get it from
+/// [`Node::presence`]. Dropping it tells the others that this node has left, so do not drop it inside a closure that
+/// its node runs.
 ///
 /// **Promise.** This is weak consistency: nothing is stored, and a state may be skipped. Everybody repeats their state, so
 /// the newest one arrives. Somebody is gone when they leave, when their link to this node ends, or after a silence.
 /// Relays pass states on, and so do nodes whose presence is open. Nobody checks who a sender claims to be.
 ///
-/// The bytes are those of `openPresence(doc)` in the npm package. States that are no `P` are passed on, but not listed.
+/// The bytes are those of `openPresence(doc)` in the npm package. The node forwards states that do not decode as `P`,
+/// but does not list them.
 ///
 /// **Cost.** Each change and each repetition sends the state and some 55 bytes on every link. A node keeps at most 1,024 others, and
 /// ignores further ones. Somebody who has left takes one of these places until the timeout.

@@ -21,12 +21,12 @@ use crate::{Achieved, Ack, Level, LevelError, Now, Outcome, Replica, Session, St
 pub struct Answer<R> {
     /// What the closure returned.
     pub value: R,
-    /// What the read got: at least the level that it asked for, or what there was when the time was over.
+    /// The guarantees that the read achieved: at least the requested level, or whatever held when the read timed out.
     pub achieved: Achieved,
 }
 
-/// A read did not get its [`Level`] in time, or never can. Where data could be read, `best` is what there was in the end,
-/// labelled with what it [`achieved`](Answer::achieved).
+/// A read did not get its [`Level`] in time, or never can. If the node could read any data, `best` holds the last
+/// available answer, with what it [`achieved`](Answer::achieved).
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ReadError<R> {
@@ -34,31 +34,31 @@ pub enum ReadError<R> {
     NotYet {
         /// The dots that are missing.
         missing: DotSet,
-        /// One of them was made by a replica that is retired, after what was thought to be its last edit. If nobody has
-        /// it, it is lost: [`Token::forget`](crate::Token::forget).
+        /// Whether a retired replica made one of the missing edits after its supposed last edit. If no replica has that
+        /// edit, it is lost; see [`Token::forget`](crate::Token::forget).
         retired: bool,
-        /// What there was.
+        /// The best available answer.
         best: Box<Answer<R>>,
     },
     /// The data may be older than the level allows.
     TooOld {
         /// The voter that was silent for the longest time.
         by: ReplicaId,
-        /// What there was. `achieved.age` says how old it may be; none if a voter was never heard.
+        /// The best available answer. `achieved.age` is its maximum age, or `None` if a voter has never answered.
         best: Box<Answer<R>>,
     },
     /// Too few voters have answered, or the [sequencer](super::sequencer) has not.
     NoMajority {
-        /// The voters that have.
+        /// The voters that answered.
         heard: Vec<ReplicaId>,
         /// How many were needed; 0 if the read has waited for the sequencer.
         of: usize,
-        /// What there was.
+        /// The best available answer.
         best: Box<Answer<R>>,
     },
     /// Others have not confirmed in time that they have what was read.
     Unconfirmed {
-        /// Who has.
+        /// The replicas that confirmed.
         by: Vec<ReplicaId>,
         /// What was read.
         best: Box<Answer<R>>,
@@ -74,7 +74,7 @@ pub enum ReadError<R> {
 }
 
 impl<R> ReadError<R> {
-    /// What there was when the time was over.
+    /// Returns the best answer that was available when the read timed out.
     pub fn best(&self) -> Option<&Answer<R>> {
         match self {
             Self::NotYet { best, .. }
@@ -85,7 +85,7 @@ impl<R> ReadError<R> {
         }
     }
 
-    /// Takes what there was, if it is good enough for this weaker level.
+    /// Returns the best available answer if it meets this weaker level.
     ///
     /// ```
     /// # use std::time::Duration;
@@ -106,7 +106,7 @@ impl<R> ReadError<R> {
     /// ```
     ///
     /// # Errors
-    /// This error again, if it is not.
+    /// Returns this error unchanged if there is no such answer.
     pub fn accept(self, level: &Level) -> Result<Answer<R>, Self> {
         match self {
             Self::NotYet { best, .. }
@@ -148,8 +148,8 @@ impl<R> fmt::Display for ReadError<R> {
 impl<R: fmt::Debug> std::error::Error for ReadError<R> {}
 
 impl<S: Data> Node<S> {
-    /// Reads the data once it is as good as this level asks for. The [`Answer`] says what the read got, and nothing that
-    /// it shows can be taken back by a crash of this node.
+    /// Waits until the data meets this level, then reads it. The [`Answer`] says which guarantees the read achieved. A
+    /// crash of this node cannot undo anything that the answer shows.
     ///
     /// The closure is called once: within this call if there is nothing to wait for, else later. If the level can't be
     /// reached within this time, the error has the [`best`](ReadError::best) answer that there was.

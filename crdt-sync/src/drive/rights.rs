@@ -9,23 +9,23 @@ use crdt_core::BoundedCounter;
 use super::{Data, Later, Node, NodeError};
 use crate::Outcome;
 
-/// There are not enough rights to spend at this node. Those that came stay.
+/// This node does not have enough rights to spend. It keeps any rights that it received during the call.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum RightsError {
-    /// Fewer exist anywhere, as far as this node knows: it is sold out.
+    /// All replicas together have fewer rights than requested, as far as this node knows.
     TooFew {
         /// Those that are here.
         here: u64,
         /// Those of other replicas.
         elsewhere: u64,
     },
-    /// The time is over. Whoever has the others could not be reached, or needs them.
+    /// The call timed out. The replicas that hold the remaining rights were unreachable, or need the rights themselves.
     ///
     /// After a start of its computer, a node has no rights until it has synced: they belong to its former id. If it has no
     /// peers, call [`take_former_id`](Node::take_former_id).
     NotInTime {
-        /// Those that are here and that no other caller was just told of.
+        /// The rights at this node, except those just promised to another caller.
         here: u64,
         /// All others. Some may be stuck at a replica that is gone.
         elsewhere: u64,
@@ -57,8 +57,8 @@ impl<S: Data> Node<S> {
     /// Waits until this node may spend so much from a [`BoundedCounter`], and asks other replicas for their rights
     /// meanwhile. So the last seat can be sold where the buyer is, without a commit, and only once.
     ///
-    /// Then spend them in an edit. For half a second nobody else is told of them or gets them. Only an edit that spends without
-    /// asking may be faster: `spend` tells.
+    /// Then spend the rights in an edit. For half a second, no other caller is promised them and no other replica gets
+    /// them. Only an edit that spends without asking first can use them up, so check the result of `spend`.
     ///
     /// **Cost.** Nothing if the rights are here. Else one round trip to a replica that has some. It need not be linked: others
     /// pass the question on, [`crdt-relay`](super) too.

@@ -59,7 +59,8 @@ impl<S: Data> Node<S> {
     /// Continues the session that this [token](Session::token) came from, here or at another node.
     ///
     /// # Errors
-    /// If the token can't be used here: start a new [`session`](Self::session) then. Also where that one fails.
+    /// If the token can't be used here. In that case, start a new [`session`](Self::session). This method also fails
+    /// whenever `session` would fail.
     pub fn resume(&self, token: Token) -> Result<Session<S>, SessionError> {
         self.open_session(Some(token))
     }
@@ -173,8 +174,8 @@ pub enum WriteError {
     NotYet {
         /// The dots that are missing.
         missing: DotSet,
-        /// One of them was made by a replica that is retired, after what was thought to be its last edit. If nobody has
-        /// it, it is lost: [`Token::forget`].
+        /// Whether a retired replica made one of the missing edits after its supposed last edit. If no replica has that
+        /// edit, it is lost; see [`Token::forget`].
         retired: bool,
     },
     /// Too many calls wait: [`calls_max`](crate::Limits::calls_max).

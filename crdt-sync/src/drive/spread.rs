@@ -12,11 +12,11 @@ use super::{Data, Later, Node};
 use crate::Replica;
 
 impl<S: Data> Node<S> {
-    /// Waits until this many peers have all edits made here so far on their disks, and resolves to true then. It asks
-    /// nobody, and also counts peers that have said so earlier and are gone.
+    /// Waits until this many peers have all edits made here so far on their disks, and resolves to true then. It sends
+    /// no requests. It also counts peers that acknowledged the edits earlier and have since disconnected.
     ///
     /// It resolves to false when the time is over, if the node is closed or its store fails before, and if
-    /// [too many calls](crate::Limits::calls_max) wait. The edits stand, and go on to spread.
+    /// [too many calls](crate::Limits::calls_max) wait. The edits remain applied and keep replicating.
     pub fn spread(&self, peers: usize, within: Duration) -> Later<'static, bool> {
         let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
         let dots = core.read(Replica::written);

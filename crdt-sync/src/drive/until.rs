@@ -11,8 +11,8 @@ use super::{Data, Later, Node, ReadError};
 use crate::{Outcome, Replica, Steady};
 
 impl<S: Data> Node<S> {
-    /// Waits until the data looks as you want: until the closure returns something. It resolves to that, or to `None` when
-    /// the time is over. A crash of this node can't take back what it returns.
+    /// Waits until the closure returns `Some` for the data. Resolves to that value, or to `None` on timeout. A crash of
+    /// this node can't take back what it returns.
     ///
     /// The closure runs at once, and again after each change, made here or elsewhere. So keep it short.
     ///

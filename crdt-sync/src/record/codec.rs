@@ -43,7 +43,8 @@ impl Before {
 }
 
 impl<S: DotStore> Record<S> {
-    /// Its canonical bytes, with full ids: what the log keeps and its hash is made of. In a frame it takes no more.
+    /// Encodes the record as canonical bytes, with full ids. The log stores these bytes, and the record's hash is
+    /// computed from them. The record is never larger in a frame.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut ids = Vec::new();
@@ -60,15 +61,16 @@ impl<S: DotStore> Record<S> {
     /// The record that has these bytes.
     ///
     /// # Errors
-    /// If there is none within the default limits. An extension that must be understood, and is not, is an unknown code.
+    /// If the bytes are not a valid record within the default limits. An unsupported mandatory extension is reported as
+    /// an unknown code.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         Self::decode_within(bytes, &Limits::default())
     }
 
-    /// The same within other limits: those under which it was written.
+    /// Decodes a record within the given limits. Pass the limits under which the record was written.
     ///
     /// # Errors
-    /// If there is none within them.
+    /// If the bytes are not a valid record within these limits.
     pub fn decode_within(bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes, &no_ids);
@@ -119,7 +121,8 @@ impl<S: DotStore> Record<S> {
             && retired_runs <= limits.set_runs_max.min(limits.set_replicas_max)
     }
 
-    /// A hash of its bytes: two records with the same dots and different hashes are two memories under one id.
+    /// A hash of the record's bytes. If two records have the same dots and different hashes, two writers have used the
+    /// same replica id.
     #[must_use]
     pub fn hash64(&self) -> u64 {
         xxh3_64(&self.encode())

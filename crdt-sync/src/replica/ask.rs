@@ -21,8 +21,9 @@ use crate::{
 };
 
 impl<S: DotStore> Replica<S> {
-    /// Asks for a level: [`Event::Answered`](crate::Event::Answered) says when a read here has it, by `by` at the latest.
-    /// Read at that moment, before the next input. The token is that of the client for whom you read, if there is one.
+    /// Requests a consistency level. [`Event::Answered`](crate::Event::Answered) reports when a read here meets the
+    /// level. The event arrives no later than `by`. Read at that moment, before the next input. The token is that of
+    /// the client for whom you read, if there is one.
     ///
     /// If the level is [committed](Level::committed) or [stable](Level::stable), what was read must be confirmed before it
     /// is shown: [`acknowledge`](Self::acknowledge) the [`newest`](Self::newest) dots after the read.
@@ -63,9 +64,9 @@ impl<S: DotStore> Replica<S> {
     /// [`Event::Answered`](crate::Event::Answered) brings the [`Receipt`](crate::Receipt), by `by` at the latest. Right
     /// after an edit, [`newest`](Self::newest) is the dot to ask for.
     ///
-    /// The record that is open is closed for it. Then it takes one round trip and a flush there, and some 60 bytes for
-    /// each replica that is asked. Where very many replicas have written at the same time, the receipt names one dot that
-    /// covers them all; see [`fold`](Self::fold).
+    /// The replica first closes the open record. The call then takes one round trip, a flush at the other replicas, and
+    /// about 60 bytes for each replica that is asked. Where very many replicas have written at the same time, the
+    /// receipt names one dot that covers them all; see [`fold`](Self::fold).
     ///
     /// # Errors
     /// If it needs voters, and there are none.

@@ -181,8 +181,9 @@ impl<S: DotStore> Replica<S> {
     /// * [`Undecided`](Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
     /// * [`NoMajority`](Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
     ///
-    /// There is no call if the closure has changed nothing. What it saw may be out of date then, as it may be where it
-    /// fails: to be sure, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable) before it runs again.
+    /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
+    /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
+    /// before you run the closure again.
     ///
     /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
     /// [`BoundedCounter`](crdt_core::BoundedCounter), whose rights belong to replicas.

@@ -38,9 +38,10 @@ impl PassedOn {
 }
 
 impl<S: DotStore> Replica<S> {
-    /// Has the peer on this link pass questions on to voters that are not linked here, and counts what it answers in their
-    /// name. Trust it as much as them: for a page, it is the server that sends it all data anyway. Without a home, whoever
-    /// asks must be linked with the voters itself.
+    /// Makes the peer on this link a *home*: it forwards requests to voters that are not linked here. This replica
+    /// counts the answers that the home gives on their behalf, so trust the home as much as the voters. For a web page,
+    /// the home is the server that already sends it all data. Without a home, a replica needs its own links to the
+    /// voters that it asks.
     pub fn set_home(&mut self, home: PeerId) {
         if let Some(peer) = self.peers.get_mut(&home) {
             peer.is_home = true;

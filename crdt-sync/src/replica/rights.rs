@@ -130,13 +130,13 @@ impl<S: DotStore> Replica<S> {
     /// [`Event::Answered`] tells how many are here: by `by` at the latest, and at once if there are enough, or if fewer exist
     /// anywhere, as far as this replica knows.
     ///
-    /// The rights that came stay here, also if they are too few. For half a second nobody else gets rights that a caller was
-    /// told of, neither another caller nor another replica, so that they can be spent. All that is granted was somebody's, so
-    /// the counter never falls below zero.
+    /// The rights that came stay here, also if they are too few. For half a second nobody else gets rights that a
+    /// caller was told of, neither another caller nor another replica, so that they can be spent. A grant only moves
+    /// existing rights between replicas, so the counter never falls below zero.
     ///
-    /// Costs nothing if the rights are here, and one round trip to a replica that has them if one is linked. Other replicas
-    /// pass the question on, also those that do not know the type of the data. Who does not answer is asked last from then
-    /// on.
+    /// Costs nothing if the rights are here, and one round trip to a replica that has them if one is linked. Other
+    /// replicas pass the question on, also those that do not know the type of the data. A replica that does not answer
+    /// is asked last from then on.
     pub fn gather_rights(
         &mut self,
         amount: u64,

@@ -21,7 +21,7 @@ const OLDEST: u8 = 3;
 const VERSION: u8 = 5;
 
 impl Meta {
-    /// Its bytes.
+    /// Encodes the metadata as bytes.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         let mut out = vec![VERSION];
@@ -63,10 +63,10 @@ impl Meta {
         out
     }
 
-    /// What has these bytes.
+    /// Decodes metadata from these bytes.
     ///
     /// # Errors
-    /// If nothing has; the message names the field.
+    /// If the bytes are not valid metadata. The message names the field.
     pub fn decode(bytes: &[u8]) -> Result<Self, StorageFault> {
         let mut from = Reader { rest: bytes };
         let [version] = from.take("version")?;

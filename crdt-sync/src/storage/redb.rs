@@ -52,13 +52,13 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// have. [`Event::RolledBack`](crate::Event::RolledBack) reports missing commits.
 ///
 /// **Snapshots of volumes and machines** bring both files back together. So the store also notes each commit in the
-/// computer's memory: on Linux in `/dev/shm`, or in the folder that the variable `CRDT_SYNC_MEMOS` names, which must not be
-/// put back with the store. A volume that was put back in place is then found out in the same way. That memo is missing
-/// after a restart of the computer, in a new container, on another device, and on other systems. Then, and after a jump of
-/// the wall clock, the replica writes under a fresh id until peers have confirmed that no edit is missing; see
-/// [`Replica::take_former_id`](crate::Replica::take_former_id).
+/// computer's memory: on Linux in `/dev/shm`, or in the folder that the variable `CRDT_SYNC_MEMOS` names, which must
+/// not be put back with the store. The store then detects a volume that was restored in place, just as it detects a
+/// restored file. That memo is missing after a restart of the computer, in a new container, on another device, and on
+/// other systems. Then, and after a jump of the wall clock, the replica writes under a fresh id until peers have
+/// confirmed that no edit is missing; see [`Replica::take_former_id`](crate::Replica::take_former_id).
 ///
-/// **What nobody can notice in time.** A replica reuses the identifiers of edits that a snapshot lacks
+/// **Restores that can't be detected in time.** A replica reuses the identifiers of edits that a snapshot lacks
 ///
 /// - if the peers that confirm have not heard of these edits either;
 /// - if a virtual machine is put back with its memory, and the store was open or the wall clock is still behind;

@@ -10,7 +10,7 @@ use super::scope::{self, Label, Scope};
 use crate::ScopeId;
 use crate::drive::{CommitError, Later, Node};
 
-/// Finishes the transactions that coordinators have left. It completes the committed ones, and aborts all others.
+/// Finishes transactions that their coordinators abandoned. It completes the committed ones, and aborts all others.
 ///
 /// Keep one, and call [`run`](Self::run) every few seconds. Any number of processes may do that at any time: at worst they abort
 /// a transaction that would have been committed. No clock decides an outcome.
@@ -28,7 +28,7 @@ pub struct Recovery {
 pub struct Recovered {
     /// The number of transactions that it has finished.
     pub finished: usize,
-    /// The number of transactions that it has seen and left: they are too young, or need one of the scopes below.
+    /// The number of transactions that the run skipped. They are too recent, or need a scope in `failed` or `missing`.
     pub left: usize,
     /// The scopes in which a commit has failed, with the reason.
     pub failed: BTreeMap<ScopeId, CommitError<String>>,

@@ -51,7 +51,7 @@ pub enum AcrossError {
         /// its store has failed: then look into the data after a recovery.
         call: Option<Call>,
     },
-    /// Two parts are in this scope. Make one part of them. Nothing has changed.
+    /// The transaction has two parts in this scope. Combine them into one part. Nothing has changed.
     SameScope(ScopeId),
 }
 

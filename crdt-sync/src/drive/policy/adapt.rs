@@ -2,14 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-/// When reads begin one level further down or up, by the [load](super::Policies::note_load). Writes never change.
+/// Thresholds of [load](super::Policies::note_load) at which reads switch to a weaker or a stronger level. Writes never
+/// change.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Adapt {
-    /// Above this load, they go down to the next fallback.
+    /// Above this load, reads start at the next fallback level.
     pub above: f64,
-    /// Below this load, they go up again.
+    /// Below this load, reads move back up one level.
     pub below: f64,
-    /// After a change, they stay for at least this long.
+    /// The minimum time between two changes of level.
     pub dwell: Duration,
 }
 

@@ -14,8 +14,9 @@ use crate::{Ack, Level};
 impl<S: Data> Session<S> {
     /// Makes the next read or write as the rules say.
     ///
-    /// The call goes into the token of this session. But the policy decides about guarantees: a read waits for what the
-    /// client has seen only if its level says so, and an edit only if all levels of its policy do. A commit always does.
+    /// The session's token records the call, but the policy chooses the guarantees. A read waits for what the client
+    /// has seen only if its level requires that. An edit waits only if all levels of its policy require it. A commit
+    /// always waits.
     pub fn with<'a>(&'a mut self, choice: Choice<'a>) -> Governed<'a, S> {
         Governed { session: self, choice }
     }
@@ -35,7 +36,8 @@ pub struct Governed<'a, S: Data> {
 pub struct Written<R> {
     /// What the closure returned.
     pub value: R,
-    /// What the policy wants; or [`Stored`](Write::Stored), if it may [answer](CutOff::Answer) with less.
+    /// The kind of write that the policy requires. It can also be [`Stored`](Write::Stored) if the policy allows a
+    /// weaker [answer](CutOff::Answer).
     pub achieved: Write,
 }
 

@@ -9,13 +9,13 @@ use crate::LevelError;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum PolicyError {
-    /// The text is no file of rules. The message names the line.
+    /// The text is not a valid rules file. The message names the line.
     File(String),
     /// One rule is wrong.
     Rule {
-        /// Its place, from 1 on.
+        /// The position of the rule, counted from 1.
         number: usize,
-        /// What it is about.
+        /// The calls that the rule matches.
         pattern: Pattern,
         /// What is wrong.
         flaw: Flaw,
@@ -32,17 +32,17 @@ pub enum PolicyError {
 pub enum Flaw {
     /// The name of the data is empty, or has a `*` before its end.
     Name,
-    /// Earlier rules take all of its calls. The last of them is this one.
+    /// Earlier rules match all calls of this rule. The number identifies the last of those rules.
     ShadowedBy(usize),
-    /// The node can never do that, as it is configured.
+    /// The node's configuration does not support what the rule requires.
     Level(LevelError),
     /// One of its levels does not include its floor.
     BelowFloor,
-    /// A fallback asks for all that a level before it does.
+    /// A fallback is at least as strong as an earlier level.
     NoWeaker,
-    /// It is to answer when cut off, but it commits, or its last level asks others.
+    /// The rule must answer when the node is cut off, but it writes by commits or its last level needs other replicas.
     CannotAnswer,
-    /// It reads linearizably what this rule writes without commits.
+    /// The rule reads data linearizably, but the rule with this number writes that data without commits.
     EditedBy(usize),
     /// It adapts without a fallback or a floor, or its numbers make no sense.
     Adapt,

@@ -67,7 +67,7 @@ impl Policies {
     }
 }
 
-/// What a call says of itself, so that a rule can be chosen.
+/// The labels that select the rule for a call: the name of the data and, optionally, the kind of user.
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub struct Choice<'a> {

@@ -13,7 +13,7 @@ use crate::drive::{Data, Node};
 pub struct Rules(pub(super) Vec<(Pattern, Policy)>);
 
 impl Rules {
-    /// The most rules. Each call looks through them.
+    /// The maximum number of rules. Each call searches the rules in order.
     pub const COUNT_MAX: usize = 256;
 
     /// Adds a rule after the others.

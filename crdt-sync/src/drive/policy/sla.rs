@@ -9,7 +9,8 @@ use crate::Level;
 /// An SLA is judged by so many of the latest calls. A good year must not hide a bad hour.
 const RECENT: usize = 1_000;
 
-/// An aim for the calls of a rule: so many of them get all that the policy wants, within this time. It changes no call.
+/// A service-level target for a rule: the percentage of calls that must fully meet the policy within a given time. The
+/// target does not affect how calls run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Sla {
     /// A call that takes longer is late.
@@ -32,7 +33,7 @@ pub struct Report {
     pub pattern: Pattern,
     /// The level with which reads begin under the present load.
     pub level: Level,
-    /// Calls that got all that the policy wants. A write whose own closure said no is one of them.
+    /// Calls that fully met the policy. This includes writes whose closure returned an error.
     pub met: u64,
     /// Calls that got all, but later than the SLA allows.
     pub late: u64,

@@ -40,8 +40,8 @@ pub enum Write {
 
 /// What calls do while [`Node::health`] says that most voters can't be reached.
 ///
-/// A link that falls silent counts until it breaks. Voters behind a relay only count with
-/// [`keep_fresh`](crate::Config::keep_fresh): without it, such a node takes itself for cut off.
+/// A silent link counts as reachable until it breaks. Voters behind a relay count only if
+/// [`keep_fresh`](crate::Config::keep_fresh) is set. Without it, such a node considers itself cut off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum CutOff {
@@ -65,12 +65,12 @@ impl Policy {
         Self::new(Level::eventual())
     }
 
-    /// Available in a partition, and else by quorum.
+    /// Stays available during a partition. Otherwise, reads and writes use a quorum.
     pub fn pa_ec() -> Self {
         Self::new(Level::quorum()).or(Level::eventual()).write(Write::Acked(Ack::Majority)).cut_off(CutOff::Answer)
     }
 
-    /// Refuses in a partition, and is else quick, with the guarantees of a session.
+    /// Refuses calls during a partition. Otherwise, calls are fast and have session guarantees.
     pub fn pc_el() -> Self {
         Self::new(Level::session()).cut_off(CutOff::Refuse)
     }
@@ -101,12 +101,13 @@ impl Policy {
         Self { cut_off, ..self }
     }
 
-    /// Sets the aim that the [report](super::Policies::report) holds calls against.
+    /// Sets the target that the [report](super::Policies::report) compares calls with.
     pub fn sla(self, sla: Sla) -> Self {
         Self { sla: Some(sla), ..self }
     }
 
-    /// Has reads begin with a fallback under load. This needs a [fallback](Self::or) and a [`floor`](Self::floor).
+    /// Makes reads start at a fallback level under load. This needs a [fallback](Self::or) and a
+    /// [`floor`](Self::floor).
     pub fn adapt(self, adapt: Adapt) -> Self {
         Self { adapt: Some(adapt), ..self }
     }

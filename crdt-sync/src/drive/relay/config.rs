@@ -64,8 +64,8 @@ pub struct RelayConfig {
     pub signed_tokens: Option<SignedTokens>,
     /// An HTTP endpoint of your own server that decides about access.
     pub hook: Option<RelayHook>,
-    /// Other relays with the same documents. While a client is in a document here, the document is linked with itself at
-    /// each of them.
+    /// Other relays with the same documents. While a client is in a document here, this relay links the document to its
+    /// copy at each peer.
     pub peers: Vec<RelayPeer>,
     /// The relays that are the [voters](crate::Config::voters) of all documents, by their [ids](Self::id). Each of them has
     /// to be among the `peers` of all others. Default: none.
