@@ -129,7 +129,7 @@ impl fmt::Display for EditError {
             Self::Contradicted => write!(f, "two commits have taken one place in the order, so commits are stopped"),
             Self::InUse => write!(f, "the id can't be retired, as voters or commits need it"),
             Self::TooLarge => write!(f, "an entry with its keys is too large to be sent to peers"),
-            Self::Red => write!(f, "red data can be written only in one order with all other replicas"),
+            Self::Red => write!(f, "only a commit can write red data"),
             Self::WindowFull { unacked } => {
                 write!(f, "{unacked} earlier edits have not reached enough other replicas yet")
             }

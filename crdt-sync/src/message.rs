@@ -262,15 +262,15 @@ pub enum RefuseReason {
 impl fmt::Display for RefuseReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Version => return write!(f, "versions {0} to {0} of the protocol are spoken here", Open::VERSION),
+            Self::Version => return write!(f, "this replica supports protocol versions {0} to {0}", Open::VERSION),
             Self::Schema => "the data here is of another type",
-            Self::Mode => "records take effect in another order here",
-            Self::IdInUse => "another instance is live under this id",
+            Self::Mode => "this replica uses another delivery mode",
+            Self::IdInUse => "another running replica uses this id",
             Self::RetiredId => "this id was retired and may not write again",
-            Self::Malformed => "the frame breaks a rule",
-            Self::Busy => "too much at once",
-            Self::Unsupported => "this build does not know that",
-            Self::Forbidden => "this peer may not have this scope",
+            Self::Malformed => "the frame is invalid",
+            Self::Busy => "too many requests",
+            Self::Unsupported => "the message is not supported",
+            Self::Forbidden => "this peer may not access this scope",
             Self::ReadOnly => "this peer may only read here",
         })
     }

@@ -237,7 +237,7 @@ pub enum TokenError {
 impl fmt::Display for TokenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Format => write!(f, "this is no token"),
+            Self::Format => write!(f, "the token is invalid"),
             Self::TooLarge => write!(f, "the token has more than {} bytes", Token::BYTES_MAX),
             Self::OtherScope { expected, found } => {
                 write!(f, "the token is about the scope {found}, and this replica holds {expected}")

@@ -48,9 +48,9 @@ impl Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Incompatible => "the peers do not fit each other",
+            Self::Incompatible => "the peers are incompatible",
             Self::Struck => "too many bad frames",
-            Self::IdInUse => "another instance is live under this id",
+            Self::IdInUse => "another running replica uses this id",
             Self::Damaged => "a frame was damaged on its way",
         })
     }

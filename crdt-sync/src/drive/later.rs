@@ -9,7 +9,7 @@ use std::thread::{self, Thread};
 
 /// The pending result of an operation that has a timeout. The result is ready by the end of that timeout. `.await` it,
 /// or call [`wait`](Self::wait). If you drop it instead, the wait ends, and an edit may or may not have been made.
-#[must_use = "nothing is known before this was awaited or waited for"]
+#[must_use = "use `.await` or `.wait()` to get the result"]
 pub struct Later<'a, T>(Progress<'a, T>);
 
 enum Progress<'a, T> {

@@ -91,7 +91,7 @@ impl fmt::Display for LeaseError {
         match self {
             Self::Held { by } => write!(f, "replica {by} has the lease"),
             Self::NoMajority => write!(f, "most voters or the sequencer could not be reached, so nobody got the lease"),
-            Self::Busy => write!(f, "too much was committed at the same time"),
+            Self::Busy => write!(f, "too many concurrent commits"),
             Self::Unknown => write!(f, "it is not decided yet who has the lease"),
             Self::Node(error) => error.fmt(f),
         }

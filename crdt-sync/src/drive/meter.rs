@@ -291,9 +291,9 @@ fn describe() {
     describe_counter!("crdt_sync_records", Unit::Count, "Records pushed to peers, received, and received again.");
     describe_counter!("crdt_sync_records_dropped", Unit::Count, "Records left out; a repair brings them.");
     describe_counter!("crdt_sync_frames_refused", Unit::Count, "Frames that broke a rule.");
-    describe_counter!("crdt_sync_reads", Unit::Count, "Reads that asked for a level, by what came of them.");
+    describe_counter!("crdt_sync_reads", Unit::Count, "Reads that asked for a level, by outcome.");
     describe_counter!("crdt_sync_commits", Unit::Count, "Commits, by what their callers were told.");
-    describe_counter!("crdt_sync_acks", Unit::Count, "Edits that others were to confirm, by what came of them.");
+    describe_counter!("crdt_sync_acks", Unit::Count, "Edits that others were to confirm, by outcome.");
     describe_histogram!(
         "crdt_sync_read_age_seconds",
         Unit::Seconds,

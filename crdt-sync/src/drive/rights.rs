@@ -40,10 +40,10 @@ impl fmt::Display for RightsError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TooFew { here, elsewhere } => {
-                write!(f, "there are not so many left: {here} here, {elsewhere} at other replicas")
+                write!(f, "not enough rights remain: {here} here, {elsewhere} at other replicas")
             }
             Self::NotInTime { here, elsewhere } => {
-                write!(f, "the others were not handed over in time: {here} are here, {elsewhere} at other replicas")
+                write!(f, "the remaining rights did not arrive in time: {here} are here, {elsewhere} at other replicas")
             }
             Self::Busy => write!(f, "too many calls wait"),
             Self::Node(error) => error.fmt(f),

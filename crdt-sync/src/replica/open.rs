@@ -59,7 +59,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<Self, OpenError> {
         if !loaded.received.is_subset(state.seen()) {
-            return Err(OpenError::Inconsistent("a record is there that was never seen"));
+            return Err(OpenError::Inconsistent("a record is missing from the seen dots"));
         }
         let mut draw = Draw::new(seed);
         let store_seed = draw.next();
@@ -266,7 +266,7 @@ impl Loaded {
         }
         let live = state.live();
         if !live.is_subset(&self.seen) || !self.received.is_subset(&self.seen) {
-            return Err(OpenError::Inconsistent("an entry or a record is there that was never seen"));
+            return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
         }
         state.merge(Delta::retiring(self.seen.difference(&live), DotSet::new()));
         Ok(state)

@@ -112,7 +112,7 @@ fn put_set(out: &mut Vec<u8>, dots: &DotSet) {
 }
 
 fn broken(field: &str) -> StorageFault {
-    StorageFault::Damaged(format!("the identity is cut or broken at {field}"))
+    StorageFault::Damaged(format!("the metadata is truncated or damaged at {field}"))
 }
 
 struct Reader<'b> {

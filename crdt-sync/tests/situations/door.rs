@@ -88,7 +88,7 @@ fn one_that_says_nothing_of_its_types_fits_and_one_of_another_type_does_not() {
 /// It was told that its frame was malformed, in no words, and nothing more was read of it.
 #[test]
 fn one_of_another_version_hears_which_ones_are_spoken_here() {
-    let expected = [(0, RefuseReason::Version, "versions 1 to 1 of the protocol are spoken here".to_owned())];
+    let expected = [(0, RefuseReason::Version, "this replica supports protocol versions 1 to 1".to_owned())];
     for kind in [LinkKind::Stream, LinkKind::Datagram] {
         let mut told = Visit::new(&config(), kind);
         told.say(&Message::Open(Open { versions: (2, 5), ..Visit::open(&config()) }));

@@ -68,7 +68,7 @@ impl fmt::Display for Flaw {
             Self::ShadowedBy(other) => write!(f, "it never applies: put it before rule {other}"),
             Self::Level(error) => error.fmt(f),
             Self::BelowFloor => write!(f, "each level must include the floor"),
-            Self::NoWeaker => write!(f, "a fallback asks for all that a level before it does"),
+            Self::NoWeaker => write!(f, "a fallback is at least as strong as an earlier level"),
             Self::CannotAnswer => {
                 write!(f, "to answer when cut off, it needs a last level that asks nobody, and no commits")
             }

@@ -100,7 +100,7 @@ impl Etcd {
         match response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_json::<Value>() {
             // etcd leaves out what is false or empty. Without this check, any `{}` would pass for an empty log.
             Ok(answer) if status.is_success() && answer["header"].is_object() => Ok(answer),
-            Ok(answer) => Err(failed(&answer["message"].as_str().unwrap_or("the answer is not one of etcd"))),
+            Ok(answer) => Err(failed(&answer["message"].as_str().unwrap_or("not a valid etcd response"))),
             Err(error) => Err(failed(&format_args!("{status}, {error}"))),
         }
     }
