@@ -346,12 +346,21 @@ impl Sequence {
 
     /// How many UTF-16 code units stand before an index.
     pub(crate) fn utf16_at(&self, index: usize) -> usize {
-        if index >= self.len().len { self.len().utf16 } else { self.rope.extent_before(self.rope.gap(index)).utf16 }
+        let Extent { len, utf16 } = self.len();
+        // In most texts, each character takes one unit.
+        if index >= len || len == utf16 {
+            return if index >= len { utf16 } else { index };
+        }
+        self.rope.extent_before(self.rope.gap(index)).utf16
     }
 
     /// The index before which so many UTF-16 code units stand, or the last one before which there are fewer.
     pub(crate) fn index_at_utf16(&self, utf16: usize) -> usize {
-        if utf16 >= self.len().utf16 { self.len().len } else { self.rope.index_at_utf16(utf16) }
+        let all = self.len();
+        if utf16 >= all.utf16 || all.len == all.utf16 {
+            return utf16.min(all.len);
+        }
+        self.rope.index_at_utf16(utf16)
     }
 
     /// All texts, in order.

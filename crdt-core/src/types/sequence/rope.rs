@@ -414,12 +414,13 @@ impl Rope {
         };
         let block = self.blocks.iter().find(|block| !ends_before(block.len));
         let leaf = block.and_then(|block| block.leaves.iter().find(|leaf| !ends_before(leaf.len)));
+        let Some(leaf) = leaf.filter(|leaf| leaf.len.len < leaf.len.utf16) else { return index + utf16 };
         let before = |unit: &char| {
             let inside = unit.len_utf16() <= utf16;
             utf16 = utf16.saturating_sub(unit.len_utf16());
             inside
         };
-        index + leaf.map_or(0, |leaf| leaf.text.chars().take_while(before).count())
+        index + leaf.text.chars().take_while(before).count()
     }
 
     /// The text of elements that follow a gap in its span.
