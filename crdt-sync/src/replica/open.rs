@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::small::Nested as _;
 use crdt_core::{Causal, Delta, DotSet, DotStore, HybridClock, Merge, ReplicaId, Timestamp, Writer};
 
 use super::achieved::may_vote;
@@ -19,6 +18,14 @@ use crate::rows::{self, Stored};
 use crate::schedule::Draw;
 use crate::sketch::{LiveSketch, SketchKey};
 use crate::{Config, Durability, Event, FormerId, Loaded, Meta, Now, OpenError, Role, Stats, Ticket, Voters};
+
+/// The stores of browsers keep no staged entries, and of the metadata only the clock. Their build leaves out the code for the rest.
+const KEEPS_ALL: bool = cfg!(not(crdt_small));
+
+/// Nothing in the build for browsers.
+fn kept<T: Default>(make: impl FnOnce() -> T) -> T {
+    if KEEPS_ALL { make() } else { T::default() }
+}
 
 impl<S: DotStore> Replica<S> {
     /// Opens a replica from the content of its store. Normally it continues under its former id.
@@ -75,8 +82,8 @@ impl<S: DotStore> Replica<S> {
         (seed, mut draw, store_seed): ([u8; 32], Draw, u64),
         now: Now,
     ) -> Result<Self, OpenError> {
-        let meta = loaded.meta.clone();
-        if meta.as_ref().is_some_and(|meta| meta.scope != config.scope) {
+        let meta = loaded.meta.as_ref();
+        if meta.is_some_and(|meta| meta.scope != config.scope) {
             return Err(OpenError::OtherScope);
         }
         let electorate = super::electorate::load::<S>(&state, &mut config);
@@ -88,18 +95,20 @@ impl<S: DotStore> Replica<S> {
         }
         let order = Order::load(loaded.slot.as_deref(), &config)?;
         let sketch = LiveSketch::asleep(SketchKey::of(&config));
-        let (roster, time_hi) = match &meta {
+        let (roster, time_hi) = match meta {
             None => (Roster::default(), 0),
-            Some(meta) => (Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady), meta.time_hi),
+            Some(meta) => {
+                (Roster::load(kept(|| &meta.acked[..]), &loaded.retired, &meta.stable, now.steady), meta.time_hi)
+            }
         };
         let mut clock = HybridClock::new(config.limits.skew_ms_max);
         // All that was issued before lies below what was stored; the clock goes on above it.
         let _ = clock.observe(time_hi, Timestamp::new(time_hi, 0));
-        let lent = meta.iter().through(|meta| meta.lent.iter().copied()).collect();
-        let doubted = is_copied(&loaded) || !loaded.is_newest;
+        let lent = kept(|| meta.iter().flat_map(|meta| meta.lent.iter().copied()).collect());
+        let doubted = kept(|| is_copied(&loaded) || !loaded.is_newest);
         let log = Log::new(&loaded.log);
         let mut repairs = Repairs::new(draw.next());
-        repairs.restore(&loaded.staged, &config, now);
+        kept(|| repairs.restore(&loaded.staged, &config, now));
         let (repair, known) = (now.steady, now.steady + config.timing.known_every);
         let lease_last = writer.last();
         // Not of the seed alone: a copy of this store may be opened with the same one.
@@ -107,12 +116,12 @@ impl<S: DotStore> Replica<S> {
         let instance = unlike.next();
         // The original of a copy may have shown what the copy takes for unshown.
         #[cfg(not(crdt_small))]
-        let unshown = meta.as_ref().filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
+        let unshown = meta.filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
         #[cfg(not(crdt_small))]
         let ids = former.iter().map(|former| (former.replica, former.last)).chain([(writer.id(), writer.last())]);
         let mut replica = Self {
             #[cfg(not(crdt_small))]
-            openings: super::openings::Openings::open(meta.as_ref(), instance, ids),
+            openings: super::openings::Openings::open(meta, instance, ids),
             #[cfg(not(crdt_small))]
             unshown: if has_rows { super::unshown::Unshown::open(unshown, &writer) } else { Default::default() },
             instance,
@@ -222,10 +231,10 @@ impl<S: DotStore> Replica<S> {
             time_hi: self.disk.time_hi,
             clean: self.disk.clean,
             marker: self.disk.marker,
-            acked: self.roster.active().map(|(replica, known)| (replica, known.clone())).collect(),
-            stable: self.roster.stable().clone(),
-            former: self.former.clone(),
-            lent: self.lent.iter().map(|(replica, last)| (*replica, *last)).collect(),
+            acked: kept(|| self.roster.active().map(|(replica, known)| (replica, known.clone())).collect()),
+            stable: kept(|| self.roster.stable().clone()),
+            former: kept(|| self.former.clone()),
+            lent: kept(|| self.lent.iter().map(|(replica, last)| (*replica, *last)).collect()),
             #[cfg(not(crdt_small))]
             unshown: self.first_unshown(),
             #[cfg(not(crdt_small))]
@@ -282,7 +291,7 @@ fn is_copied(loaded: &Loaded) -> bool {
 /// certain later, also who that was.
 fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Option<FormerId>) {
     let Some(meta) = &loaded.meta else { return (Writer::new(fresh), None) };
-    if faulty!(config, UsedIsForgotten) {
+    if !KEEPS_ALL || faulty!(config, UsedIsForgotten) {
         return (Writer::resume(meta.replica, loaded.received.last(meta.replica)), None);
     }
     let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);
