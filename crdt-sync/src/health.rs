@@ -2,6 +2,7 @@
 
 use core::time::Duration;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use crate::{EditError, Now, Replica, Violations};
@@ -74,7 +75,7 @@ impl<S: DotStore> Replica<S> {
     /// Returns the health of this replica. The call inspects each link, and what each active replica is known to have.
     #[must_use]
     pub fn health(&self, now: Now) -> Health {
-        let linked: Vec<ReplicaId> = self.linked_replicas().collect();
+        let linked: Vec<ReplicaId> = self.linked_replicas().into_vec();
         let voters = self.config().voters.as_ref().map(|voters| {
             let unreached = self.unreached_voters(voters, now);
             VotersHealth {

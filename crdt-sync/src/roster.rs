@@ -5,6 +5,7 @@ use std::sync::Arc;
 use core::time::Duration;
 
 use crdt_core::small::BTreeMap;
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -324,7 +325,7 @@ impl Roster {
         let later = self.changes.range(change.saturating_add(1)..);
         let rows: BTreeMap<ReplicaId, u64> =
             later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))).collect();
-        rows.into_iter().collect()
+        rows.into_iter().into_vec()
     }
 
     /// Retirements that have become complete: all of the replica's dots are stable, and so no more of them are

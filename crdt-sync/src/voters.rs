@@ -73,7 +73,7 @@ impl Voters {
 
     /// Tells two sets of voters apart.
     pub(crate) fn hash(&self) -> u32 {
-        let bytes: Vec<u8> = self.0.iter().through(|id| id.to_bytes()).collect();
+        let bytes: Vec<u8> = self.0.iter().through(|id| id.to_bytes()).into_vec();
         xxh3_64(&bytes) as u32
     }
 }

@@ -1,5 +1,6 @@
 //! What a reader sees differently.
 
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Change, Document, Dot, Extent, Kind, Observed, Path, Splice, Step};
 
 use crate::code::Code;
@@ -165,7 +166,7 @@ impl Touched {
             }
         }
         let places = core::mem::take(&mut self.places);
-        Ok(places.into_iter().filter_map(|(at, seen)| seen.change(at)).collect())
+        Ok(places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec())
     }
 }
 
@@ -185,7 +186,7 @@ fn look(root: &Document, handles: &Handles, part: &Part) -> Result<Vec<(At, Obse
 fn keys_above(handles: &Handles, handle: u32) -> Result<Vec<(u32, Step)>, Code> {
     let way = handles.way(handle)?;
     let keys = way.into_iter().filter(|handle| matches!(handle.name, Name::Key(_)));
-    Ok(keys.map(|handle| (handle.parent, handle.name.step())).collect())
+    Ok(keys.map(|handle| (handle.parent, handle.name.step())).into_vec())
 }
 
 const FLAG: u8 = 0;

@@ -1,6 +1,7 @@
 //! Which place of a document a handle stands for.
 
 use crdt_sync::crdt_core::small::BTreeMap;
+use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
 
 use crate::code::Code;
@@ -161,7 +162,7 @@ impl Handles {
     }
 
     pub(crate) fn path(&self, number: u32) -> Result<Path, Code> {
-        Ok(self.way(number)?.into_iter().map(|handle| handle.name.step()).collect())
+        Ok(self.way(number)?.into_iter().map(|handle| handle.name.step()).into_vec())
     }
 
     /// The deepest open handle on a path, and how many steps it takes. `fits` says whether a place of this kind is what

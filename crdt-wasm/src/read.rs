@@ -161,10 +161,10 @@ impl<'s> Place<'s> {
             }
             Self::Leaf(Node::EwFlag(_) | Node::DwFlag(_)) => see(path, Observed::Flag(self.flag())),
             Self::Leaf(Node::LwwRegister(register)) => {
-                see(path, Observed::Values(register.get().cloned().into_iter().collect()));
+                see(path, Observed::Values(register.get().cloned().into_iter().into_vec()));
             }
             Self::Leaf(Node::MvRegister(register)) => {
-                see(path, Observed::Values(register.values().into_iter().cloned().collect()));
+                see(path, Observed::Values(register.values().into_iter().cloned().into_vec()));
             }
             Self::Leaf(Node::GSet(set)) => set.iter().for_each(|item| present(item, path, see)),
             Self::Leaf(Node::OrSet(set)) => set.iter().for_each(|item| present(item, path, see)),

@@ -3,6 +3,7 @@
 use core::fmt;
 use core::ops::Range;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{Delta, DotSet, DotStore};
 
 use super::link::Link;
@@ -74,7 +75,7 @@ impl<S: DotStore> Sender<'_, S> {
     pub(super) fn live_set(&mut self, live: &DotSet, view: &View<'_, S>) {
         // A run is at most some 20 bytes; an empty set is said, too.
         let per_part = (view.room() / 20).clamp(1, RUNS_PER_PART);
-        let runs: Vec<_> = live.runs().collect();
+        let runs: Vec<_> = live.runs().into_vec();
         let parts = runs.chunks(per_part).chain(runs.is_empty().then_some(&[][..]));
         for part in parts {
             let mut live = DotSet::new();

@@ -99,7 +99,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn confirm_here(&mut self, now: Now) {
         let there: Vec<(PeerId, u64)> = {
             let ready = self.calls.asked.iter().filter(|(_, asked)| self.has_on_disk(&asked.need));
-            ready.map(|(key, _)| *key).collect()
+            ready.map(|(key, _)| *key).into_vec()
         };
         for (from, call) in there {
             if let Some(asked) = self.calls.asked.remove(&(from, call)) {

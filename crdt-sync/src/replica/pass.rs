@@ -9,6 +9,7 @@
 
 use core::time::Duration;
 
+use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
@@ -51,7 +52,7 @@ impl<S: DotStore> Replica<S> {
     /// The voters that can only be reached through a home.
     pub(super) fn far_voters(&self, voters: &Voters) -> Vec<ReplicaId> {
         let is_near = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
-        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).collect()
+        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).into_vec()
     }
 
     /// The voters that are not linked, and have not answered lately through a linked home.
@@ -85,7 +86,7 @@ impl<S: DotStore> Replica<S> {
             Aim::PassedOn(passed) if passed.from == link => Some((*call, passed.ask.call)),
             _ => None,
         });
-        all.collect()
+        all.into_vec()
     }
 
     /// Nobody waits there any more.

@@ -350,13 +350,13 @@ impl<S: DotStore> Replica<S> {
             #[cfg(feature = "feed")]
             if self.offer_to_feed(&delta, &moves) {
                 self.merge_changes(&delta);
-                return (moves, places.into_iter().map(touched).collect());
+                return (moves, places.into_iter().map(touched).into_vec());
             }
             match delta {
                 Cow::Owned(delta) => self.state.merge(delta),
                 Cow::Borrowed(delta) => self.state.merge(delta),
             };
-            places.into_iter().map(touched).collect()
+            places.into_iter().map(touched).into_vec()
         };
         (moves, changes)
     }

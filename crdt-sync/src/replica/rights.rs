@@ -85,7 +85,7 @@ impl<S: DotStore> Gathering<S> {
     /// The store has failed: the answers to all calls.
     pub(super) fn close(&mut self) -> Vec<Event> {
         let calls = core::mem::take(&mut self.counters).into_iter().through(|wanted| wanted.callers);
-        calls.map(|Caller { call, .. }| Event::Answered { call, outcome: Outcome::Closed }).collect()
+        calls.map(|Caller { call, .. }| Event::Answered { call, outcome: Outcome::Closed }).into_vec()
     }
 }
 

@@ -60,7 +60,7 @@ impl<S: DotStore> Replica<S> {
                 !known || faulty!(self.config, PushedAgain)
             })
             .map(|(record, _)| record.clone())
-            .collect();
+            .into_vec();
         self.push(to, lacking)
     }
 

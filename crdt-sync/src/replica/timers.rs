@@ -124,7 +124,7 @@ impl<S: DotStore> Replica<S> {
     /// Open links to peers that keep data and satisfy a condition.
     pub(super) fn partners(&self, mut fits: impl FnMut(PeerId, &Peer) -> bool) -> Vec<PeerId> {
         let open = self.peers.iter().filter(|(_, peer)| peer.is_open() && peer.kind != LinkKind::Hint);
-        open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).collect()
+        open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).into_vec()
     }
 
     /// Dots that are known to exist and are missing here.
