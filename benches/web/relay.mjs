@@ -7,7 +7,7 @@
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
 // the edits.
 //
-// `cargo xtask bench relay [seconds]`: takes seven minutes.
+// `cargo xtask bench relay [seconds]`: takes eight minutes.
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -30,12 +30,13 @@ const opener = (Socket) => {
 
 /** Each makes clients: `edit` makes one edit, `count` says how many of all edits a client has, `socket` is what brings them. */
 const contestants = {
-  async ours(url) {
+  async ours(url, reads) {
     const { connect, createDoc, t } = await import(PACKAGE + "index.js");
     const { webSocket } = await import(PACKAGE + "connect.js");
     const { default: Socket } = await import("ws");
     return () => {
       const doc = createDoc({ schema: { count: t.pnCounter() }, documentId: "bench" });
+      if (reads) doc.snapshot();
       const open = opener(Socket);
       connect(doc, webSocket(url, { open }));
       return {
@@ -46,6 +47,8 @@ const contestants = {
       };
     };
   },
+  /** The same after a snapshot: from then on the client has to find the places that each edit changes. */
+  "ours with a snapshot": (url) => contestants.ours(url, true),
   /** The same, kept in files: each arrival is on the disk before it is acknowledged. */
   async "ours in files"(url) {
     const { openDoc, t } = await import(PACKAGE + "index.js");
@@ -155,7 +158,7 @@ async function run(name, url) {
   await new Promise((resolve) => client.on("close", resolve));
   others.kill();
 }
-for (const name of ["ours, all", "ours", "ours, bare", "ours in files"]) {
+for (const name of ["ours, all", "ours with a snapshot, all", "ours", "ours, bare", "ours in files"]) {
   const relay = await startRelay('[log]\nlevel = "error"');
   await run(name, relay.url);
   await relay.stop();
