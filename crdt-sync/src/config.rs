@@ -263,6 +263,7 @@ pub struct Limits {
     /// Bytes of one frame, and so the most that an unknown peer can make this replica buffer. Default: 1 MiB.
     pub frame_bytes_max: usize,
     /// Bytes of one datagram. The default of 1,200 fits any network path. A longer frame is sent in up to 1,024 pieces.
+    /// Both ends of a link need the same value.
     pub datagram_bytes_max: usize,
     /// Bytes of one record. A larger record is neither pushed nor logged; a repair transfers it entry by entry.
     /// Default: 256 KiB.

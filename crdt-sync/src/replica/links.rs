@@ -10,8 +10,8 @@ use crate::{Applicant, Event, FrameError, LinkKind, Message, Now, Open, PeerId, 
 
 // Kinds of frames that a refusal may be about.
 const OPEN: u8 = 0;
-const HELLO: u8 = 8;
-const CANCEL: u8 = 17;
+pub(super) const HELLO: u8 = 8;
+pub(super) const CANCEL: u8 = 17;
 const BORROW: u8 = 22;
 
 impl<S: DotStore> Replica<S> {

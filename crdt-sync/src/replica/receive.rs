@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crdt_core::small::Nested as _;
 use crdt_core::{Change, Dot, DotSet, DotStore, Merge, Moves, Observed, ReplicaId};
 
+use super::links::{CANCEL, HELLO};
 use super::{Replica, Wanted};
-use crate::frame::PUSH;
 use crate::frame::pieces::PIECE;
 use crate::inbox::missing_cause;
 use crate::prefix::without_gap;
@@ -50,8 +50,8 @@ impl<S: DotStore> Replica<S> {
         }
         let joined;
         let frame = if kind == PIECE && peer.kind == LinkKind::Datagram {
-            // A steady flow of long pushes must not keep a repair alive that has lost a frame.
-            if peer.pieces.kind != Some(PUSH) {
+            // A steady flow of other long frames must not keep a repair alive that has lost one.
+            if peer.pieces.kind.is_none_or(|kind| (HELLO..=CANCEL).contains(&kind)) {
                 self.repairs.hear(from, now.steady);
             }
             joined = match peer.pieces.join(frame, &self.config.limits) {
