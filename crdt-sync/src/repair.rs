@@ -156,7 +156,7 @@ pub enum RepairAction<S: DotStore> {
 /// A peer that was sent everything and says nothing for this long gives way to one that waits.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
 
-/// A peer that keeps a repair going for this long, and brings fewer bytes of entries than that, gives way to a newcomer.
+/// A peer that keeps a repair going for this long, and sends fewer bytes than that, gives way to a newcomer.
 const ENDS_WITHIN: Duration = Duration::from_secs(3);
 const BRINGS_BYTES: usize = 4_096;
 
@@ -285,7 +285,7 @@ impl<S: DotStore> Repairs<S> {
         }
         let now = view.now.steady;
         let in_vain = |peer: PeerId, exchange: &Exchange<S>| {
-            let drags = now >= exchange.started + ENDS_WITHIN && exchange.bytes() < BRINGS_BYTES;
+            let drags = now >= exchange.started + ENDS_WITHIN && exchange.brought < BRINGS_BYTES;
             let is_late = now >= exchange.heard + ANSWERS_WITHIN || for_newcomer && drags;
             is_late && exchange.awaits_peer() && !(view.is_sending)(peer)
                 || now >= exchange.started + view.config.timing.repair_idle_max
@@ -391,7 +391,7 @@ impl<S: DotStore> Repairs<S> {
             return;
         }
         let Some(mut exchange) = self.open.remove(&peer) else { return };
-        exchange.heard = view.now.steady;
+        (exchange.heard, exchange.brought) = (view.now.steady, exchange.brought.saturating_add(frame_bytes));
         if !exchange.has_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
             exchange.has_slot = self.takes_slot(peer, view, out);
             if !exchange.has_slot {
@@ -434,14 +434,14 @@ impl<S: DotStore> Repairs<S> {
                 }
             }
             Step::Cancelled(reason) => {
-                let (has_slot, started) = (exchange.has_slot, exchange.started);
+                let (has_slot, started, brought) = (exchange.has_slot, exchange.started, exchange.brought);
                 let kept = self.give_up(peer, exchange, view, out);
                 match reason {
                     // One large repair in several parts.
                     CancelReason::Partial if kept => {
                         self.greet(peer, has_slot, view, out);
                         if let Some(next) = self.open.get_mut(&peer) {
-                            next.started = started;
+                            (next.started, next.brought) = (started, brought);
                         }
                     }
                     // The next one would bring the same part again, and so for ever.

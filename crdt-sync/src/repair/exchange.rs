@@ -24,6 +24,8 @@ pub(super) struct Exchange<S: DotStore> {
     pub(super) opened_here: bool,
     /// When the peer last said something.
     pub(super) heard: Steady,
+    /// The bytes of the frames that the peer has sent after its Hello.
+    pub(super) brought: usize,
     /// Whether it counts among those that go on at once.
     pub(super) has_slot: bool,
     /// How long it may stay silent.
@@ -94,7 +96,7 @@ impl<S: DotStore> Exchange<S> {
     fn new(id: RepairId, told: Told, phase: Phase<S>, work: &Work<'_, '_, S>) -> Self {
         let opened_here = matches!(phase, Phase::Asked { .. });
         let (now, idle_max, told) = (work.view.now.steady, work.view.idle_max, Arc::new(told));
-        Self { id, started: now, opened_here, heard: now, has_slot: false, idle_max, told, phase }
+        Self { id, started: now, opened_here, heard: now, brought: 0, has_slot: false, idle_max, told, phase }
     }
 
     /// Says hello; `briefly` without a summary, so that the answer is short.
@@ -216,6 +218,7 @@ impl<S: DotStore> Exchange<S> {
     }
 
     /// Bytes of entries that came.
+    #[cfg(feature = "sim")]
     pub(super) fn bytes(&self) -> usize {
         match &self.phase {
             Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => leg.bytes,

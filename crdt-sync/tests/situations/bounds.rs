@@ -78,6 +78,20 @@ fn a_peer_that_says_a_word_now_and_then_does_not_keep_the_others_out() {
     assert!(was_greeted(&other), "the one that waited is asked at once: {:?}", other.told);
 }
 
+#[test]
+fn a_peer_that_uploads_keeps_its_slot_beside_a_newcomer() {
+    let mut net = with_limits(Limits { repairs_max: 1, ..Limits::default() });
+    let (mut slow, mut other) = (net.stranger(0, 900), net.stranger(0, 901));
+    net.say(&mut slow, Message::Hello(hello(5)));
+    net.say(&mut other, Message::Hello(hello(6)));
+    for part in 0..10 {
+        let live = (1..=1_000).filter_map(|n| Dot::new(ReplicaId::from_u128(800), 99 * (1_000 * part + n))).collect();
+        net.pass(900);
+        net.say(&mut slow, Message::LiveSet { repair: RepairId(5), live });
+        assert!(!was_cancelled(&slow, CancelReason::Busy), "part {part}");
+    }
+}
+
 fn was_greeted(stranger: &Stranger) -> bool {
     stranger.told.iter().any(|told| matches!(told, Message::Hello(_)))
 }
