@@ -15,7 +15,7 @@ use super::Replica;
 use crate::peer::Peer;
 use crate::{LinkKind, Message, Meta, Now, Opening, PeerId};
 
-/// How many own openings a store keeps. It does not notice a roll-back that lies further back.
+/// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.
 const OWN_MAX: usize = 16;
 
 #[derive(Default)]
