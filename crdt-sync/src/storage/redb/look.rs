@@ -99,7 +99,7 @@ pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, StorageFaul
 
 /// Everything but the bytes of the log.
 pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, StorageFault> {
-    let Some(commits) = commits(read)? else { return Ok(Loaded::default()) };
+    let Some(commits) = commits(read)? else { return Ok(Loaded { is_newest: true, ..Loaded::default() }) };
     let mut sum = Sum::default();
     let mut loaded = Loaded::default();
     each(read, ROWS, &mut sum, |at, row| {
