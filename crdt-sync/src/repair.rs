@@ -156,7 +156,7 @@ pub enum RepairAction<S: DotStore> {
 /// A peer that was sent everything and says nothing for this long gives way to one that waits.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
 
-/// A peer that keeps a repair going for this long, and sends fewer bytes than that, gives way to a newcomer.
+/// A peer gives way to a newcomer if it has sent less than `BRINGS_BYTES` in a repair that has lasted this long.
 const ENDS_WITHIN: Duration = Duration::from_secs(3);
 const BRINGS_BYTES: usize = 4_096;
 
@@ -272,7 +272,8 @@ impl<S: DotStore> Repairs<S> {
         self.open.values().filter(|exchange| exchange.has_slot).count()
     }
 
-    /// Whether this peer has lost no slot since its last repair. Only such a peer takes one from a slow peer, so slow peers do not take turns.
+    /// Whether this peer has lost no slot since its last repair. Only such a peer takes one from a slow peer.
+    /// Otherwise slow peers would keep interrupting each other.
     fn is_newcomer(&self, peer: PeerId) -> bool {
         self.links.get(&peer).is_none_or(|link| link.wasted == 0)
     }

@@ -7,7 +7,7 @@
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
 //! ```
-//! A value is stored as `2 · the value · check`, with the check of frames: not every browser notices a bit that has flipped.
+//! A value is stored as `2 · the value · check`, with the check of frames: a store need not notice a flipped bit by itself.
 //!
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
 //! belongs to one writer and is joined by the highest.

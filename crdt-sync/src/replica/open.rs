@@ -22,7 +22,7 @@ use crate::{Config, Durability, Event, FormerId, Loaded, Meta, Now, OpenError, R
 /// The stores of browsers keep no staged entries, and of the metadata only the clock. Their build leaves out the code for the rest.
 const KEEPS_ALL: bool = cfg!(not(crdt_small));
 
-/// Nothing in the build for browsers.
+/// Calls `make`. The build for browsers leaves the call out, and returns the default value.
 fn kept<T: Default>(make: impl FnOnce() -> T) -> T {
     if KEEPS_ALL { make() } else { T::default() }
 }
