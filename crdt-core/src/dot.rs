@@ -147,6 +147,12 @@ pub struct DotRun {
 }
 
 impl DotRun {
+    /// Makes a run of `len` dots. Returns `None` if `len` is 0, or the last counter would be above [`COUNTER_MAX`].
+    #[must_use]
+    pub fn new(first: Dot, len: u64) -> Option<Self> {
+        (1..=COUNTER_MAX - first.counter() + 1).contains(&len).then(|| Self::known(first, len))
+    }
+
     /// The sum of the hashes of its dots. The hash of a dot is `H(counter) − H(counter − 1)`. All terms but two cancel out,
     /// so a run of any length costs as much as one dot.
     #[inline]

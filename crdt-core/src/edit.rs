@@ -1,5 +1,6 @@
 //! The cursor that an edit writes through.
 
+pub(crate) mod checkpoint;
 pub(crate) mod draft;
 pub(crate) mod history;
 mod keeping;

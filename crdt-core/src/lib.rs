@@ -109,6 +109,7 @@ pub use delta::{Delta, Effect};
 pub use dot::{COUNTER_MAX, Dot, DotRun, ReplicaId};
 pub use dot_set::DotSet;
 pub use edit::Edit;
+pub use edit::checkpoint::Checkpoint;
 pub use edit::draft::Draft;
 pub use edit::history::{History, Noted, Undoing};
 pub use error::EditError;

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::edit::history::Moves;
 use crate::types::counter::Rights;
 use crate::{BoundedCounter, Dot, DotRun, Edit, Undoing};
 
@@ -164,7 +165,14 @@ pub trait DotStore: Default + Clone + 'static {
     ///
     /// A store that holds others asks the one that the entry belongs to. A store whose writes replace each other calls
     /// [`Undoing::rivals`]. By default, an undo writes the entry again as it was.
-    fn undo(_entry: &mut Self::Entry, _now: Option<&Self>, _removed: Option<&Self>, _undoing: &mut Undoing) {}
+    ///
+    /// A [`Checkpoint`](crate::Checkpoint) calls this too, to move the entry to another id. It refuses a store that keeps the
+    /// default. If your entries mean the same under any dot, an empty method allows it.
+    fn undo(_entry: &mut Self::Entry, _now: Option<&Self>, _removed: Option<&Self>, undoing: &mut Undoing) {
+        if undoing.reissue().is_some() {
+            undoing.moves = Moves::Never;
+        }
+    }
 
     /// Encodes several stores of this type, column by column. None of them is empty.
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>);

@@ -21,8 +21,8 @@ mod undoing;
 
 use invert::Copies;
 use record::{Record, Recorder};
-pub(crate) use undoing::Task;
 pub use undoing::Undoing;
+pub(crate) use undoing::{Moves, Task};
 
 /// The edits of one writer, to undo and redo them. What others wrote stays.
 ///

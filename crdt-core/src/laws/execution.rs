@@ -134,6 +134,11 @@ impl<Op> Execution<Op> {
         &self.events[id]
     }
 
+    /// Gives an event to another writer, as a [`Checkpoint`](crate::Checkpoint) does.
+    pub fn reissue(&mut self, id: EventId, writer: usize) {
+        self.events[id].writer = writer;
+    }
+
     /// Returns the number of events so far.
     pub fn len(&self) -> usize {
         self.events.len()

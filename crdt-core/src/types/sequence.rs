@@ -11,6 +11,7 @@
 //! place.rs    chooses a name for what a writer inserts
 //! copy.rs     chooses a name for a move that an undo puts back
 //! restored.rs text that an undo puts back
+//! renamed.rs  the names of edits that move to another id
 //! anchor.rs   positions that stay
 //! columns.rs  the bytes
 //! load.rs     puts what was read in order
@@ -29,6 +30,7 @@ mod copy;
 mod load;
 mod order;
 mod place;
+mod renamed;
 mod restored;
 mod rope;
 #[cfg(test)]

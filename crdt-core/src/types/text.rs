@@ -388,6 +388,9 @@ impl DotStore for Text {
     }
 
     fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        if let Some((dot, renaming)) = undoing.reissue() {
+            entry.branch = Name::new(&entry.branch, dot).renamed(renaming).branch;
+        }
         match (undoing.task, now.and_then(|text| text.sequence.as_deref()), removed.map(Self::known)) {
             (Task::Copy { dots, next, since }, now, Some(removed)) => {
                 let slot = removed.find(&entry.branch).expect("the entry is one of the removed ones");

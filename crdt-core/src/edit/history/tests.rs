@@ -8,6 +8,7 @@ use crate::{
     LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet, Text, Writer,
 };
 
+mod checkpoint;
 mod model;
 mod random;
 mod situations;

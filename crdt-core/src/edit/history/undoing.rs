@@ -1,8 +1,9 @@
-//! What a history asks the data types.
+//! What a history or a checkpoint asks the data types.
 
+use crate::edit::checkpoint::Renaming;
 use crate::{Dot, DotRun, DotSet, DotStore};
 
-/// What a [`History`](crate::History) wants to know about an entry; see [`DotStore::undo`].
+/// What a [`History`](crate::History) or a [`Checkpoint`](crate::Checkpoint) wants to know about an entry; see [`DotStore::undo`].
 #[derive(Debug)]
 pub struct Undoing {
     pub(crate) task: Task,
@@ -11,6 +12,17 @@ pub struct Undoing {
     /// How many of the list items on the way to the entry are there, and how many are gone.
     pub(crate) items_there: u32,
     pub(crate) items_gone: u32,
+    /// How the entry moves to another id.
+    pub(crate) moves: Moves,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Moves {
+    Whole,
+    /// It is a running total: a part of it stays with the old id.
+    InPart,
+    /// A store on the way does not say how.
+    Never,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -27,11 +39,21 @@ pub(crate) enum Task {
     /// Add to the rivals which other characters a reader may see at the places of these, before or after a merge that takes
     /// out at most `going` dots. Only a text is asked this.
     Share { dots: DotRun, going: usize },
+    /// Turn the entry of this dot into that of its new name. `now` holds the running totals from before the renamed edits.
+    Reissue { dot: Dot, renaming: Renaming },
 }
 
 impl Undoing {
     pub(crate) fn new(task: Task) -> Self {
-        Self { task, rivals: None, items_there: 0, items_gone: 0 }
+        Self { task, rivals: None, items_there: 0, items_gone: 0, moves: Moves::Whole }
+    }
+
+    /// The dot of an entry that is issued again, and the new names. Pages never do that, and their build leaves the code out.
+    pub(crate) fn reissue(&self) -> Option<(Dot, Renaming)> {
+        match self.task {
+            Task::Reissue { dot, renaming } if cfg!(not(crdt_small)) => Some((dot, renaming)),
+            _ => None,
+        }
     }
 
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that

@@ -9,7 +9,7 @@ use super::totals::{Total, Totals, is_totals};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::ordered::Ordered;
 use crate::small::BTreeMap;
-use crate::{Dot, Edit, EditError, ReplicaId};
+use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that never falls below zero, although replicas subtract from it without asking each other. Use it for
 /// stock, a balance or a quota.
@@ -117,6 +117,25 @@ impl Total for Rights {
             grew |= raise(self.amounts_mut(amount < 0), replica, amount.unsigned_abs() as u64);
         });
         grew
+    }
+
+    fn since(&self, before: &Self, writer: ReplicaId) -> Self {
+        let (minted, spent) = (self.minted.saturating_sub(before.minted), self.spent.saturating_sub(before.spent));
+        let (mut row, mut lacking) =
+            (Self { minted, spent, ..Self::default() }, i128::from(spent) - i128::from(minted));
+        self.each_transfer(&mut |replica, amount| {
+            let earlier = if amount < 0 { before.reclaimed.as_deref() } else { Some(&before.granted) };
+            let more = (amount.unsigned_abs() as u64).saturating_sub(earlier.map_or(0, |all| amount_of(all, replica)));
+            if more > 0 {
+                raise(row.amounts_mut(amount < 0), replica, more);
+                lacking += amount.signum() * i128::from(more);
+            }
+        });
+        // The edits have used rights of the old id. Whoever reclaims the rest of them later must not get these.
+        if lacking > 0 {
+            raise(row.amounts_mut(true), writer, u64::try_from(lacking).unwrap_or(u64::MAX));
+        }
+        row
     }
 
     fn weigh(&self) -> usize {
@@ -368,6 +387,10 @@ impl Edit<'_, BoundedCounter> {
 }
 
 is_totals!(BoundedCounter, Rights, {
+    fn undo(row: &mut Rights, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        Totals::reissue(row, now.map(|counter| &counter.totals), undoing);
+    }
+
     fn rights_at<'s, 'e>(&'s self, row: &'e mut Rights) -> Option<(&'s Self, &'e mut Rights)> {
         Some((self, row))
     }

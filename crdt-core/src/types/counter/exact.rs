@@ -256,6 +256,9 @@ impl DotStore for Counter {
         if self.is_bottom() { Observed::Absent } else { Observed::Number(self.value) }
     }
 
+    // Its entries mean the same under any dot.
+    fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::Undoing) {}
+
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
         to.dots(stores.iter().map(|store| store.runs().through(|(dots, _)| dots.iter())), ENTRIES_PER_BYTE);
         // Equal amounts beside each other are written once, with their number.

@@ -1,7 +1,7 @@
 //! The grow-only counter.
 
 use super::totals::{Totals, is_totals};
-use crate::{Edit, EditError, ReplicaId};
+use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that only grows.
 ///
@@ -93,4 +93,8 @@ impl Edit<'_, GCounter> {
     }
 }
 
-is_totals!(GCounter, u64);
+is_totals!(GCounter, u64, {
+    fn undo(total: &mut u64, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        Totals::reissue(total, now.map(|counter| &counter.totals), undoing);
+    }
+});

@@ -60,6 +60,10 @@ impl Total for UpDown {
         self.up.join(&other.up) | self.down.join(&other.down)
     }
 
+    fn since(&self, before: &Self, _: ReplicaId) -> Self {
+        Self { up: self.up.saturating_sub(before.up), down: self.down.saturating_sub(before.down) }
+    }
+
     fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
         to.unsigned(totals.len(), |at| totals[at].up);
         to.unsigned(totals.len(), |at| totals[at].down);
@@ -151,6 +155,7 @@ impl Edit<'_, PnCounter> {
 is_totals!(PnCounter, UpDown, {
     // Totals only grow. So an undo counts down what the edit counted up, and the other way round.
     fn undo(entry: &mut UpDown, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        Totals::reissue(entry, now.map(|counter| &counter.totals), undoing);
         let (Task::Amount(next) | Task::Total(next)) = undoing.task else { return };
         let me = next.replica();
         let (total, observed) =

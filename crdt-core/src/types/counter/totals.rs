@@ -5,15 +5,19 @@ use alloc::vec::Vec;
 use crate::codec::{
     DecodeError, DecodeErrorKind, DecodeLimits, Decoder, ENTRIES_PER_BYTE, Encoder, Form, Kind, read, write,
 };
+use crate::edit::history::Moves;
 use crate::nested::Nested as _;
 use crate::ordered::{At, Ordered};
 use crate::small::SmallVec;
-use crate::{Dot, DotRun, ReplicaId};
+use crate::{Dot, DotRun, ReplicaId, Undoing};
 
 /// What one replica has counted so far. Written by that replica alone, and only ever growing, part by part.
 pub(super) trait Total: Clone + PartialEq + Default {
     /// Keeps the greater of each part; true iff `self` grew.
     fn join(&mut self, other: &Self) -> bool;
+
+    /// What `writer` has counted since it had `before`, as the total of another replica.
+    fn since(&self, before: &Self, writer: ReplicaId) -> Self;
 
     /// How many bytes it takes at most beside two numbers.
     fn weigh(&self) -> usize {
@@ -30,6 +34,10 @@ impl Total for u64 {
         let grew = *other > *self;
         *self = (*self).max(*other);
         grew
+    }
+
+    fn since(&self, before: &Self, _: ReplicaId) -> Self {
+        self.saturating_sub(*before)
     }
 
     fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
@@ -125,6 +133,14 @@ impl<T: Total> Totals<T> {
             total.join(&row.total);
         });
         total
+    }
+
+    /// Takes what stays with the old id out of a total that is issued again.
+    pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) {
+        if let Some((dot, _)) = undoing.reissue() {
+            undoing.moves = Moves::InPart;
+            *total = total.since(&before.map_or_else(T::default, |rows| rows.of(dot.replica())), dot.replica());
+        }
     }
 
     /// What each replica has counted, by id.

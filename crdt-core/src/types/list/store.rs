@@ -206,6 +206,14 @@ impl<M: Removable> DotStore for Items<M> {
         removed: Option<&Self>,
         undoing: &mut Undoing,
     ) {
+        if let Some((dot, renaming)) = undoing.reissue() {
+            *item = item.renamed(renaming);
+            return match what {
+                What::Inserted | What::Kept => {}
+                What::Moved(branch) => *branch = Name::new(branch, dot).renamed(renaming).branch,
+                What::Data(data) => M::undo(data, None, None, undoing),
+            };
+        }
         if Self::has(now, item) {
             undoing.items_there += 1;
         } else {

@@ -205,6 +205,9 @@ impl<T: Element> DotStore for GSet<T> {
         if self.contains(element) { Observed::Present } else { Observed::Absent }
     }
 
+    // Its entries mean the same under any dot.
+    fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::Undoing) {}
+
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
         let entries: Vec<_> = stores.iter().map(|store| store.entries()).into_vec();
         column::write(&entries, true, to);

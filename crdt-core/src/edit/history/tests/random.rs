@@ -25,7 +25,7 @@ fn arrange<V: Removable>(list: &mut Edit<'_, List<V>>, chance: &mut Chance, fill
 }
 
 /// The seed says whether a history has only text, only lists, or everything.
-fn edit(all: &mut Cursor<'_>, seed: u64, chance: &mut Chance) {
+pub(super) fn edit(all: &mut Cursor<'_>, seed: u64, chance: &mut Chance) {
     for _ in 0..=chance.below(2) {
         let (key, value, stamp) =
             (chance.below(2) as u64, chance.below(9) as u64, Timestamp::new(chance.below(3) as u64, 0));
@@ -58,7 +58,7 @@ fn read(all: &All) -> String {
 }
 
 /// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
-fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
+pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
     let mut deltas = Vec::<Delta<All>>::new();
     for _ in 0..40 {

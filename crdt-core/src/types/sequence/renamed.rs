@@ -1,0 +1,39 @@
+//! The names of elements whose edits move to another id; see [`Checkpoint`](crate::Checkpoint).
+
+use super::branch::{Branch, Hook, Name, Side};
+use crate::Dot;
+use crate::edit::checkpoint::Renaming;
+
+impl Name {
+    /// The new name of this element. All elements keep their order.
+    pub(crate) fn renamed(&self, renaming: Renaming) -> Self {
+        let Self { branch, index } = self;
+        let Some(id) = renaming.of(self.id()) else { return self.clone() };
+        if branch.is_restored() {
+            let (original, index) = branch.place(*index);
+            let place = Self { branch: original.clone(), index }.renamed(renaming);
+            // A restored run is cut where the branch of its original is.
+            let index = self.index.min(place.index).min(u32::try_from(id.counter() - 1).unwrap_or(u32::MAX));
+            let hook = Hook { index: place.index - index, ..*branch.hook() };
+            let head = Dot::known(id.replica(), id.counter() - u64::from(index));
+            return Self { branch: Branch::new(Some(&place.branch), hook, head), index };
+        }
+        if let Some(head) = renaming.of(branch.head()) {
+            return Self { branch: rehung(branch, head, renaming), index: *index };
+        }
+        // The edits went on in an older branch. That part becomes a branch of its own, where its first element stood.
+        let cut = index - (id.counter() - 1) as u32;
+        let hook = Hook { index: cut, side: Side::Left, rank: 0 };
+        Self { branch: Branch::new(Some(branch), hook, Dot::known(id.replica(), 1)), index: index - cut }
+    }
+}
+
+/// The branch with a new head, on the new name of the element that it hangs at.
+fn rehung(branch: &Branch, head: Dot, renaming: Renaming) -> Branch {
+    let hook = *branch.hook();
+    let Some(above) = branch.above() else { return Branch::new(None, hook, head) };
+    let at = Name { branch: above.clone(), index: hook.index }.renamed(renaming);
+    // Ids order the branches with equal hooks. This one stood nearest to its element, and must do so under any id.
+    let nearer = i64::from(hook.side == Side::Left);
+    Branch::new(Some(&at.branch), Hook { index: at.index, rank: hook.rank.saturating_add(nearer), ..hook }, head)
+}
