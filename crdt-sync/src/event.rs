@@ -86,8 +86,27 @@ pub enum Event {
         /// A dot with this replica's id that was not made here, if one was seen.
         dot: Option<Dot>,
     },
-    /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. So the store was
-    /// put back to an older copy, and the dots may have been used twice. Of two edits with one dot, one or both may be lost.
+    /// The store was put back to an older copy, and the edits since the opening had taken dots under which a peer has other
+    /// edits. Nobody had been sent them. The replica has issued them again under a fresh id, and goes on under that id. These
+    /// edits and the peer's edits under their dots all survive.
+    ///
+    /// A reader sees the same data, but [`Changed`](Self::Changed) reports that the edits went and came. New list items get
+    /// other ids. The vote and the unused rights from before the opening stay with the old id.
+    ///
+    /// Drop what still names the old dots. A [`History`](crdt_core::History) would undo the peer's edits, and a session's token
+    /// may never be met.
+    #[cfg(not(crdt_small))]
+    Reissued {
+        /// The dots that the edits had.
+        from: crdt_core::DotRun,
+        /// The dots that they have now.
+        to: crdt_core::DotRun,
+    },
+    /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. The replica could not
+    /// [issue its edits again](Self::Reissued), so the dots may be used twice. Of two edits with one dot, one or both may be lost.
+    ///
+    /// It does not issue edits again that are from before the opening, or that a commit builds on. Nor does it if a parcel or
+    /// an engine reveals the clash, or if nothing shows that the peer's edits are other ones.
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
     /// make again what is missing. Do not repeat them blindly: they may have survived. The event also comes if the peer got

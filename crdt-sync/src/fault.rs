@@ -148,6 +148,10 @@ pub enum Fault {
     ContentUnread,
     /// A replica does not look whether a peer has dots that it has shown nobody. (`Told`.)
     UnshownUnchecked,
+    /// Edits are issued again although the peer may have got them from a copy of the store. (`OneDotOneEdit`.)
+    ReissuedWithoutProof,
+    /// Edits that are issued again remove nothing elsewhere. (`Effect`.)
+    ReissuedWithoutRemovals,
 }
 
 /// The faults that are switched on; none by default.

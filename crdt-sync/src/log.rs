@@ -204,6 +204,18 @@ impl<S: DotStore> Log<S> {
         dropped
     }
 
+    /// Forgets the records of these dots, which hold no others. Says which.
+    #[cfg(not(crdt_small))]
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) -> Vec<Own> {
+        let mut dropped = Vec::new();
+        self.in_memory.retain(|own| !own.touches(dots));
+        for own in core::mem::take(&mut self.order) {
+            if own.touches(dots) { self.drop_item(own, &mut dropped) } else { self.order.push_back(own) }
+        }
+        self.dots.subtract(dots);
+        dropped
+    }
+
     fn drop_item(&mut self, own: Own, dropped: &mut Vec<Own>) {
         let Some(item) = self.items.remove(&own) else { return };
         self.bytes -= item.len;

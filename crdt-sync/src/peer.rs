@@ -56,6 +56,9 @@ pub(crate) struct Peer {
     /// Unshown edits wait until it has said what it has, or so many more repairs have failed. On some links none succeeds.
     #[cfg(not(crdt_small))]
     pub(crate) tries_left: u8,
+    /// Until when its record is waited for, once it has named dots of edits that it was not shown.
+    #[cfg(not(crdt_small))]
+    pub(crate) proof_due: Option<Steady>,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -114,6 +117,8 @@ impl Peer {
             is_repaired: false,
             #[cfg(not(crdt_small))]
             tries_left: 3,
+            #[cfg(not(crdt_small))]
+            proof_due: None,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,

@@ -8,7 +8,7 @@
 //!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs)
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
-//!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs)
+//!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs, reissue.rs)
 //!   links on which one end only reads                         (reading.rs)
 //!   calls that wait for edits, and for what others say         (wait.rs, ask.rs, answer.rs)
 //!   what a read gets, how old it is, and its token             (achieved.rs, age.rs, cover.rs)
@@ -44,6 +44,8 @@ mod order;
 mod pass;
 mod reading;
 mod receive;
+#[cfg(not(crdt_small))]
+mod reissue;
 mod rights;
 mod spread;
 mod timers;
@@ -116,6 +118,8 @@ pub struct Replica<S: DotStore> {
     unshown: unshown::Unshown,
     #[cfg(not(crdt_small))]
     openings: openings::Openings,
+    #[cfg(not(crdt_small))]
+    reissue: reissue::Reissue<S>,
     clock: HybridClock,
     state: Causal<S>,
     received: DotSet,
@@ -344,7 +348,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// The edits that every active replica is known to have on disk. There may be more. The set only grows while the
-    /// replica is open.
+    /// replica is open, except with [`Event::Reissued`].
     #[must_use]
     pub fn stable(&self) -> &DotSet {
         self.roster.stable()

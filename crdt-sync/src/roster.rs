@@ -258,6 +258,12 @@ impl Roster {
         self.stable.union_with(&news)
     }
 
+    /// These dots name other edits from now on.
+    #[cfg(not(crdt_small))]
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.stable.subtract(dots);
+    }
+
     pub(crate) fn stable(&self) -> &DotSet {
         &self.stable
     }

@@ -63,7 +63,7 @@ pub struct Violations {
     pub equivocation: u64,
     /// See [`Event::IdentityLost`].
     pub identity_lost: u64,
-    /// See [`Event::RolledBack`].
+    /// See [`Event::RolledBack`] and `Event::Reissued`.
     pub rolled_back: u64,
 }
 
@@ -80,6 +80,8 @@ impl Violations {
             Event::Equivocation(_) => self.equivocation += 1,
             Event::IdentityLost { .. } => self.identity_lost += 1,
             Event::RolledBack { .. } => self.rolled_back += 1,
+            #[cfg(not(crdt_small))]
+            Event::Reissued { .. } => self.rolled_back += 1,
             _ => {}
         }
     }

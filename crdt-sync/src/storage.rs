@@ -80,6 +80,10 @@ pub struct Batch {
     pub put: Vec<(Dot, Vec<u8>)>,
     /// The keys of rows of the data to delete. Some of them may not exist.
     pub remove: Vec<Dot>,
+    /// Dots to take out of the seen and of the received dots, before the next two are added; see
+    /// [`Event::Reissued`](crate::Event::Reissued). It is always empty for a store that never sets [`Loaded::is_newest`].
+    #[cfg(not(crdt_small))]
+    pub withdrawn: DotSet,
     /// Dots to add to the set of seen dots.
     pub seen: DotSet,
     /// Dots to add to the set of received dots.
@@ -112,6 +116,8 @@ impl Batch {
         let Self {
             put,
             remove,
+            #[cfg(not(crdt_small))]
+            withdrawn,
             seen,
             received,
             frontier,
@@ -126,7 +132,7 @@ impl Batch {
         } = self;
         let has_rows = !put.is_empty() || !remove.is_empty() || !log_put.is_empty() || !log_drop.is_empty();
         #[cfg(not(crdt_small))]
-        let has_rows = has_rows || !feed.is_empty();
+        let has_rows = has_rows || !feed.is_empty() || !withdrawn.is_empty();
         let has_dots = !seen.is_empty() || !received.is_empty() || !retired.is_empty() || frontier.is_some();
         !has_rows && !has_dots && stage.is_none() && slot.is_none() && meta.is_none()
     }

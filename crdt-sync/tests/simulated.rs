@@ -23,6 +23,8 @@ mod redundancy;
 mod restart;
 #[path = "simulated/retirement.rs"]
 mod retirement;
+#[path = "simulated/rolled_back.rs"]
+mod rolled_back;
 #[path = "simulated/silent_peer.rs"]
 mod silent_peer;
 #[path = "simulated/skewed_clocks.rs"]

@@ -257,7 +257,7 @@ impl<S: Data> Node<S> {
 
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
     /// caused it.
-    /// It also receives each earlier [`Event::Contested`].
+    /// It also receives each earlier [`Event::Reissued`] and [`Event::Contested`].
     #[must_use]
     pub fn subscribe(&self) -> Subscription {
         Subscription { events: self.core.subscribe() }

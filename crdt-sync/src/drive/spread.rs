@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::{DotRun, DotSet, ReplicaId};
 
 use super::{Data, Later, Node};
 use crate::Replica;
@@ -38,6 +38,8 @@ impl<S: Data> Node<S> {
 #[derive(Debug, Default)]
 pub(super) struct Have {
     pub(super) by: BTreeMap<ReplicaId, DotSet>,
+    /// The old and the new dots of edits that were issued again. Somebody may still wait for the old ones.
+    pub(super) reissued: Option<(DotRun, DotRun)>,
     pub(super) closed: bool,
 }
 
@@ -63,6 +65,11 @@ impl Have {
     }
 
     fn answer(&self, dots: &DotSet, peers: usize) -> Option<bool> {
+        let mut dots = dots.clone();
+        if let Some((from, to)) = self.reissued.filter(|(from, _)| dots.contains(from.first())) {
+            dots.subtract(&DotSet::from_iter([from]));
+            dots.insert_dots(to);
+        }
         let holders = self.by.values().filter(|has| dots.is_subset(has)).count();
         if holders >= peers { Some(true) } else { self.closed.then_some(false) }
     }

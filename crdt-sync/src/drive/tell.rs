@@ -23,6 +23,7 @@ pub(super) fn event(me: ReplicaId, event: &Event) {
         Event::Skewed { replica, by_ms } => warn!(%me, %replica, by_ms, "the clock of a replica is ahead"),
         Event::RolledBack { was, commits } => warn!(%me, %was, commits, "the store lacks commits that it once had"),
         Event::IdentityLost { dot } => warn!(%me, ?dot, "identity lost: peers have other edits under this id"),
+        Event::Reissued { from, to } => warn!(%me, ?from, ?to, "the store was put back: new edits moved to a fresh id"),
         Event::Contested { dots, .. } => warn!(%me, ?dots, "a peer has dots of edits not sent yet: these may be lost"),
         Event::Equivocation(dot) => {
             error!(%me, ?dot, "a dot has two values: two processes share a replica id, or two commits share a slot")

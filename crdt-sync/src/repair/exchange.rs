@@ -344,6 +344,12 @@ impl<S: DotStore> Exchange<S> {
         self.told.received_hash
     }
 
+    /// The received dots, as this side has told them.
+    #[cfg(not(crdt_small))]
+    pub(super) fn received(&self) -> &DotSet {
+        &self.told.received
+    }
+
     /// Whether the peer has said nothing yet to our Hello.
     pub(super) fn is_unanswered(&self) -> bool {
         matches!(&self.phase, Phase::Asked { leg, again: false, .. } if leg.theirs.is_none())

@@ -62,6 +62,11 @@ impl Link {
         }
     }
 
+    #[cfg(not(crdt_small))]
+    pub(super) fn forget_agreed(&mut self) {
+        self.agreed.clear();
+    }
+
     pub(super) fn rest(&mut self, until: Steady) {
         self.resting = Some(until);
     }

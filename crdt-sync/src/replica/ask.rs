@@ -75,6 +75,8 @@ impl<S: DotStore> Replica<S> {
             return Err(LevelError::NoVoters);
         }
         self.commit(now);
+        #[cfg(not(crdt_small))]
+        let dots = &self.with_reissued(dots.clone());
         let is_long = dots.run_count() > self.config.limits.ask_dots_max;
         let need = if is_long { self.in_few_dots(dots.clone(), now) } else { dots.clone() };
         let call = self.call(need, Aim::Acked { ack, by: Vec::new() }, by, now);
@@ -120,6 +122,11 @@ impl<S: DotStore> Replica<S> {
         self.repeat(call, now);
         // Where it names more than is here, it may be what a client made up, and the ids in it those of others.
         if !ask.need.is_subset(&self.received) {
+            return;
+        }
+        // A peer may have other edits under dots that can still be issued again, and would say yes.
+        #[cfg(not(crdt_small))]
+        if self.reissuable().is_some_and(|dots| ask.need.last(self.id()) >= dots.first().counter()) {
             return;
         }
         if let Some(waiting) = self.calls.waiting.get_mut(&call) {

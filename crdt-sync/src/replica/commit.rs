@@ -180,7 +180,10 @@ impl<S: DotStore> Replica<S> {
             return self.advance_stable();
         }
         self.stored.write(&self.state, put, remove, &mut batch);
-        batch.log_drop = self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);
+        let dropped = self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);
+        #[cfg(not(crdt_small))]
+        let dropped = [batch.log_drop, dropped].concat();
+        batch.log_drop = dropped;
         // What never reaches the disk need not be dropped there.
         batch.log_put.retain(|record| !batch.log_drop.contains(&record.own));
         let issued = self.clock.last().ms();

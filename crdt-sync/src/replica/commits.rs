@@ -271,6 +271,11 @@ impl<S: DotStore> Replica<S> {
     ) -> Result<Option<Call>, EditError> {
         let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
         let own = Own { replica, first, last };
+        // A commit that names a withdrawn dot as its cause could never take effect.
+        #[cfg(not(crdt_small))]
+        if self.reissuable().is_some() {
+            self.keep_dots();
+        }
         let after = self.frontier.iter().filter(|dot| dot.replica() != replica).collect();
         let time = self.clock.tick(now.wall.0);
         let call = self.calls.next_call();

@@ -149,6 +149,8 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn write_as(&mut self, writer: Writer) {
         let before = core::mem::replace(&mut self.writer, writer).id();
         self.former = None;
+        #[cfg(not(crdt_small))]
+        self.keep_dots();
         self.earlier.retain(|id| *id != self.writer.id());
         if self.received.last(before) > 0 {
             self.earlier.push(before);

@@ -36,7 +36,8 @@ impl<S: DotStore> Replica<S> {
     /// - the store was copied or restored, so its marker does not match;
     /// - the store [may be an older copy](Loaded::is_newest), as after a restart of the machine. The replica takes its
     ///   former id back once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
-    /// - the store was not closed cleanly, in [lease](Durability::Lease) mode.
+    /// - the store was not closed cleanly, in [lease](Durability::Lease) mode;
+    /// - a peer shows later that the store was put back; see [`Event::Reissued`].
     ///
     /// `seed` determines random waiting times and the random choice of peers.
     ///
@@ -53,7 +54,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
     /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
-    /// unnoticed, so it never reports `Event::Contested`.
+    /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`.
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
@@ -119,7 +120,15 @@ impl<S: DotStore> Replica<S> {
         let unshown = meta.filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
         #[cfg(not(crdt_small))]
         let ids = former.iter().map(|former| (former.replica, former.last)).chain([(writer.id(), writer.last())]);
+        #[cfg(not(crdt_small))]
+        let reissue = if has_rows && unshown.is_some() && writer.id() != fresh {
+            super::reissue::Reissue::possible(crdt_core::Checkpoint::new(&state, &writer), fresh)
+        } else {
+            super::reissue::Reissue::Never
+        };
         let mut replica = Self {
+            #[cfg(not(crdt_small))]
+            reissue,
             #[cfg(not(crdt_small))]
             openings: super::openings::Openings::open(meta, instance, ids),
             #[cfg(not(crdt_small))]

@@ -44,7 +44,7 @@ impl Openings {
     }
 
     /// Whether this store has never been as far as a peer has heard.
-    fn is_behind(&self, heard: Opening) -> bool {
+    pub(super) fn is_behind(&self, heard: Opening) -> bool {
         let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
         // An opening ended where the next one began. One that is not known has to be older than all that are.
         let next = own.iter().rposition(|own| own.nonce == heard.nonce).map_or(0, |at| at + 1);

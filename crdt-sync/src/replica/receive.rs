@@ -98,6 +98,10 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(), FrameError> {
         let Some(message) = self.admit(from, kind, message, now) else { return Ok(()) };
+        #[cfg(not(crdt_small))]
+        if !self.screen(from, &message, now) {
+            return Ok(());
+        }
         match message {
             Message::Open(open) => self.opened(from, open, now),
             Message::Refuse(refuse) => self.refused(from, &refuse, now),

@@ -2,16 +2,16 @@
 //!
 //! Sometimes nothing on a machine shows that its store is an older copy. The replica keeps its id, and its next edits take
 //! dots that peers already have. So it notes the first dot that it makes after an opening, or while it has no link. It sends
-//! none of these dots on a link before the peer has said what it has. A peer that has one of them did not get it from here,
-//! and [`Event::Contested`] hands the edits to the application before anything is merged.
+//! none of these dots on a link before the peer has said what it has. A peer that has one of them did not get it from here.
+//! `reissue.rs` then moves the edits to a fresh id. Where it can't, [`Event::Contested`] hands them to the application before
+//! anything is merged.
 //!
 //! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
 //! hold the record. `openings.rs` does without logs, for peers that got the lost edits directly.
 //!
-//! The replica does not make the edits again by itself. A copy of its store can bring the very same edits to a peer, and an
-//! increment would then count twice. Nor can an entry just take another dot: the row of a `PnCounter` holds the sum of all
-//! edits of its writer, and characters name their neighbours by dots.
+//! Only edits since the last opening are issued again. Earlier ones may have been in the copy that was put back, and the lost
+//! run may have sent them.
 
 use std::sync::Arc;
 
@@ -49,6 +49,12 @@ impl Unshown {
         self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
     }
 
+    /// These dots name no own edits any more.
+    pub(super) fn withdraw(&mut self, dots: &DotSet) {
+        self.firsts.subtract(dots);
+        self.probes.subtract(dots);
+    }
+
     pub(super) fn is_pending(&self) -> bool {
         !self.firsts.is_empty()
     }
@@ -71,6 +77,9 @@ impl<S: DotStore> Replica<S> {
         if self.unshown.is_on && self.has_disk() && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
+        if !self.unshown.covers(own) {
+            self.keep_dots();
+        }
         self.pending.meta |= (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica));
     }
 
@@ -81,6 +90,9 @@ impl<S: DotStore> Replica<S> {
             self.disk.lease.1 = self.next_ticket();
         }
         self.unshown.firsts = DotSet::new();
+        if self.reissuable().is_some() {
+            self.keep_dots();
+        }
     }
 
     /// Leaves out the records that this peer may not be shown yet.
@@ -143,7 +155,7 @@ impl<S: DotStore> Replica<S> {
                     peer.tries_left = peer.tries_left.saturating_sub(1);
                 }
             }
-            RepairAction::Send(_, Message::Finish(_))
+            RepairAction::Send(_, Message::Entries { .. } | Message::Finish(_))
             | RepairAction::PushFromLog { .. }
             | RepairAction::Ended { .. } => {
                 self.show();

@@ -143,6 +143,14 @@ impl Calls {
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
+    /// The dots of own edits are final now, so peers can be asked for them at once.
+    #[cfg(not(crdt_small))]
+    pub(super) fn ask_for_acknowledgements(&mut self) {
+        for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
+            (waiting.again, self.due) = (Some(Steady(0)), Some(Steady(0)));
+        }
+    }
+
     /// Something is due then.
     pub(super) fn wake_at(&mut self, at: Steady) {
         self.due = Some(self.due.map_or(at, |due| due.min(at)));

@@ -95,6 +95,7 @@ impl Disk {
         let mut last = None;
         for Persist { ticket, batch } in self.written.drain(..count) {
             last = Some(ticket);
+            self.flushed.received.subtract(&batch.withdrawn);
             self.flushed.received.union_with(&batch.received);
             if let Some(meta) = &batch.meta {
                 self.flushed.marker = Some(meta.marker);

@@ -7,6 +7,7 @@
 
 pub(super) mod commits;
 mod history;
+mod reissue;
 pub(super) mod sessions;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -57,6 +58,11 @@ struct Knowledge<S: Enrolled> {
     active: Vec<ReplicaId>,
     /// Whether it grew since reads were last compared.
     grew: bool,
+    /// Whether it can still issue its edits again, and which it has made.
+    may_reissue: bool,
+    provisional: Option<reissue::Provisional<S>>,
+    /// The first dot of the edits that it has issued again, until they are on its disk.
+    reissued: Option<Dot>,
 }
 
 impl<S: Enrolled> Knowledge<S> {
@@ -71,6 +77,9 @@ impl<S: Enrolled> Knowledge<S> {
             stable: DotSet::new(),
             active: Vec::new(),
             grew: true,
+            may_reissue: false,
+            provisional: None,
+            reissued: None,
         }
     }
 }
@@ -98,6 +107,12 @@ pub(super) struct Oracle<S: Enrolled> {
     pub(super) tainted: bool,
     /// A disk went back in time in a way that nothing shows, so dots may be made twice before it is found out.
     pub(super) rewound: bool,
+    /// An edit has taken a dot that names another one, if only until it was issued again. Clients and peers may have seen that dot.
+    has_clashed: bool,
+    /// The dots that edits had before they were issued again.
+    withdrawn: DotSet,
+    /// The edits that came to share a dot since a disk was last replaced, the earlier one first.
+    twins: Vec<(EventId, EventId)>,
     /// The dots that were made twice.
     pub(super) reused: DotSet,
     /// Whether a replica has reported one of their writers since.
@@ -141,6 +156,9 @@ impl<S: Enrolled> Oracle<S> {
             nodes: (0..nodes).map(|_| Knowledge::new(DotSet::new())).collect(),
             tainted: false,
             rewound: false,
+            has_clashed: false,
+            withdrawn: DotSet::new(),
+            twins: Vec::new(),
             reused: DotSet::new(),
             is_told: false,
             owed: None,
@@ -173,8 +191,8 @@ impl<S: Enrolled> Oracle<S> {
     pub(super) fn opened(&mut self, node: usize, replica: &Replica<S>, durable: &DotSet) {
         let id = replica.id();
         self.truth.entry(id).or_default().union_with(durable);
-        self.nodes[node] =
-            Knowledge { stable: replica.stable().clone(), ids: vec![id], ..Knowledge::new(durable.clone()) };
+        let (stable, may_reissue) = (replica.stable().clone(), replica.may_reissue());
+        self.nodes[node] = Knowledge { stable, ids: vec![id], may_reissue, ..Knowledge::new(durable.clone()) };
     }
 
     /// It goes on under another identity, with the same memory.
@@ -206,7 +224,7 @@ impl<S: Enrolled> Oracle<S> {
     ) -> Result<(), Violation> {
         let dots = delta.own().clone();
         let Some((writer, ..)) = dots.runs().next() else { return Ok(()) };
-        self.bind(&dots, Named::Edit(self.edits.len()))?;
+        self.bind_at(node, &delta, Named::Edit(self.edits.len()))?;
         let number = self.writers.get(&writer).copied().unwrap_or(usize::MAX);
         let knowledge = &mut self.nodes[node];
         let id = self.execution.issue(number, op, knowledge.known.clone());
@@ -223,10 +241,11 @@ impl<S: Enrolled> Oracle<S> {
 
     /// Notes dots that an edit of the roster took.
     pub(super) fn edited_roster(&mut self, node: usize, dots: &DotSet) -> Result<(), Violation> {
-        self.bind(dots, Named::Roster)?;
+        let delta = Delta::retiring(dots.clone(), DotSet::new());
+        self.bind_at(node, &delta, Named::Roster)?;
         let knowledge = &mut self.nodes[node];
         knowledge.received.union_with(dots);
-        knowledge.model.merge(Delta::retiring(dots.clone(), DotSet::new()));
+        knowledge.model.merge(delta);
         Ok(())
     }
 
@@ -236,6 +255,9 @@ impl<S: Enrolled> Oracle<S> {
             if self.rewound && before.is_some() {
                 self.tainted = true;
                 self.reused.insert(dot);
+                if let (Some(Named::Edit(earlier)), Named::Edit(later)) = (before, name) {
+                    self.twins.push((earlier, later));
+                }
             }
             self.blind.holds(Check::OneDotOneEdit, before.is_none() || self.has_reused_dots(), || {
                 format!("{dot} named {before:?} and is now given to {name:?}")
@@ -246,8 +268,9 @@ impl<S: Enrolled> Oracle<S> {
 
     /// Notes a record that a batch brings to the log of the one who wrote it.
     pub(super) fn logged(&mut self, own: Own) {
-        for dot in own.to_dot_set().iter() {
-            self.records.insert(dot, own);
+        let dots = own.to_dot_set();
+        if !self.is_clashing(&dots) {
+            self.records.extend(dots.iter().map(|dot| (dot, own)));
         }
     }
 
@@ -256,6 +279,7 @@ impl<S: Enrolled> Oracle<S> {
         let knowledge = &mut self.nodes[node];
         let new = durable.difference(&knowledge.durable);
         knowledge.durable.union_with(&new);
+        knowledge.reissued.take_if(|dot| new.contains(*dot));
         for id in &knowledge.ids {
             self.truth.entry(*id).or_default().union_with(&new);
         }
@@ -266,6 +290,7 @@ impl<S: Enrolled> Oracle<S> {
 
     /// The machine says that all up to this ticket is durable.
     pub(super) fn acknowledged(&mut self, node: usize, ticket: Ticket) -> Result<u64, Violation> {
+        let is_renamed = self.has_reused_dots() && self.nodes[node].ids.len() > 1;
         let knowledge = &mut self.nodes[node];
         let mut count = 0;
         let edits = &mut self.edits;
@@ -275,7 +300,8 @@ impl<S: Enrolled> Oracle<S> {
             if edit.ticket > ticket {
                 return true;
             }
-            if !edit.dots.is_subset(&knowledge.durable) {
+            // It may be there under the dots that it had before.
+            if !edit.dots.is_subset(&knowledge.durable) && knowledge.reissued.is_none() && !is_renamed {
                 lied = Some(*id);
             }
             edit.acknowledged = true;
@@ -292,6 +318,9 @@ impl<S: Enrolled> Oracle<S> {
     /// A replica stopped; this is on its disk. What it had made beyond that is gone, and nobody may have heard of it.
     /// Says how many edits were lost.
     pub(super) fn stopped(&mut self, node: usize, durable: &DotSet, unshown: bool) -> u64 {
+        // The next opening finds the edits under their old dots. Only a clash can be bound late, and that is no violation.
+        let _ = self.keep_dots(node);
+        self.tainted |= self.nodes[node].reissued.take().is_some();
         let unseen = self.strict || unshown;
         let waiting = std::mem::take(&mut self.nodes[node].waiting);
         let mut lost = 0;
@@ -323,6 +352,8 @@ impl<S: Enrolled> Oracle<S> {
 
     /// A disk was replaced by an older one: edits that are on no disk any more are excused.
     pub(super) fn disks_replaced(&mut self, disks: &[&DotSet]) {
+        // Their dots no longer say which of two such edits is left on a disk.
+        self.twins.clear();
         for edit in &mut self.edits {
             edit.excused |= !disks.iter().any(|disk| edit.dots.is_subset(disk));
         }
@@ -514,6 +545,17 @@ impl<S: Enrolled> Oracle<S> {
         self.blind.holds(Check::Belief, has.is_subset(truth), || {
             format!("replica {node} {how} {:?} of {other}, where it is not durable", has.difference(truth))
         })
+    }
+
+    /// Whether a dot has named two edits at some time, or received dots are in doubt for another reason.
+    pub(super) fn has_clashed(&self) -> bool {
+        self.tainted || self.has_clashed
+    }
+
+    /// Whether two acknowledged edits that were both on some disk share a dot, and nobody has reported it.
+    pub(super) fn is_loss_untold(&self) -> bool {
+        let counts = |id: &EventId| self.edits[*id].acknowledged && !self.edits[*id].excused;
+        !self.is_told && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later))
     }
 
     /// Whether a dot may name two edits.

@@ -103,8 +103,12 @@ tally! {
     tainted: "runs with a dot made twice after an unnoticed rewind", 3;
     /// Of those, runs that ended with replicas that differed, until they found it out.
     reconciled: "runs in which replicas found out that they differ", 0;
-    /// Of the runs with a dot made twice, those in which nobody reported it. One of the two edits may have been on no disk.
-    untold: "runs in which nobody reported such a dot", 0;
+    /// Of the runs with a dot made twice, those in which both edits were acknowledged and on a disk, and nobody reported it.
+    untold: "runs in which nobody reported such a dot of two acknowledged edits", 0;
+    /// Times that a replica issued its edits again.
+    reissues: "times that edits were issued again", 1;
+    /// Runs in which that happened, and all checks held to the end.
+    saved: "runs in which that saved all edits", 1;
     /// Edits that were handed to the application, as all peers had other edits under their dots.
     handed_back: "edits handed back after an unnoticed rewind", 0;
     /// Repairs that found different states where the same was received.

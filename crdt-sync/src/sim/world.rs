@@ -235,6 +235,7 @@ impl<S: Enrolled> World<S> {
     }
 
     fn drain(&mut self, node: usize) -> Result<(), Violation> {
+        self.follow_reissue(node)?;
         self.take_former_id(node)?;
         self.note_slots(node)?;
         let life = self.nodes[node].life;
@@ -276,6 +277,18 @@ impl<S: Enrolled> World<S> {
             let at = at.max(self.now);
             self.nodes[node].wake_at = Some(at);
             self.after(at - self.now, Happening::Wake { node, life });
+        }
+        Ok(())
+    }
+
+    /// Notes what has become of the edits that a replica could issue again.
+    fn follow_reissue(&mut self, node: usize) -> Result<(), Violation> {
+        let place = &mut self.nodes[node];
+        if let Some(replica) = &place.replica
+            && self.oracle.follow_reissue(node, replica)?
+        {
+            place.id = replica.id();
+            self.tally.reissues += 1;
         }
         Ok(())
     }
@@ -401,7 +414,7 @@ impl<S: Enrolled> World<S> {
                     self.tally.divergences += 1;
                     self.oracle.reported(None);
                 }
-                self.oracle.blind.holds(Check::Peace, stranger || self.oracle.tainted, || {
+                self.oracle.blind.holds(Check::Peace, stranger || self.oracle.has_clashed(), || {
                     format!("replica {node} reports {event:?}")
                 })?;
             }

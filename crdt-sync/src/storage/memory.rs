@@ -37,6 +37,10 @@ impl MemoryStorage {
             self.rows.remove(dot);
         }
         self.rows.extend(batch.put.iter().cloned());
+        #[cfg(not(crdt_small))]
+        for set in [&mut self.seen, &mut self.received] {
+            set.subtract(&batch.withdrawn);
+        }
         self.seen.union_with(&batch.seen);
         self.received.union_with(&batch.received);
         if let Some(frontier) = &batch.frontier {

@@ -64,7 +64,8 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// - if a virtual machine is put back with its memory, and the store was open or the wall clock is still behind;
 /// - if another computer made these edits, and the volume is put back to the very state in which this computer left it.
 ///
-/// Of two edits with the same identifier, one or both can be lost. [`Event::Contested`](crate::Event::Contested),
+/// If the first peer shows that, the replica [issues its edits again](crate::Event::Reissued). Otherwise one or both of
+/// two edits with the same identifier can be lost. [`Event::Contested`](crate::Event::Contested),
 /// [`Event::IdentityLost`](crate::Event::IdentityLost) or [`Event::Equivocation`](crate::Event::Equivocation) reports that
 /// where a replica can know it. To rule it out, delete the marker file before you open a store that you have put back.
 ///

@@ -128,8 +128,8 @@ fn a_copy_of_a_machine_whose_original_goes_on_does_not_take_its_id() {
     assert_eq!((world.tally().identities_lost, world.tally().tainted), (0, 0), "no dot was made twice");
 }
 
-/// Nothing shows that the disk was put back, and the peer has other edits under the dots that are made again. One of two is
-/// lost; that is a known limit, and it is told.
+/// Nothing shows that the disk was put back, and the peer has other edits under the dots that are made again. The replica is
+/// opened once more, so its edits may have been in the image. One of two is lost; that is a known limit, and it is told.
 #[test]
 fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_and_that_is_told() {
     for edits in 1..=3 {
@@ -138,7 +138,7 @@ fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_
         play(&mut world, [Step::Wait(100), Step::Edit(0, put(2)), Step::Wait(100), Step::Cut(0, 1)]);
         play(&mut world, [Step::Restore(0, Marker::Matches)]);
         play(&mut world, (0..edits).flat_map(|n| [Step::Edit(0, put(10 + n)), Step::Wait(100)]));
-        play(&mut world, [Step::Heal, Step::Wait(1_300_000)]);
+        play(&mut world, [Step::Close(0), Step::Restart(0), Step::Heal, Step::Wait(1_300_000)]);
         let tally = world.tally();
         assert!(tally.identities_lost + tally.equivocations > 0);
         assert_eq!(tags(&world, 0), tags(&world, 1));
@@ -156,6 +156,7 @@ fn a_difference_that_nobody_notices_turns_the_check_red() {
         let mut world = met(profile, 12);
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, put(1))]);
         play(&mut world, [Step::Wait(100), Step::Cut(0, 1), Step::Restore(0, Marker::Matches), Step::Edit(0, put(2))]);
+        play(&mut world, [Step::Close(0), Step::Restart(0)]);
         world.settle().map(|()| world.tally().reconciled).map_err(|violation| violation.check)
     };
     assert_eq!([settled(&[]), settled(&[Fault::ContentUnread])], [Ok(1), Err(Check::Told)]);
@@ -171,6 +172,7 @@ fn a_silent_loss_turns_the_check_red() {
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, earn(1))]);
         play(&mut world, [Step::Wait(100), Step::Edit(0, earn(1)), Step::Wait(100), Step::Cut(0, 1)]);
         play(&mut world, [Step::Restore(0, Marker::Matches), Step::Edit(0, put(2)), Step::Wait(100)]);
+        play(&mut world, [Step::Close(0), Step::Restart(0)]);
         world.settle().map(|()| world.tally().handed_back).map_err(|violation| violation.check)
     };
     assert_eq!([settled(&[]), settled(&[Fault::UnshownUnchecked])], [Ok(1), Err(Check::Told)]);

@@ -1,18 +1,29 @@
 //! Stores that were put back although nothing on their machine shows it, and that are edited before a peer is met.
 
-use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
-use crdt_sync::{Event, LinkKind, Message, Own, Payload, PeerId, Record};
+use std::time::Duration;
 
-use crate::asking::{id, put};
+use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
+use crdt_sync::{Ack, Config, Event, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record};
+
+use crate::asking::{answers, id, put};
 use crate::net::{Net, Shop};
+
+/// The id that replica 0 is given when it is put back.
+const FRESH: ReplicaId = ReplicaId::from_u128(70);
 
 /// Replica 1 has an edit that the store of replica 0 lacks, and has removed it. Replica 2 has not heard of it.
 fn put_back(has_log: bool) -> Net {
+    put_back_beside(&[], has_log)
+}
+
+/// The same, but these other replicas have got all edits through replica 1.
+fn put_back_beside(others: &[usize], has_log: bool) -> Net {
     let mut net = Net::with(3, |_, mut config| {
         config.limits.log_bytes_max *= usize::from(has_log);
         config
     });
     net.link(0, 1);
+    others.iter().for_each(|other| net.link(1, *other));
     put(&mut net, 0, "before");
     net.pass(1_000);
     let image = net.replicas[0].1.clone();
@@ -49,17 +60,120 @@ fn lost_identity(net: &Net) -> bool {
     net.events[0].iter().any(|event| matches!(event, Event::IdentityLost { .. }))
 }
 
+fn was_reissued(net: &Net) -> bool {
+    net.events[0].iter().any(|event| matches!(event, Event::Reissued { .. }))
+}
+
+/// Replicas 0 and `peer` agree, and have these tags besides "before".
+fn assert_saved(net: &Net, peer: usize, tags: &[&str]) {
+    let [mine, theirs] = [0, peer].map(|at| net.replicas[at].0.state());
+    assert_eq!(mine.encode(), theirs.encode());
+    assert_eq!(mine.tags().len(), 1 + tags.len());
+    assert!(tags.iter().all(|tag| mine.tags().contains(*tag)));
+    assert!(was_reissued(net) && handed_back(net).is_empty() && net.replicas[0].0.id() == FRESH);
+}
+
 /// The removal of "since" took "a" with it. All replicas agreed, and nobody was told.
 #[test]
-fn offline_edits_under_dots_that_a_peer_has_are_handed_to_the_application() {
+fn offline_edits_under_dots_that_a_peer_has_are_issued_again() {
     for (has_log, tags) in [(true, &["a"][..]), (true, &["a", "b"]), (false, &["a", "b"])] {
         let mut net = put_back(has_log);
         put_offline(&mut net, tags);
         net.link(0, 1);
         net.pass(1_000);
-        assert_eq!(handed_back(&net), tags);
-        assert!(lost_identity(&net));
+        assert_saved(&net, 1, tags);
+        net.restart(0, 71);
+        put(&mut net, 0, "later");
+        net.pass(1_000);
+        assert_saved(&net, 1, &[tags, &["later"]].concat());
     }
+}
+
+/// Replica 2 has the lost edit from replica 1, so it remembers no opening. Only its record proves the clash.
+#[test]
+fn a_peer_that_got_the_lost_edits_from_another_one_is_asked_for_its_record() {
+    for (has_log, tags) in [(true, &["a"][..]), (true, &["a", "b"]), (false, &["a", "b"])] {
+        let mut net = put_back_beside(&[2], has_log);
+        net.pass(1_000);
+        put_offline(&mut net, tags);
+        net.link(0, 2);
+        net.pass(1_000);
+        if has_log { assert_saved(&net, 2, tags) } else { assert_eq!(handed_back(&net), tags) }
+    }
+}
+
+/// The wait for the record was over for good, so the next link merged the clash.
+#[test]
+fn a_link_that_drops_before_the_proof_does_not_cost_the_edits() {
+    let mut net = put_back_beside(&[2], true);
+    net.pass(1_000);
+    put_offline(&mut net, &["a", "b"]);
+    let mut stranger = net.stranger(0, 90);
+    net.say(&mut stranger, Message::Have(net.replicas[2].0.received().clone()));
+    net.pass(60_000);
+    net.link(0, 2);
+    net.pass(1_000);
+    assert_saved(&net, 2, &["a", "b"]);
+}
+
+/// The peer has more dots and has heard another opening, but the first edits are the very same.
+#[test]
+fn edits_that_a_copy_has_sent_under_the_same_id_do_not_count_twice() {
+    // The peer gets them as records, so its log can tell.
+    let mut net = Net::with(3, |_, config| Config { plan: Some(Plan::Log), ..config });
+    net.restart(0, 70);
+    let add = |net: &mut Net, at| {
+        net.edit(at, |shop| shop.items().entry("milk").add(1));
+        net.pass(100);
+    };
+    add(&mut net, 0);
+    net.replicas[2].1 = net.replicas[0].1.clone();
+    net.restart(2, 71);
+    net.link(2, 1);
+    add(&mut net, 2);
+    net.cut(2, 1);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(net.replicas[0].0.state().items().get("milk").unwrap().value(), 2);
+    assert!(lost_identity(&net) && !was_reissued(&net));
+}
+
+/// The peer said yes, as it had another edit under that dot.
+#[test]
+fn an_acknowledgement_is_for_the_edit_that_was_issued_again() {
+    let mut net = put_back_beside(&[2], true);
+    net.pass(1_000);
+    put_offline(&mut net, &["a"]);
+    let (old, now) = (net.replicas[0].0.newest(), net.now());
+    net.replicas[0].0.acknowledge(&old, Ack::Peers(1), now.steady + Duration::from_secs(9), now).unwrap();
+    net.link(0, 2);
+    net.pass(100);
+    let is_for_new = |outcome: &Outcome| matches!(outcome, Outcome::Acked(receipt) if receipt.dots.last(FRESH) == 1);
+    assert!(answers(&mut net, 0).iter().any(|(_, outcome)| is_for_new(outcome)));
+}
+
+#[test]
+fn text_and_rights_of_both_runs_survive() {
+    let mut net = Net::new(2);
+    net.link(0, 1);
+    net.edit(0, |shop| shop.seats().at("hall").mint(10).unwrap());
+    net.edit(0, |shop| shop.letter().push("Dear "));
+    net.pass(1_000);
+    let image = net.replicas[0].1.clone();
+    net.edit(0, |shop| shop.letter().push("Ada"));
+    net.edit(0, |shop| shop.seats().at("hall").spend(2).unwrap());
+    net.pass(1_000);
+    net.cut(0, 1);
+    net.replicas[0].1 = image;
+    net.restart(0, 70);
+    net.edit(0, |shop| shop.letter().push("old "));
+    net.edit(0, |shop| shop.seats().at("hall").spend(3).unwrap());
+    net.link(0, 1);
+    net.pass(1_000);
+    net.restart(0, 71);
+    net.assert_equal();
+    let shop = net.replicas[0].0.state();
+    assert_eq!((shop.letter().to_string(), shop.seats().get("hall").unwrap().value()), ("Dear old Ada".into(), 5));
 }
 
 #[test]
@@ -92,7 +206,8 @@ fn unshown_edits_of_two_ids_are_both_watched() {
     put_offline(&mut net, &["new"]);
     net.link(0, 1);
     net.pass(1_000);
-    assert_eq!(handed_back(&net), ["new", "old"]);
+    assert_eq!(handed_back(&net), ["old"]);
+    assert!(["old", "lost", "new"].iter().all(|tag| net.replicas[1].0.state().tags().contains(*tag)));
 }
 
 /// The peer has introduced itself, and its summary is still on its way.
@@ -103,13 +218,13 @@ fn no_edit_is_pushed_before_the_peer_has_said_what_it_has() {
     net.link(0, 1);
     net.pass(110);
     put(&mut net, 0, "a");
-    net.pass(1_000);
-    assert_eq!(handed_back(&net), ["a"]);
+    net.pass(3_000);
+    assert_saved(&net, 1, &["a"]);
 }
 
-/// The removal took "a" out before the peer's summary came, so the event lacked it.
+/// The removal took "a" out before the peer's summary came.
 #[test]
-fn a_removal_that_overtakes_the_summary_reveals_it_too() {
+fn a_removal_that_overtakes_the_summary_waits_for_the_proof() {
     let mut net = put_back(true);
     put_offline(&mut net, &["a"]);
     let mut stranger = net.stranger(0, 90);
@@ -117,7 +232,11 @@ fn a_removal_that_overtakes_the_summary_reveals_it_too() {
     let delta = Delta::retiring(own.to_dot_set(), Dot::new(id(0), 2).into_iter().collect());
     let (after, time) = (DotSet::new(), Timestamp::new(net.now().wall.0, 0));
     let record = Record { own, after, time, payload: Payload::Edit(delta), extensions: Vec::new() };
-    net.say(&mut stranger, Message::Push(vec![record.into()]));
+    let push = Message::Push(vec![record.into()]);
+    net.say(&mut stranger, push.clone());
+    assert!(net.replicas[0].0.state().tags().contains("a"));
+    net.pass(10_000);
+    net.say(&mut stranger, push);
     assert_eq!(handed_back(&net), ["a"]);
 }
 

@@ -111,9 +111,11 @@ impl<S: Data> Core<S> {
                 let own = machine.replica.written();
                 self.have.update(|have| have.keep(&own));
             }
+            Event::Reissued { from, to } => self.have.update(|have| have.reissued = Some((*from, *to))),
             _ => {}
         }
-        if matches!(event, Event::RolledBack { .. } | Event::Contested { .. }) && machine.subscribers.is_empty() {
+        let is_kept = matches!(event, Event::RolledBack { .. } | Event::Reissued { .. } | Event::Contested { .. });
+        if is_kept && machine.subscribers.is_empty() {
             machine.opening.push(event.clone());
         }
         machine.subscribers.retain(|subscriber| match subscriber.upgrade() {

@@ -123,7 +123,7 @@ impl<S: Enrolled> Oracle<S> {
     pub(in crate::sim) fn handed_out(&self, node: usize, token: &Token, before: &DotSet) -> Result<(), Violation> {
         let durable = &self.nodes[node].durable;
         let new = token.dots().difference(before);
-        self.blind.holds(Check::TokenDurable, new.is_subset(durable) || self.tainted, || {
+        self.blind.holds(Check::TokenDurable, new.is_subset(durable) || self.has_clashed(), || {
             format!("replica {node} hands out {token:?}, and has {durable:?} on disk")
         })
     }
@@ -137,7 +137,7 @@ impl<S: Enrolled> Oracle<S> {
         promised: Guarantees,
     ) -> Result<(), Violation> {
         let Sight { received, asked, at, acknowledged, committed, level, achieved } = sight;
-        if !self.tainted {
+        if !self.has_clashed() {
             self.check_session(client, node, sight, promised)?;
         }
         // What is confirmed after the read is looked at where it is told.
@@ -213,7 +213,7 @@ impl<S: Enrolled> Oracle<S> {
         truth.written.union_with(if dots.is_empty() { received } else { dots });
         let story =
             |lacks: &DotSet| format!("client {client} writes {dots:?} at replica {node}, which lacks {lacks:?}");
-        let follows = |lacks: &DotSet, promised: bool| lacks.is_empty() || !promised || self.tainted;
+        let follows = |lacks: &DotSet, promised: bool| lacks.is_empty() || !promised || self.has_clashed();
         let own = follows(&lacks_own, promised.monotonic_writes);
         let read = follows(&lacks_read, promised.writes_follow_reads);
         self.blind.holds(Check::MonotonicWrites, own, || story(&lacks_own))?;

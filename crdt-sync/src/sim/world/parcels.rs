@@ -161,7 +161,7 @@ impl<S: Enrolled> World<S> {
                     ParcelError::Gap => of.is_some_and(|of| of != here),
                     _ => false,
                 };
-                Check::Carried.holds(excused || self.oracle.tainted, || {
+                Check::Carried.holds(excused || self.oracle.has_clashed(), || {
                     format!("replica {node} refuses a parcel of {received:?} that was packed for {of:?}: {error}")
                 })?;
                 self.tally.parcels_damaged += u64::from(damage != Damage::None);

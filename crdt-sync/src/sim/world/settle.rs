@@ -82,7 +82,8 @@ impl<S: Enrolled> World<S> {
         if self.oracle.has_reused_dots() && !self.have_equal_bytes() {
             self.reconcile()?;
         }
-        self.tally.untold += u64::from(!self.oracle.reused.is_empty() && !self.oracle.is_told);
+        self.tally.untold += u64::from(self.oracle.is_loss_untold());
+        self.tally.saved += u64::from(self.tally.reissues > 0 && !self.oracle.tainted);
         self.oracle.check_owed()?;
         self.look_closely()?;
         self.oracle.check_history()?;

@@ -148,6 +148,7 @@ impl<S: Enrolled> World<S> {
         }
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
+        self.oracle.copied(disks[node]);
         let id = self.nodes[node].id;
         let all_have = |dot: &Dot| disks.iter().enumerate().all(|(other, disk)| other == node || disk.contains(*dot));
         // A message system takes edits without a word.

@@ -41,6 +41,20 @@ fn add_run(table: &mut Runs<'_>, replica: ReplicaId, mut first: u64, mut last: u
     table.put(&key(replica, first), last)
 }
 
+/// This is rare, so it reads all runs of the replicas that the dots belong to.
+pub(super) fn remove(table: &mut Runs<'_>, dots: &DotSet) -> Result<(), StorageFault> {
+    for (replica, ..) in dots.runs() {
+        let mut held = DotSet::new();
+        for row in table.rows().range::<&Key>(&key(replica, 0)..=&key(replica, COUNTER_MAX))? {
+            let (at, last) = row?;
+            read(at.value(), last.value(), &mut held)?;
+        }
+        held.runs().try_for_each(|(replica, first, _)| table.remove(&key(replica, first)))?;
+        add(table, &held.difference(dots))?;
+    }
+    Ok(())
+}
+
 /// Takes a row into the set that the table holds.
 pub(super) fn read(at: &Key, last: u64, into: &mut DotSet) -> Result<(), StorageFault> {
     let (replica, first) = parse(*at);

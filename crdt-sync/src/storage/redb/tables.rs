@@ -78,6 +78,8 @@ impl<'t> Tables<'t> {
             let at = key_of(*dot);
             self.rows.put(&at, &seal(&at, bytes))?;
         }
+        runs::remove(&mut self.seen, &batch.withdrawn)?;
+        runs::remove(&mut self.received, &batch.withdrawn)?;
         runs::add(&mut self.seen, &batch.seen)?;
         runs::add(&mut self.received, &batch.received)?;
         if let Some(frontier) = &batch.frontier {

@@ -67,6 +67,7 @@ impl Arbitrary for AnyBatch {
         Self(Batch {
             put: rows(g),
             remove: (0..small(g, 4)).map(|_| dot(g)).collect(),
+            withdrawn: if small(g, 4) == 0 { dots(g) } else { DotSet::new() },
             seen: dots(g),
             received: dots(g),
             frontier: bool::arbitrary(g).then(|| dots(g)),
