@@ -103,6 +103,10 @@ impl<R> ById<R> {
     #[inline(never)]
     pub(crate) fn push(&mut self, id: ReplicaId, row: R) -> usize {
         let at = self.rows.len();
+        // Sets that gather what a frame brings would grow three times, and a page pays much for each.
+        if cfg!(crdt_small) && at == 1 && self.rows.capacity() == 1 {
+            self.rows.reserve(7);
+        }
         self.rows.push((id, row));
         if at >= SCANNED_ROWS_MAX {
             let rows = &self.rows;

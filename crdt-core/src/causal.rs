@@ -407,6 +407,34 @@ impl<S: DotStore> Causal<S> {
         self.seen.insert(dot)
     }
 
+    /// Merges a delta of one new dot that retires one other dot: a removal, or a write over a value.
+    #[inline]
+    fn merge_replacement(&mut self, dot: Dot, entry: Option<&S::Entry>, old: Dot) -> bool {
+        if let Some(entry) = entry {
+            self.held.put_in(dot, entry.clone());
+        }
+        self.seen.insert(dot);
+        if self.held.take_out(old) {
+            self.held.tidy();
+        } else {
+            self.seen.insert(old);
+        }
+        true
+    }
+
+    /// Merges any delta. It is not inlined, so that the common cases touch little code.
+    #[inline(never)]
+    fn merge_any(&mut self, delta: &Delta<S>) -> bool {
+        let gone = self.retired_by(delta);
+        let grew = match &delta.entries {
+            Entries::Few(entries) => {
+                entries.iter().fold(false, |grew, (dot, entry)| self.merge_entry(*dot, entry.clone()) | grew)
+            }
+            Entries::Many(theirs) => self.merge_many(delta, theirs),
+        };
+        self.merge_dots(&gone, &delta.own, &delta.retired) | grew
+    }
+
     /// Merges the entries of a delta that has many.
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
@@ -610,14 +638,10 @@ impl<S: DotStore> Merge<&Delta<S>> for Causal<S> {
         {
             return self.merge_insertion(*dot, entry.clone());
         }
-        let gone = self.retired_by(delta);
-        let grew = match &delta.entries {
-            Entries::Few(entries) => {
-                entries.iter().fold(false, |grew, (dot, entry)| self.merge_entry(*dot, entry.clone()) | grew)
-            }
-            Entries::Many(theirs) => self.merge_many(delta, theirs),
-        };
-        self.merge_dots(&gone, &delta.own, &delta.retired) | grew
+        match delta.only_replacement() {
+            Some((dot, entry, old)) if !self.seen.contains(dot) => self.merge_replacement(dot, entry, old),
+            _ => self.merge_any(delta),
+        }
     }
 }
 

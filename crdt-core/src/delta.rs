@@ -205,6 +205,17 @@ impl<S: DotStore> Delta<S> {
         let [only] = entries.as_slice() else { return None };
         (self.retired.is_empty() && self.own.len() == 1).then_some(only)
     }
+
+    /// The one dot that a delta creates, with its entry if it has one, and the one dot that it retires.
+    #[inline]
+    pub(crate) fn only_replacement(&self) -> Option<(Dot, Option<&S::Entry>, Dot)> {
+        let only = |dots: &DotSet| {
+            let (replica, first, last) = dots.only_run()?;
+            (first == last).then(|| Dot::known(replica, first))
+        };
+        let Entries::Few(entries) = &self.entries else { return None };
+        Some((only(&self.own)?, entries.first().map(|(_, entry)| entry), only(&self.retired)?))
+    }
 }
 
 /// What each further entry takes of those that follow each other at one place, such as the letters of a word.

@@ -60,21 +60,18 @@ impl<S: DotStore> Indexed<S> {
         from.live.unseen_by_inlined(seen, |dots, place| self.copy_in(dots, &from.store, place));
     }
 
-    /// Takes out the entry of a dot, if it has one.
+    /// Takes out the entry of a dot. Returns whether it had one.
     #[inline]
-    pub(crate) fn take_out(&mut self, dot: Dot) {
-        if let Some(place) = self.live.remove(dot) {
-            self.store.prune(dot, &place);
-        }
+    pub(crate) fn take_out(&mut self, dot: Dot) -> bool {
+        self.live.remove(dot).map(|place| self.store.prune(dot, &place)).is_some()
     }
 
     /// Takes out entries that lie at one place.
     #[inline]
     pub(crate) fn take_out_run(&mut self, dots: DotRun) {
         if dots.len() == 1 {
-            return self.take_out(dots.first());
-        }
-        if let Some(place) = self.live.remove_run(dots) {
+            self.take_out(dots.first());
+        } else if let Some(place) = self.live.remove_run(dots) {
             self.store.prune_run(dots, &place);
         }
     }
@@ -83,7 +80,7 @@ impl<S: DotStore> Indexed<S> {
     #[inline]
     pub(crate) fn take_out_all(&mut self, dots: DotRun) {
         match dots.len() {
-            1 => self.take_out(dots.first()),
+            1 => _ = self.take_out(dots.first()),
             _ => self.live.drain(dots, &mut |dots, place| self.store.prune_run(dots, place)),
         }
     }

@@ -84,10 +84,11 @@ impl<S: DotStore> Entries<S> {
     /// The same inside something larger. That the spelling is the canonical one is checked by writing it again.
     fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let start = from.position();
-        let read = Self::read(from)?;
+        let store: S = read_root(from)?;
         let mut again = Encoder::new(from.table());
         again.origin = from.origin;
-        read.0.write(&mut again);
+        write_root(&store, &mut again);
+        let read = Self::of(store, from)?;
         let (again, given) = (again.into_bytes(), from.between(start, from.position()));
         if again == given {
             return Ok(read);

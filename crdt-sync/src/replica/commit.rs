@@ -59,8 +59,11 @@ impl<S: DotStore> Replica<S> {
     }
 
     pub(super) fn note_received(&mut self, own: Own) {
-        for set in [&mut self.received, &mut self.pending.batch.received, &mut self.pending.batch.seen] {
+        for set in [&mut self.received, &mut self.pending.batch.received] {
             set.insert_run(own.replica, own.first, own.last);
+        }
+        if self.has_disk() {
+            self.pending.batch.seen.insert_run(own.replica, own.first, own.last);
         }
     }
 
