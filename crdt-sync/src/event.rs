@@ -90,11 +90,13 @@ pub enum Event {
     /// edits. Nobody had been sent them. The replica has issued them again under a fresh id, and goes on under that id. These
     /// edits and the peer's edits under their dots all survive.
     ///
-    /// A reader sees the same data, but [`Changed`](Self::Changed) reports that the edits went and came. New list items get
-    /// other ids. The vote and the unused rights from before the opening stay with the old id.
+    /// A reader sees the same data. But [`Changed`](Self::Changed) and the feed report that the edits were removed and made
+    /// again, and new list items get other ids. The vote and the unused rights from before the opening stay with the old id.
     ///
-    /// Drop what still names the old dots. A [`History`](crdt_core::History) would undo the peer's edits, and a session's token
-    /// may never be met.
+    /// Drop what still names the old dots. A [`History`](crdt_core::History) would undo the peer's edits, and a read with an
+    /// older token may time out.
+    ///
+    /// In one case the edits count twice: a copy of the store has sent them under the same id, and the peer's log does not show that.
     #[cfg(not(crdt_small))]
     Reissued {
         /// The dots that the edits had.
@@ -105,11 +107,14 @@ pub enum Event {
     /// A peer already has edits under dots that this replica has used and has not sent to anybody yet. The replica could not
     /// [issue its edits again](Self::Reissued), so the dots may be used twice. Of two edits with one dot, one or both may be lost.
     ///
-    /// It does not issue edits again that are from before the opening, or that a commit builds on. Nor does it if a parcel or
-    /// an engine reveals the clash, or if nothing shows that the peer's edits are other ones.
+    /// That happens in these cases:
+    ///
+    /// - the edits were made before the store was last opened, or a commit builds on them;
+    /// - a parcel or an engine reveals the clash;
+    /// - the replica can't find out whether the peer has different edits or the same ones.
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
-    /// make again what is missing. Do not repeat them blindly: they may have survived. The event also comes if the peer got
+    /// make again what is missing. Do not repeat them blindly: they may have survived. The event may also come if the peer got
     /// these very edits from a copy of the store or of the state. In that case nothing was lost: do not make them again.
     ///
     /// [`IdentityLost`](Self::IdentityLost) comes as well if the peer's edits are known to be other ones.

@@ -12,7 +12,7 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// This rescues a replica that was restored from an older copy without knowing it. Its new edits have taken dots that other
 /// replicas already know for other edits. With fresh dots, both survive. crdt-sync does this by itself.
 ///
-/// **No other replica may have these edits**, and no copy of the state either. They would count twice.
+/// **Use this only if nobody else has these edits**, not even a copy of the state. Otherwise they count twice.
 ///
 /// ```
 /// use crdt_core::{Causal, Checkpoint, Merge, PnCounter, ReplicaId, Writer};
@@ -119,7 +119,7 @@ impl<S: DotStore> Checkpoint<S> {
     /// Makes the state forget the dots of these edits, so that it can receive other edits under them.
     ///
     /// Returns the running totals that the edits had replaced. Merge them, and the result of [`reissue`](Self::reissue), before
-    /// anything else. Stop using the writer.
+    /// anything else. Then go on with [`Writer::new`] of the fresh id, which skips the dots that the state has seen.
     pub fn roll_back(self, state: &mut Causal<S>) -> Delta<S> {
         let totals = self.totals.restrict(&self.removed);
         let mut forgotten = DotSet::from_iter(self.dots(state));

@@ -46,15 +46,22 @@ pub(super) enum Reissue<S: DotStore> {
 pub(super) struct Possible<S: DotStore> {
     checkpoint: Checkpoint<S>,
     fresh: ReplicaId,
+    /// A dot of the edits that a peer has named in a message which was held back.
+    named: Option<Dot>,
     /// A dot of the id that another run has made, as a peer has shown.
     other_run: Option<Dot>,
-    /// Until then, repairs with all peers wait for a proof. It is set only once, so no peer can stall the others for long.
+    /// Until then, repairs with all peers wait for a proof. It never moves forward, so no peer can stall the others for long.
     all_wait_until: Option<Steady>,
 }
 
 impl<S: DotStore> Reissue<S> {
     pub(super) fn possible(checkpoint: Checkpoint<S>, fresh: ReplicaId) -> Self {
-        Self::Possible(Box::new(Possible { checkpoint, fresh, other_run: None, all_wait_until: None }))
+        Self::Possible(Box::new(Possible { checkpoint, fresh, named: None, other_run: None, all_wait_until: None }))
+    }
+
+    /// The clash that was held back, if it still has to be reported.
+    pub(super) fn take_named(&mut self) -> Option<Dot> {
+        if let Self::Possible(possible) = self { possible.named.take() } else { None }
     }
 
     #[inline]
@@ -85,6 +92,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Others may rely on the dots of all edits from now on.
     pub(super) fn keep_dots(&mut self) {
+        self.report_named();
         if let Reissue::Possible(possible) = &self.reissue {
             self.reissue = possible.other_run.map_or(Reissue::Never, |other_run| Reissue::Missed { other_run });
             self.calls.ask_for_acknowledgements();
@@ -103,11 +111,14 @@ impl<S: DotStore> Replica<S> {
         dots
     }
 
-    /// Returns whether a message may be handled. What is held back comes again with the next repair.
+    /// Returns whether a message may be handled. The next repair brings the edits that were held back.
     pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         let dots = self.reissuable().filter(|_| !self.frozen && !faulty!(self.config, UnshownUnchecked));
         if dots.is_some_and(|dots| self.holds_back(from, message, dots, now)) {
             self.decline(from, message, now);
+            if self.reissued().is_some() {
+                self.repair_anew(now);
+            }
             return false;
         }
         if let Reissue::Missed { other_run } = self.reissue {
@@ -127,7 +138,11 @@ impl<S: DotStore> Replica<S> {
             return false;
         };
         if peer.proof_due.is_some() && matches!(message, Message::NotInLog(missing) if missing.contains(first)) {
-            (peer.proof_due, possible.all_wait_until) = (Some(now.steady), Some(now.steady));
+            peer.proof_due = Some(now.steady);
+            if self.peers.values().any(|other| other.proof_due > Some(now.steady)) {
+                return false;
+            }
+            possible.all_wait_until = Some(now.steady);
             return self.go_by_signs(dots, now) || self.stop_waiting(now);
         }
         if named < first.counter() || peer.only_reads {
@@ -135,6 +150,7 @@ impl<S: DotStore> Replica<S> {
             let waits = possible.all_wait_until.is_some_and(|until| now.steady < until);
             return is_repair && (waits || self.go_by_signs(dots, now));
         }
+        possible.named = Some(first);
         if named > dots.last().counter() || matches!(message, Message::Heard(_)) {
             possible.other_run = Dot::new(first.replica(), named);
         }
@@ -146,10 +162,11 @@ impl<S: DotStore> Replica<S> {
         match record_with(message, &first).filter(|_| self.log.holds(&first)) {
             Some(theirs) if self.log.contradicts(theirs) => self.reissue(dots, now),
             Some(_) => {
+                self.reissue.take_named();
                 self.show();
                 self.stop_waiting(now)
             }
-            None => self.ask_for_proof(from, first, now) || self.go_by_signs(dots, now),
+            None => self.ask_for_proof(from, first, is_repair, now) || self.go_by_signs(dots, now),
         }
     }
 
@@ -166,13 +183,17 @@ impl<S: DotStore> Replica<S> {
 
     /// Ends the repair that a message belongs to, so that neither side waits for it.
     fn decline(&mut self, from: PeerId, message: &Message<S>, now: Now) {
+        let tries_left = self.peers.get(&from).map_or(0, |peer| peer.tries_left);
         match message {
             Message::Hello(hello) => {
-                self.send(from, Message::Cancel { repair: hello.repair, reason: CancelReason::Busy })
+                self.send(from, Message::Cancel { repair: hello.repair, reason: CancelReason::Busy });
+                self.drop_repair(from, now);
             }
-            Message::Summary(_) | Message::Same(_) if self.reissuable().is_some() => self.give_up_repair(from, now),
+            Message::Summary(_) | Message::Same(_) => self.give_up_repair(from, now),
             _ => {}
         }
+        // The link is not to blame, so the edits go on waiting.
+        self.peers.get_mut(&from).into_iter().for_each(|peer| peer.tries_left = tries_left);
     }
 
     /// The greatest counter of the id of `dots` that the sender of a message shows to know.
@@ -201,13 +222,14 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    /// Asks a peer for its record of a dot. Returns false if it is no use to wait for that.
-    fn ask_for_proof(&mut self, link: PeerId, first: DotSet, now: Now) -> bool {
-        let Reissue::Possible(possible) = &mut self.reissue else { return false };
+    /// Asks a peer for its record of a dot, once or `again`. Returns false if it is no use to wait for that.
+    fn ask_for_proof(&mut self, link: PeerId, first: DotSet, again: bool, now: Now) -> bool {
         let peer = self.peers.get_mut(&link).filter(|peer| peer.kind != LinkKind::Hint && self.log.holds(&first));
-        let waits = peer.is_some_and(|peer| now.steady < *peer.proof_due.get_or_insert(now.steady + PROOF_WITHIN));
-        if waits {
-            possible.all_wait_until.get_or_insert(now.steady + PROOF_WITHIN);
+        let (Some(peer), Reissue::Possible(possible)) = (peer, &mut self.reissue) else { return false };
+        let (is_new, due) = (peer.proof_due.is_none(), now.steady + PROOF_WITHIN);
+        let waits = now.steady < *peer.proof_due.get_or_insert(due);
+        possible.all_wait_until.get_or_insert(due);
+        if is_new || waits && again {
             self.send(link, Message::Want(first));
         }
         waits
@@ -250,7 +272,6 @@ impl<S: DotStore> Replica<S> {
         self.doubt_lent();
         self.follow_reissued_in_calls();
         self.introduce_again();
-        self.repair_anew(now);
         true
     }
 
@@ -272,7 +293,7 @@ impl<S: DotStore> Replica<S> {
             [&mut self.received, &mut self.mended, &mut self.disk.received, &mut batch.seen, &mut batch.received];
         let on_the_way = self.disk.on_the_way.iter_mut().map(|(_, received)| received);
         let announced = self.peers.values_mut().map(|peer| &mut peer.announce);
-        sets.into_iter().chain(on_the_way).chain(announced).for_each(|set| _ = set.subtract(dots));
+        sets.into_iter().chain(on_the_way).chain(announced).for_each(|set| set.subtract(dots));
         self.fetches.wanted.retain(|_, wanted| wanted.dots.is_disjoint(dots));
         self.roster.withdraw(dots);
         self.unshown.withdraw(dots);

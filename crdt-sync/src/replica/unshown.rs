@@ -85,6 +85,7 @@ impl<S: DotStore> Replica<S> {
 
     /// From now on others may have all edits. The store says so before any frame shows one.
     pub(super) fn show(&mut self) {
+        self.report_named();
         if !self.first_unshown().is_empty() {
             (self.pending.meta, self.disk.is_awaited) = (true, true);
             self.disk.lease.1 = self.next_ticket();
@@ -92,6 +93,13 @@ impl<S: DotStore> Replica<S> {
         self.unshown.firsts = DotSet::new();
         if self.reissuable().is_some() {
             self.keep_dots();
+        }
+    }
+
+    /// Reports a clash that was held back for a proof which never came.
+    pub(super) fn report_named(&mut self) {
+        if let Some(dot) = self.reissue.take_named() {
+            self.check_unshown(&DotSet::from_iter([dot]));
         }
     }
 
@@ -122,6 +130,9 @@ impl<S: DotStore> Replica<S> {
             if mine >= first.counter() {
                 let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
                 let entries = self.state.restrict(&dots).encode();
+                if id == self.writer.id() {
+                    self.reissue.take_named();
+                }
                 self.events.push_back(Event::Contested { dots, entries });
                 self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
             }

@@ -116,6 +116,18 @@ fn a_link_that_drops_before_the_proof_does_not_cost_the_edits() {
     assert_saved(&net, 2, &["a", "b"]);
 }
 
+/// The peer that knew went away before its proof. The edits left for another one, and nobody was told.
+#[test]
+fn a_clash_that_was_held_back_is_reported_when_the_edits_leave() {
+    let mut net = put_back(true);
+    put_offline(&mut net, &["a"]);
+    let mut stranger = net.stranger(0, 90);
+    net.say(&mut stranger, Message::Have(Dot::new(id(0), 2).into_iter().collect()));
+    net.link(0, 2);
+    net.pass(60_000);
+    assert_eq!(handed_back(&net), ["a"]);
+}
+
 /// The peer has more dots and has heard another opening, but the first edits are the very same.
 #[test]
 fn edits_that_a_copy_has_sent_under_the_same_id_do_not_count_twice() {
