@@ -48,7 +48,8 @@ fn with(fault: Fault, mut schedule: Schedule<HouseholdOp>) -> Option<Check> {
 #[test]
 fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
     let plan = Plan::from_environment(300);
-    for seed in plan.seed..plan.seed + plan.runs {
+    // In the last one both have the same dots, and the first repair is lost.
+    for seed in (plan.seed..plan.seed + plan.runs).chain([18_326]) {
         let Tally { saved, tainted, .. } = tally(&known_to_all(seed));
         assert_eq!((saved, tainted), (1, 0), "seed {seed}");
     }

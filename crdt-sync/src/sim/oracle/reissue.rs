@@ -48,6 +48,11 @@ impl<S: Enrolled> Oracle<S> {
         self.nodes.iter().filter_map(|node| node.provisional.as_ref()).any(|made| !made.clashing.is_disjoint(dots))
     }
 
+    /// Whether a replica has such a clash, and has not met a peer yet. Equal dots do not mean equal edits until then.
+    pub(in crate::sim) fn has_open_clash(&self) -> bool {
+        self.nodes.iter().filter_map(|node| node.provisional.as_ref()).any(|made| !made.clashing.is_empty())
+    }
+
     /// Looks what has become of such edits after an input. Returns whether they were just issued again.
     pub(in crate::sim) fn follow_reissue(&mut self, node: usize, replica: &Replica<S>) -> Result<bool, Violation> {
         if !self.nodes[node].may_reissue || replica.may_reissue() {

@@ -132,7 +132,7 @@ impl<S: Enrolled> World<S> {
 
     fn until_equal(&mut self) -> Result<(), Violation> {
         let start = self.now;
-        while !self.is_settled() || !self.agree_on_retirements() {
+        while !self.is_settled() || !self.agree_on_retirements() || self.oracle.has_open_clash() {
             if self.now - start > self.profile.settle_ms {
                 return Err(Check::Converges.broken(self.differences()));
             }
