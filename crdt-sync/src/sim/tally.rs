@@ -105,10 +105,10 @@ tally! {
     reconciled: "runs in which replicas found out that they differ", 0;
     /// Of the runs with a dot made twice, those in which both edits were acknowledged and on a disk, and nobody reported it.
     untold: "runs in which nobody reported such a dot of two acknowledged edits", 0;
-    /// Times that a replica issued its edits again.
-    reissues: "times that edits were issued again", 1;
+    /// Times that a replica issued its edits again. That is rare, so tests of their own make it frequent.
+    reissues: "times that edits were issued again", 0;
     /// Runs in which that happened, and all checks held to the end.
-    saved: "runs in which that saved all edits", 1;
+    saved: "runs in which that saved all edits", 0;
     /// Edits that were handed to the application, as all peers had other edits under their dots.
     handed_back: "edits handed back after an unnoticed rewind", 0;
     /// Repairs that found different states where the same was received.
