@@ -38,6 +38,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("counted costs", costs::count),
             Step::new("schedules", move || schedules("no_schedule", of_a_million)),
             Step::new("schedules: roaming sessions", move || schedules("sessions", of_a_million)),
+            Step::new("schedules: stores that are put back", put_back),
             Step::new("schedules: rare faults", rare_faults),
             Step::new("schedules: the judge of histories", linear),
             Step::new("changing voters", voters),
@@ -141,6 +142,14 @@ fn container() -> Result<Verdict, Failure> {
     run::run(Command::new(engine).args(build).current_dir(run::root()))?;
     let check = ["run", "--rm", "--entrypoint", "crdt-relay", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
     run::run(Command::new(engine).args(check))?;
+    Ok(Verdict::Passed)
+}
+
+/// Ordinary schedules seldom put a store back unnoticed. Each of these does.
+fn put_back() -> Result<Verdict, Failure> {
+    let mut command = sync_tests();
+    command.args(["--test", "simulated", "--", "rolled_back::"]).env("SIM_RUNS", "24000");
+    run::run(&mut command)?;
     Ok(Verdict::Passed)
 }
 
