@@ -69,6 +69,8 @@ fn rare_schedules_stay_green() {
         (326_489, "the questions of a minute arrived at once, and their answers piled up behind the disk"),
         (402_270, "a push overtook the change of its sender's id, and passed for durable there"),
         (574_554, "a rescued store proposed a commit although it lacked an earlier one"),
+        (881_533, "a datagram that named withdrawn dots arrived after the new id"),
+        (952_102, "the oracle took an edit that was yet to be issued again for the last copy of its twin"),
     ] {
         let outcome = run::<Household>(&Schedule::draw(seed, &Plan::from_environment(1)));
         outcome.unwrap_or_else(|violation| panic!("{story}: {violation}"));

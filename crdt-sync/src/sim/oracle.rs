@@ -113,8 +113,6 @@ pub(super) struct Oracle<S: Enrolled> {
     withdrawn: DotSet,
     /// The edits that came to share a dot since a disk was last replaced, the earlier one first.
     twins: Vec<(EventId, EventId)>,
-    /// A disk was replaced before a clash came to count.
-    are_twins_in_doubt: bool,
     /// The dots that were made twice.
     pub(super) reused: DotSet,
     /// Whether a replica has reported one of their writers since.
@@ -161,7 +159,6 @@ impl<S: Enrolled> Oracle<S> {
             has_clashed: false,
             withdrawn: DotSet::new(),
             twins: Vec::new(),
-            are_twins_in_doubt: false,
             reused: DotSet::new(),
             is_told: false,
             owed: None,
@@ -357,7 +354,8 @@ impl<S: Enrolled> Oracle<S> {
     pub(super) fn disks_replaced(&mut self, disks: &[&DotSet]) {
         // Their dots no longer say which of two such edits is left on a disk.
         self.twins.clear();
-        self.are_twins_in_doubt |= self.has_open_clash();
+        let disks: Vec<DotSet> =
+            disks.iter().enumerate().map(|(node, disk)| self.without_clashes(node, disk)).collect();
         for edit in &mut self.edits {
             edit.excused |= !disks.iter().any(|disk| edit.dots.is_subset(disk));
         }
@@ -559,9 +557,7 @@ impl<S: Enrolled> Oracle<S> {
     /// Whether two acknowledged edits that were both on some disk share a dot, and nobody has reported it.
     pub(super) fn is_loss_untold(&self) -> bool {
         let counts = |id: &EventId| self.edits[*id].acknowledged && !self.edits[*id].excused;
-        !self.is_told
-            && !self.are_twins_in_doubt
-            && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later))
+        !self.is_told && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later))
     }
 
     /// Whether a dot may name two edits.

@@ -7,7 +7,7 @@ use crdt_core::laws::Enrolled;
 use crdt_core::laws::execution::EventId;
 use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, Merge, Writer};
 
-use super::{Named, Oracle};
+use super::{Knowledge, Named, Oracle};
 use crate::Replica;
 use crate::sim::violation::{Check, Violation};
 
@@ -51,6 +51,15 @@ impl<S: Enrolled> Oracle<S> {
     /// Whether a replica has such a clash, and has not met a peer yet. Equal dots do not mean equal edits until then.
     pub(in crate::sim) fn has_open_clash(&self) -> bool {
         self.nodes.iter().filter_map(|node| node.provisional.as_ref()).any(|made| !made.clashing.is_empty())
+    }
+
+    /// The dots on a replica's disk, without those that name other edits there than elsewhere.
+    pub(super) fn without_clashes(&self, node: usize, disk: &DotSet) -> DotSet {
+        match &self.nodes[node] {
+            Knowledge { provisional: Some(made), .. } => disk.difference(&made.clashing),
+            Knowledge { reissued: Some(_), .. } => disk.difference(&self.withdrawn),
+            _ => disk.clone(),
+        }
     }
 
     /// Looks what has become of such edits after an input. Returns whether they were just issued again.
@@ -100,6 +109,8 @@ impl<S: Enrolled> Oracle<S> {
         knowledge.received.insert_dots(to);
         (knowledge.reissued, knowledge.grew) = (Some(to.first()), true);
         self.withdrawn.union_with(&old);
+        // A datagram that names the old dots may arrive after the one with the new id.
+        self.truth.entry(fresh).or_default().union_with(&old);
         for ((dot, name), new) in names.into_iter().zip(to.iter()) {
             if !clashing.contains(dot) {
                 self.names.remove(&dot);
