@@ -73,6 +73,8 @@ struct Machine<S: Data> {
     /// Somebody waits for the record that is open: it is closed as soon as the disk is idle.
     urged: bool,
     closed: bool,
+    /// The batch that closes the store. Links can still cause later ones, which a stopped disk never writes.
+    last_batch: Option<Ticket>,
     /// Where the membership hears of links.
     #[cfg(feature = "foca")]
     members: Option<tokio::sync::mpsc::Sender<super::tcp::Note>>,
@@ -107,6 +109,7 @@ impl<S: Data> Core<S> {
                 stalls_at: None,
                 urged: false,
                 closed: false,
+                last_batch: None,
                 #[cfg(feature = "foca")]
                 members: None,
                 #[cfg(feature = "relay")]

@@ -110,7 +110,7 @@ impl<S: Data> Core<S> {
                     self.disk.push(Task::Commit(Box::new(persist)));
                 }
             }
-            machine.given
+            *machine.last_batch.get_or_insert(machine.given)
         })
     }
 

@@ -123,3 +123,13 @@ fn what_spread_under_an_id_that_was_lost_meanwhile_has_spread() {
     other.has(&node, node.received());
     assert!(spread(&node, 1));
 }
+
+/// A frame that arrived after the first close made a batch, and the second close waited for it for ever.
+#[test]
+fn a_second_close_waits_for_no_batch_that_came_after_the_first() {
+    let config = Config::new(ScopeId::named("twice"));
+    let node = Node::<OrSet<u8>>::open(MemoryStorage::new(), config).unwrap();
+    node.clone().close().wait().unwrap();
+    node.core.input(|machine, now| machine.replica.close(now));
+    assert!(node.core.close() <= node.core.durable.read(|durable| durable.ticket));
+}
