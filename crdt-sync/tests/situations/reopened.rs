@@ -38,11 +38,22 @@ fn number_sent(net: &mut Net, voter: &mut Stranger) -> u64 {
     voter.told.iter().rev().find_map(number).unwrap()
 }
 
+/// The voter says that it has the same edits. Until a peer has said what it has, nobody is asked for new ones.
+fn agree(net: &mut Net, voter: &mut Stranger) {
+    let now = net.now();
+    net.replicas[0].0.repair_with(voter.link, now);
+    net.say(voter, Message::Have(DotSet::new()));
+    let name = |message: &Message<Shop>| if let Message::Hello(hello) = message { Some(hello.repair) } else { None };
+    let repair = voter.told.iter().find_map(name).unwrap();
+    net.say(voter, Message::Same(repair));
+}
+
 /// A datagram can outlive the process that it was sent to.
 #[test]
 fn a_late_answer_acknowledges_no_edit_of_the_next_run() {
     let edit_and_ask = |net: &mut Net, tag: &str| {
         let mut voter = net.stranger(0, VOTER);
+        agree(net, &mut voter);
         net.edit(0, |shop| _ = shop.tags().insert(tag));
         let (now, replica) = (net.now(), &mut net.replicas[0].0);
         let edit = replica.newest();
