@@ -64,7 +64,7 @@ impl Renaming {
 }
 
 impl<S: DotStore> Checkpoint<S> {
-    /// Sets a checkpoint before the writer's next edit. Takes time in the number of its entries.
+    /// Sets a checkpoint before the writer's next edit. It reads every entry that the writer has in the state.
     #[must_use]
     pub fn new(state: &Causal<S>, writer: &Writer) -> Self {
         let (replica, last, held) = (writer.id(), writer.last(), &state.held);

@@ -31,7 +31,7 @@ const PROOF_WITHIN: Duration = Duration::from_secs(10);
 pub(super) enum Reissue<S: DotStore> {
     /// They keep their dots.
     Never,
-    /// The same, and a message that was held back has shown that the id is lost.
+    /// They keep their dots, although a message that was held back has shown that another run uses the id.
     Missed {
         other_run: Dot,
     },
