@@ -124,7 +124,7 @@ pub enum Message<S: DotStore> {
     /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
     AskRights(Box<AskRights<S>>),
     /// (128) Reports the last counter of the receiver's id in an earlier opening of its store. If the store does not
-    /// know that counter, it was restored from an older copy.
+    /// know that counter, it was restored from an older copy. Otherwise the receiver confirms it by sending it back.
     #[cfg(not(crdt_small))]
     Heard(crate::Opening),
 }

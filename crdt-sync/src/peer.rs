@@ -59,6 +59,9 @@ pub(crate) struct Peer {
     /// Until when its record is waited for, once it has named dots of edits that it was not shown.
     #[cfg(not(crdt_small))]
     pub(crate) proof_due: Option<Steady>,
+    /// The earlier opening of its store that it has confirmed to know.
+    #[cfg(not(crdt_small))]
+    pub(crate) confirmed_opening: Option<crate::Opening>,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -119,6 +122,8 @@ impl Peer {
             tries_left: 3,
             #[cfg(not(crdt_small))]
             proof_due: None,
+            #[cfg(not(crdt_small))]
+            confirmed_opening: None,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,

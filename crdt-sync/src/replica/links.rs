@@ -137,11 +137,17 @@ impl<S: DotStore> Replica<S> {
         let same = before == Some(replica);
         peer.writer.peer_takes(open.frame_bytes_max);
         peer.open = Some(open);
+        if !same {
+            // What was known of another replica at this end says nothing of this one.
+            peer.forget();
+        }
+        #[cfg(not(crdt_small))]
+        if !(same && goes_on) {
+            self.meet_opening(from, replica);
+        }
         if same {
             return self.greet_if_unheard(from, now);
         }
-        // What was known of another replica at this end says nothing of this one.
-        peer.forget();
         // One that goes by another name is not two that count.
         let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);
         former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
@@ -180,6 +186,8 @@ impl<S: DotStore> Replica<S> {
             peer.greeted = now.steady;
             let greeting = self.greeting();
             self.send(to, Message::Open(greeting));
+            #[cfg(not(crdt_small))]
+            self.tell_opening(to);
         }
     }
 

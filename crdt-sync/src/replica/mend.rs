@@ -297,6 +297,8 @@ impl<S: DotStore> Replica<S> {
         if !told {
             self.events.push_back(Event::RepairOpened { peer });
         }
+        #[cfg(not(crdt_small))]
+        self.tell_opening_again(peer);
         let Some(tier) = tier else {
             self.stats.repairs_failed += 1;
             self.events.push_back(Event::RepairFailed { peer, bytes });

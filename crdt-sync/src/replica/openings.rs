@@ -7,7 +7,9 @@
 //!
 //! This also works after the store has used the lost dots again. By then no set of dots shows that anything is wrong.
 //!
-//! Peers only remember what they hear on streams. A datagram does not say which opening has sent it.
+//! A store that does know it sends the message back. Only then does the peer forget the earlier opening, so a lost datagram
+//! loses no proof. A datagram does not name its opening. If a peer misses an introduction, or gets an old one late, it credits the
+//! wrong opening. That costs an id at worst, and no edit.
 
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
@@ -54,13 +56,13 @@ impl Openings {
 
 /// Notes how far the replica at a link has got, among at most `count_max` others. Returns whether that is new.
 fn note(heard: &mut Vec<Opening>, peer: &Peer, received: &DotSet, count_max: usize) -> bool {
-    let is_trusted = peer.member().is_some() && peer.kind == LinkKind::Stream && !peer.only_reads;
+    let is_trusted = peer.member().is_some() && !peer.only_reads;
     let Some(open) = peer.open.as_ref().filter(|_| is_trusted) else { return false };
     // Only edits that are here count: a mere claim must not cost another replica its id.
     let last = peer.acked.last(open.replica).min(received.last(open.replica));
     let new = Opening { replica: open.replica, nonce: open.instance, last };
-    // An opening without new edits loses none. An older opening stays until the peer was told of it, which a repair shows.
-    let stays = |old: &Opening| old.last >= new.last || old.nonce != new.nonce && !peer.is_repaired;
+    // An opening without new edits loses none. An older opening stays until the peer has confirmed it.
+    let stays = |old: &Opening| old.last >= new.last || old.nonce != new.nonce && peer.confirmed_opening != Some(*old);
     if new.last == 0 || heard.iter().any(|old| old.replica == new.replica && stays(old)) {
         return false;
     }
@@ -87,25 +89,42 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    /// A replica has introduced itself. It is told what was heard of its id before this opening.
-    pub(super) fn tell_opening(&mut self, to: PeerId) {
-        let peer = self.peers.get(&to).filter(|peer| peer.member().is_some());
-        let Some((id, nonce)) = peer.and_then(|peer| peer.open.as_ref()).map(|open| (open.replica, open.instance))
-        else {
-            return;
-        };
+    /// Another opening, or another id, has introduced itself at a link.
+    pub(super) fn meet_opening(&mut self, from: PeerId, id: ReplicaId) {
         // The link of the earlier opening may not be known to be down yet.
-        let same_id: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is(id)).map(|(link, _)| *link).collect();
-        same_id.into_iter().for_each(|link| self.remember_opening(link));
-        if let Some(heard) = self.openings.heard.iter().find(|heard| heard.replica == id && heard.nonce != nonce) {
-            self.send(to, Message::Heard(*heard));
+        let is_earlier = |(link, peer): &(&PeerId, &Peer)| **link != from && peer.is(id);
+        let earlier: Vec<PeerId> = self.peers.iter().filter(is_earlier).map(|(link, _)| *link).collect();
+        earlier.into_iter().for_each(|link| self.remember_opening(link));
+        self.peers.get_mut(&from).into_iter().for_each(|peer| peer.confirmed_opening = None);
+    }
+
+    /// A repair ends. A datagram may have been lost, and the last edits of the earlier opening may have only just arrived.
+    pub(super) fn tell_opening_again(&mut self, to: PeerId) {
+        if self.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Datagram || !peer.is_repaired) {
+            self.tell_opening(to);
         }
     }
 
-    /// A peer says how far it has heard an earlier opening of this store to be.
-    pub(super) fn check_opening(&mut self, heard: Opening, now: Now) {
-        if self.unshown.is_on && heard.replica == self.writer.id() && self.openings.is_behind(heard) {
+    /// Tells the replica at a link what was heard of its id before its present opening, unless it has confirmed that.
+    pub(super) fn tell_opening(&mut self, to: PeerId) {
+        let Some(peer) = self.peers.get(&to).filter(|peer| peer.member().is_some()) else { return };
+        let is_earlier = |heard: &&Opening| {
+            peer.open.as_ref().is_some_and(|open| heard.replica == open.replica && heard.nonce != open.instance)
+        };
+        let earlier = self.openings.heard.iter().find(is_earlier).copied();
+        if let Some(earlier) = earlier.filter(|earlier| peer.confirmed_opening != Some(*earlier)) {
+            self.send(to, Message::Heard(earlier));
+        }
+    }
+
+    /// A peer says how far it has heard an earlier opening of this store to be, or confirms what it was told of its own.
+    pub(super) fn check_opening(&mut self, from: PeerId, heard: Opening, now: Now) {
+        if heard.replica != self.writer.id() {
+            self.peers.get_mut(&from).into_iter().for_each(|peer| peer.confirmed_opening = Some(heard));
+        } else if self.unshown.is_on && self.openings.is_behind(heard) {
             self.identity_lost(Dot::new(heard.replica, heard.last), now);
+        } else if self.has_room(from) {
+            self.send(from, Message::Heard(heard));
         }
     }
 }

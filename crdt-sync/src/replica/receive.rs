@@ -127,7 +127,7 @@ impl<S: DotStore> Replica<S> {
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
             #[cfg(not(crdt_small))]
-            Message::Heard(opening) => self.check_opening(opening, now),
+            Message::Heard(opening) => self.check_opening(from, opening, now),
             Message::Borrow => self.lend(from, now),
             Message::Lent { replica, next } => self.take_lent(from, replica, next),
             Message::Return { replica, last } => self.take_back(from, replica, last, now),

@@ -71,9 +71,8 @@ fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
         schedule.steps.splice(at..at, back);
         schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
         let met = tally(&schedule);
-        // Only a peer that got the lost edits over a stream remembers their opening.
-        let Profile { links, engine, .. } = &schedule.profile;
-        let is_remembered = links.iter().all(|kind| *kind == LinkKind::Stream) && !engine && met.parcels_taken == 0;
+        // Only a peer that got the lost edits over a link remembers their opening.
+        let is_remembered = !schedule.profile.engine && met.parcels_taken == 0;
         assert!(met.untold == 0 || !is_remembered, "seed {seed}: an acknowledged edit may be lost, and nobody said so");
         all.add(&met);
     }

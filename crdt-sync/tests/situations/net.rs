@@ -338,6 +338,14 @@ impl Net {
         }
     }
 
+    /// The same over datagram links. The peers notice nothing, and keep their ends.
+    pub(crate) fn restart_unnoticed(&mut self, at: usize, fresh: u128) {
+        self.reopen(at, self.replicas[at].0.config().clone(), fresh, false);
+        let now = self.now();
+        self.ends[at].iter().for_each(|(link, ..)| self.replicas[at].0.peer_up(*link, LinkKind::Datagram, now));
+        self.drain();
+    }
+
     pub(crate) fn assert_equal(&self) {
         let first = &self.replicas[0].0;
         for (replica, _) in &self.replicas {

@@ -1,6 +1,6 @@
 //! Machines that start again, perhaps from an older image of their disk.
 
-use crdt_sync::{Ack, Event, Level, Loaded, Outcome, Replica, Storage as _};
+use crdt_sync::{Ack, Event, Level, LinkKind, Loaded, Outcome, Replica, Storage as _};
 
 use crate::asking::{acknowledge, answers, ask, id, put, scope};
 use crate::net::{Net, Shop};
@@ -165,6 +165,38 @@ fn a_peer_that_remembers_a_lost_opening_reveals_the_clash_without_a_log() {
         assert!(!has_lost_its_id(&net), "{story}");
         net.link(0, 1);
         assert!(has_lost_its_id(&net), "{story}");
+    }
+}
+
+/// The same over datagrams, where nobody was told. One of these losses hits the frame that names the opening.
+#[test]
+fn a_lost_opening_is_remembered_and_told_over_a_link_that_loses_frames() {
+    for loses_every in 2..12 {
+        let mut net = Net::with(3, |_, mut config| {
+            config.limits.log_bytes_max = 0;
+            config
+        });
+        net.link_as(LinkKind::Datagram, 0, 1);
+        put(&mut net, 0, "before");
+        net.pass(15_000);
+        let image = net.replicas[0].1.clone();
+        put(&mut net, 0, "since");
+        net.pass(15_000);
+        net.cut(0, 1);
+        net.edit(1, |shop| _ = shop.tags().remove("since"));
+        net.replicas[0].1 = image;
+        net.restart(0, 70);
+        net.link(0, 2);
+        put(&mut net, 0, "after");
+        net.pass(15_000);
+        assert!(!has_lost_its_id(&net));
+
+        net.heard[1].clear();
+        net.loses_every = Some(loses_every);
+        net.link_as(LinkKind::Datagram, 0, 1);
+        net.loses_every = None;
+        net.pass(30_000);
+        assert!(has_lost_its_id(&net), "{loses_every}");
     }
 }
 

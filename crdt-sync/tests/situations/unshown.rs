@@ -89,6 +89,28 @@ fn offline_edits_under_dots_that_a_peer_has_are_issued_again() {
     }
 }
 
+/// Without a log, only the opening that the peer remembers proves the clash. An opening in between has confirmed it.
+#[test]
+fn edits_are_issued_again_over_a_datagram_link_that_the_peer_has_kept() {
+    let mut net = Net::with(2, |_, mut config| {
+        config.limits.log_bytes_max = 0;
+        config
+    });
+    net.link_as(LinkKind::Datagram, 0, 1);
+    put(&mut net, 0, "before");
+    net.pass(15_000);
+    let image = net.replicas[0].1.clone();
+    put(&mut net, 0, "since");
+    net.pass(15_000);
+    net.restart_unnoticed(0, 60);
+    net.pass(15_000);
+    net.replicas[0].1 = image;
+    net.restart_unnoticed(0, 70);
+    put_offline(&mut net, &["a", "b"]);
+    net.pass(30_000);
+    assert_saved(&net, 1, &["since", "a", "b"]);
+}
+
 /// Replica 2 has the lost edit from replica 1, so it remembers no opening. Only its record proves the clash.
 #[test]
 fn a_peer_that_got_the_lost_edits_from_another_one_is_asked_for_its_record() {
