@@ -62,6 +62,9 @@ pub(crate) struct Peer {
     /// The earlier opening of its store that it has confirmed to know.
     #[cfg(not(crdt_small))]
     pub(crate) confirmed_opening: Option<crate::Opening>,
+    /// Its introduction came as a datagram, and may be that of an opening which has ended.
+    #[cfg(not(crdt_small))]
+    pub(crate) may_be_stale: bool,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -124,6 +127,8 @@ impl Peer {
             proof_due: None,
             #[cfg(not(crdt_small))]
             confirmed_opening: None,
+            #[cfg(not(crdt_small))]
+            may_be_stale: false,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,

@@ -75,6 +75,8 @@ impl<S: DotStore> Replica<S> {
             self.repairs_timeout(now);
         }
         if self.due.repair <= now.steady {
+            #[cfg(not(crdt_small))]
+            self.remember_openings();
             self.repair_somebody(now);
         }
         if self.due.known <= now.steady {

@@ -71,8 +71,11 @@ fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
         schedule.steps.splice(at..at, back);
         schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
         let met = tally(&schedule);
-        // Only a peer that got the lost edits over a link remembers their opening.
-        let is_remembered = !schedule.profile.engine && met.parcels_taken == 0;
+        // A peer remembers the opening if it got the lost edits over a link, has had the opening confirmed, and keeps its disk.
+        let Profile { links, weather, engine, .. } = &schedule.profile;
+        let is_confirmed = weather.loss_percent == 0 || !links.contains(&LinkKind::Datagram);
+        let keep_disks = met.restores <= 1 && met.clones + met.rescues == 0;
+        let is_remembered = !engine && met.parcels_taken == 0 && is_confirmed && keep_disks;
         assert!(met.untold == 0 || !is_remembered, "seed {seed}: an acknowledged edit may be lost, and nobody said so");
         all.add(&met);
     }

@@ -132,7 +132,9 @@ fn a_store_that_does_not_vouch_for_itself_writes_under_a_fresh_id() {
 /// The peer had removed the lost edit, and no log had it. All replicas agreed that "after" was gone, and nobody was told.
 #[test]
 fn a_peer_that_remembers_a_lost_opening_reveals_the_clash_without_a_log() {
-    for story in ["plain", "another opening was lost", "both were opened again", "the old link still seems up"] {
+    let crashes = ["the peer crashed at once", "the peer crashed after many edits"];
+    let others = ["plain", "another opening was lost", "both were opened again", "the old link still seems up"];
+    for story in others.into_iter().chain(crashes) {
         let mut net = Net::with(3, |_, mut config| {
             config.limits.log_bytes_max = 0;
             config
@@ -140,13 +142,21 @@ fn a_peer_that_remembers_a_lost_opening_reveals_the_clash_without_a_log() {
         [(0, 1), (0, 2)].into_iter().for_each(|(a, b)| net.link(a, b));
         put(&mut net, 0, "before");
         net.pass(15_000);
+        for number in (0..30).filter(|_| story == crashes[1]) {
+            put(&mut net, 0, &number.to_string());
+            net.pass(20);
+        }
         let image = net.replicas[0].1.clone();
         net.cut(0, 2);
         if story == "another opening was lost" {
             net.restart(0, 60);
         }
         put(&mut net, 0, "since");
-        net.pass(15_000);
+        net.pass(if story == crashes[0] { 100 } else { 15_000 });
+        if crashes.contains(&story) {
+            let disk = net.replicas[1].1.clone();
+            net.reboot(1, disk, 72);
+        }
         if story == "the old link still seems up" {
             net.silence(0, 1)
         } else {
@@ -198,6 +208,25 @@ fn a_lost_opening_is_remembered_and_told_over_a_link_that_loses_frames() {
         net.pass(30_000);
         assert!(has_lost_its_id(&net), "{loses_every}");
     }
+}
+
+/// The peer credited the new edits to the opening that had ended, and the next opening lost its id.
+#[test]
+fn an_introduction_that_outlives_its_opening_raises_no_alarm() {
+    let mut net = Net::new(2);
+    net.link_as(LinkKind::Datagram, 0, 1);
+    put(&mut net, 0, "first");
+    net.pass(15_000);
+    let stale = net.heard[0][0].clone();
+    net.restart_unnoticed(0, 70);
+    net.pass(15_000);
+    let (link, now) = (net.link_to(1, 0), net.now());
+    net.replicas[1].0.handle_message(link, &stale, now).unwrap();
+    put(&mut net, 0, "second");
+    net.pass(15_000);
+    net.restart_unnoticed(0, 71);
+    net.pass(15_000);
+    assert!(!has_lost_its_id(&net));
 }
 
 /// More openings than a store remembers.
