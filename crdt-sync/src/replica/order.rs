@@ -369,7 +369,8 @@ impl<S: DotStore> Replica<S> {
                     return Err(FrameError::too_large("ask_dots_max", most as u64));
                 }
                 self.check_record(&value)?;
-                self.check_named(&value, now);
+                // It may be an own proposal that was passed on. That names unshown edits which nobody else has.
+                self.check_unmade(&value, now);
                 self.take_proposal(from, call, hops, within_ms, value, now);
                 Ok(())
             }

@@ -181,6 +181,11 @@ impl<S: DotStore> Replica<S> {
                 self.check_unshown(delta.retired());
             }
         }
+        self.check_unmade(record, now);
+    }
+
+    /// Looks only for dots that this store has not made.
+    pub(super) fn check_unmade(&mut self, record: &Record<S>, now: Now) {
         self.check_used(record.own.replica, record.own.last, now);
         self.check_identity(&record.after, now);
         match &record.payload {

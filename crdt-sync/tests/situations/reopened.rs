@@ -129,3 +129,25 @@ fn a_peer_that_keeps_its_datagram_link_greets_the_next_run() {
     talk(&mut pair, 5_000..30_000);
     assert_eq!(pair.map(|replica| replica.state().len()), [3, 3]);
 }
+
+/// A voter passes a proposal on before it has the edits that the proposal names.
+#[test]
+fn an_own_proposal_that_comes_back_contests_no_offline_edit() {
+    let mut net = scope();
+    net.edit(0, |shop| _ = shop.tags().insert("offline"));
+    net.pass(100);
+    let mut voter = net.stranger(0, VOTER);
+    propose(&mut net, "ada");
+    number_sent(&mut net, &mut voter);
+    let proposed = |message: &Message<Shop>| match message {
+        Message::Slot(SlotMessage::Propose { value, .. }) => Some(value.clone()),
+        _ => None,
+    };
+    let value = voter.told.iter().find_map(proposed).unwrap();
+    for (hops, is_contested) in [(1, false), (0, true)] {
+        let proposal = SlotMessage::Propose { call: hops.into(), hops, within_ms: 1_000, value: value.clone() };
+        net.say(&mut voter, Message::Slot(proposal));
+        let contested = net.events[0].iter().any(|event| matches!(event, Event::Contested { .. }));
+        assert_eq!(contested, is_contested, "only the maker of a proposal is known to have its causes");
+    }
+}
