@@ -421,6 +421,11 @@ impl<S: DotStore> Replica<S> {
             self.note_peer_has(from, &has, now);
             self.notice_gaps(now);
         }
+        // It is an own proposal that came back, or it means other edits under these dots. The first repair shows which.
+        #[cfg(not(crdt_small))]
+        if self.names_unshown(&record) {
+            return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
+        }
         let within = Duration::from_millis(within_ms.into()).min(WITHIN_MAX);
         let (by, origin) = (now.steady + within, Origin::Peer(from, call));
         if let Some(known) = self.order.proposals.waiting.iter_mut().find(|proposal| proposal.origin == origin) {

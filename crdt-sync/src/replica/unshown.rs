@@ -20,7 +20,7 @@ use crdt_core::{Dot, DotSet, DotStore, Writer};
 use super::Replica;
 use crate::peer::Peer;
 use crate::repair::{LogIndex as _, RepairAction};
-use crate::{Event, LinkKind, Message, Meta, Own, PeerId, Record};
+use crate::{Event, LinkKind, Message, Meta, Own, Payload, PeerId, Record};
 
 /// Which own edits have not left this replica, and which records it compares with those of its peers.
 #[derive(Default)]
@@ -68,6 +68,13 @@ impl<S: DotStore> Replica<S> {
     /// The first edit of each id that was made and not shown. The store keeps them.
     pub(super) fn first_unshown(&self) -> DotSet {
         self.unshown.firsts.intersection(&self.received)
+    }
+
+    /// Whether a record depends on, or removes, a dot that nobody was shown.
+    pub(super) fn names_unshown(&self, record: &Record<S>) -> bool {
+        let removed = if let Payload::Edit(delta) = &record.payload { Some(delta.retired()) } else { None };
+        let is_in = |dots: &DotSet| self.first_unshown().iter().any(|dot| dots.last(dot.replica()) >= dot.counter());
+        is_in(&record.after) || removed.is_some_and(is_in)
     }
 
     /// A record of own edits was closed.

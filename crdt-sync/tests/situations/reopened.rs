@@ -1,12 +1,13 @@
 //! A replica is opened again, and its peers or its callers still speak to the run before.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crdt_core::{DotSet, OrSet, ReplicaId};
 use crdt_sync::{
-    Ack, Answer, Call, Config, Event, LinkKind, Loaded, Message, Now, Outcome, PeerId, Replica, ScopeId, SlotMessage,
-    Steady, Verdict, Voters, Wall,
+    Ack, Answer, Call, Config, Event, LinkKind, Loaded, Message, Now, Outcome, PeerId, Record, Replica, ScopeId,
+    SlotMessage, Steady, Verdict, Voters, Wall,
 };
 
 use crate::net::{Net, Shop, Stranger};
@@ -130,24 +131,52 @@ fn a_peer_that_keeps_its_datagram_link_greets_the_next_run() {
     assert_eq!(pair.map(|replica| replica.state().len()), [3, 3]);
 }
 
+/// A replica that has made an edit offline and proposes to remove it, with its voter and that proposal.
+fn proposing_on_an_offline_edit() -> (Net, Stranger, Arc<Record<Shop>>) {
+    let mut net = scope();
+    net.edit(0, |shop| _ = shop.tags().insert("first"));
+    net.pass(100);
+    let mut voter = net.stranger(0, VOTER);
+    let now = net.now();
+    net.replicas[0]
+        .0
+        .propose(now, now.steady + LONG, |shop| Ok::<_, ()>(shop.tags().remove("first")))
+        .unwrap()
+        .unwrap();
+    number_sent(&mut net, &mut voter);
+    let proposed = |message: &Message<Shop>| match message {
+        Message::Slot(SlotMessage::Propose { value, .. }) => Some(Arc::clone(value)),
+        _ => None,
+    };
+    let proposal = voter.told.iter().find_map(proposed).unwrap();
+    (net, voter, proposal)
+}
+
+fn after_hops(hops: u8, proposal: &Arc<Record<Shop>>) -> Message<Shop> {
+    Message::Slot(SlotMessage::Propose { call: hops.into(), hops, within_ms: 1_000, value: Arc::clone(proposal) })
+}
+
 /// A voter passes a proposal on before it has the edits that the proposal names.
 #[test]
 fn an_own_proposal_that_comes_back_contests_no_offline_edit() {
-    let mut net = scope();
-    net.edit(0, |shop| _ = shop.tags().insert("offline"));
-    net.pass(100);
-    let mut voter = net.stranger(0, VOTER);
-    propose(&mut net, "ada");
-    number_sent(&mut net, &mut voter);
-    let proposed = |message: &Message<Shop>| match message {
-        Message::Slot(SlotMessage::Propose { value, .. }) => Some(value.clone()),
-        _ => None,
-    };
-    let value = voter.told.iter().find_map(proposed).unwrap();
+    let (mut net, mut voter, proposal) = proposing_on_an_offline_edit();
     for (hops, is_contested) in [(1, false), (0, true)] {
-        let proposal = SlotMessage::Propose { call: hops.into(), hops, within_ms: 1_000, value: value.clone() };
-        net.say(&mut voter, Message::Slot(proposal));
+        net.say(&mut voter, after_hops(hops, &proposal));
         let contested = net.events[0].iter().any(|event| matches!(event, Event::Contested { .. }));
         assert_eq!(contested, is_contested, "only the maker of a proposal is known to have its causes");
     }
+}
+
+/// The only voter was put back. It chose the commit at once, and so removed its new edit in place of the lost one.
+#[test]
+fn a_proposal_that_is_passed_on_removes_no_offline_edit_under_the_same_dot() {
+    let (lost, _, proposal) = proposing_on_an_offline_edit();
+    let voters = Voters::new([lost.replicas[0].0.id()]).ok();
+    let mut net = Net::with(1, |_, config| Config { voters: voters.clone(), ..config });
+    net.edit(0, |shop| _ = shop.tags().insert("second"));
+    net.pass(100);
+    let mut relay = net.stranger(0, 90);
+    net.say(&mut relay, after_hops(1, &proposal));
+    net.pass(500);
+    assert!(net.replicas[0].0.state().tags().contains("second"));
 }
