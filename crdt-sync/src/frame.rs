@@ -415,7 +415,8 @@ impl FrameReader {
         #[cfg(any(test, feature = "sim"))]
         if self.believes {
             let count = from.varint()? as usize;
-            drop(Vec::<ReplicaId>::with_capacity(count));
+            // A real allocation that fails would abort all tests, and no check could see it.
+            assert!(count <= 1 << 30, "asked for the memory of {count} ids");
             let fits = count <= from.remaining() / 17;
             return if fits { Ok(count) } else { Err(from.error(DecodeErrorKind::TooShort).into()) };
         }
