@@ -10,7 +10,7 @@ use std::process::Command;
 const BARE_TARGET: &str = "x86_64-unknown-none";
 const WEB_TARGET: &str = "wasm32-unknown-unknown";
 const FUZZ_SECONDS: u64 = 10;
-/// The first one takes about as long to compile as the others together.
+/// Test programs that are slow to compile. The first one takes about as long as the others together.
 const SLOW_TO_COMPILE: [&str; 8] =
     ["behaviour", "situations", "drive", "storm", "schedules", "simulated", "faults", "bytes"];
 const SEEDS: [&str; 4] = ["test", "--locked", "--manifest-path", "fuzz/Cargo.toml"];
@@ -40,12 +40,7 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("storm", storm),
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
-        Step::new("features", move || {
-            if all_will_run {
-                build_ahead();
-            }
-            features()
-        }),
+        Step::new("features", features),
         Step::new("web target", web_target),
         Step::new("target without a system", bare_target),
         Step::new("oldest compiler", oldest_compiler),
@@ -54,7 +49,12 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("new user: two processes", new_user::sync_readme),
         Step::new("new user: product surface", new_user::product_surface),
         Step::new("new user: misuse", new_user::misuse),
-        Step::new("wasm: build", web::build),
+        Step::new("wasm: build", move || {
+            if all_will_run {
+                build_ahead();
+            }
+            web::build()
+        }),
         Step::new("wasm: seam in Node", web::seam),
         Step::new("wasm: seam in Chromium", web::browser),
         Step::new("wasm: package", web::package),
@@ -173,31 +173,24 @@ fn build_for(target: &str, package: &str) -> Result<Verdict, Failure> {
 
 /// The minimum version in the manifest is a promise to users of the library.
 fn oldest_compiler() -> Result<Verdict, Failure> {
-    let oldest = oldest_version()?;
-    if !tools::toolchain_runs(&oldest) {
+    let manifest = run::root().join("Cargo.toml");
+    let text = run::read(&manifest)?;
+    let oldest = text
+        .lines()
+        .find_map(|line| line.strip_prefix("rust-version = "))
+        .map(|version| version.trim().trim_matches('"'))
+        .ok_or_else(|| Failure::new("Cargo.toml states no rust-version"))?;
+    if !tools::toolchain_runs(oldest) {
         return Ok(Verdict::Skipped(format!(
             "no such toolchain: `rustup toolchain install {oldest} --profile minimal`"
         )));
     }
-    run::run(&mut check_with(&oldest))?;
-    Ok(Verdict::Passed)
-}
-
-fn oldest_version() -> Result<String, Failure> {
-    let manifest = run::root().join("Cargo.toml");
-    let text = run::read(&manifest)?;
-    text.lines()
-        .find_map(|line| line.strip_prefix("rust-version = "))
-        .map(|version| version.trim().trim_matches('"').to_owned())
-        .ok_or_else(|| Failure::new("Cargo.toml states no rust-version"))
-}
-
-fn check_with(compiler: &str) -> Command {
-    let mut command = run::cargo_of(compiler, ["check", "--locked"]);
-    command.args(["-p", "crdt-core", "-p", "crdt-sync", "--all-features"]);
     // A folder of its own: two compilers in one would rebuild everything each time.
-    command.env("CARGO_TARGET_DIR", run::target_dir().join(compiler));
-    command
+    let folder = run::target_dir().join(oldest);
+    let mut command = run::cargo_of(oldest, ["check", "--locked"]);
+    command.args(["-p", "crdt-core", "-p", "crdt-sync", "--all-features"]);
+    run::run(command.env("CARGO_TARGET_DIR", folder))?;
+    Ok(Verdict::Passed)
 }
 
 /// The benches live outside the workspace, so nothing else would notice that a
@@ -218,14 +211,12 @@ fn lint_outside(folder: &str, targets: &str) -> Command {
     run::cargo(["clippy", "--locked", targets, "--manifest-path", &format!("{folder}/Cargo.toml"), "--", "-Dwarnings"])
 }
 
-/// The oldest compiler and the last three steps have target folders of their own, unless the user names one for all.
+/// The last three steps have target folders of their own, unless the user names one for all.
 fn build_ahead() {
     if std::env::var_os("CARGO_TARGET_DIR").is_none() {
         let seeds = run::cargo(SEEDS.into_iter().chain(["--no-run"]));
         let builds = [lint_outside("benches", "--all-targets"), lint_outside("fuzz", "--tests"), seeds];
-        let oldest = oldest_version().ok().filter(|oldest| tools::toolchain_runs(oldest));
-        let oldest = oldest.iter().map(|oldest| check_with(oldest));
-        ahead::build(oldest.chain(builds).chain(fuzz::cargo_fuzz("build", fuzz::QUICK).ok()).collect());
+        ahead::build(builds.into_iter().chain(fuzz::cargo_fuzz("build", fuzz::QUICK).ok()).collect());
     }
 }
 
