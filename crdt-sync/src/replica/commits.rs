@@ -421,7 +421,7 @@ impl<S: DotStore> Replica<S> {
             self.note_peer_has(from, &has, now);
             self.notice_gaps(now);
         }
-        // It is an own proposal that came back, or it means other edits under these dots. The first repair shows which.
+        // Either this replica made the proposal, or it names lost edits with the same dots. The first repair shows which.
         #[cfg(not(crdt_small))]
         if self.names_unshown(&record) {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));

@@ -369,7 +369,7 @@ impl<S: DotStore> Replica<S> {
                     return Err(FrameError::too_large("ask_dots_max", most as u64));
                 }
                 self.check_record(&value)?;
-                // It may be an own proposal that was passed on. That names unshown edits which nobody else has.
+                // A peer can pass a proposal on without having the edits that it names, so it proves no clash.
                 self.check_unmade(&value, now);
                 self.take_proposal(from, call, hops, within_ms, value, now);
                 Ok(())

@@ -73,7 +73,8 @@ impl<S: DotStore> Replica<S> {
     /// Whether a record depends on, or removes, a dot that nobody was shown.
     pub(super) fn names_unshown(&self, record: &Record<S>) -> bool {
         let removed = if let Payload::Edit(delta) = &record.payload { Some(delta.retired()) } else { None };
-        let is_in = |dots: &DotSet| self.first_unshown().iter().any(|dot| dots.last(dot.replica()) >= dot.counter());
+        let firsts = self.first_unshown();
+        let is_in = |dots: &DotSet| firsts.iter().any(|dot| dots.last(dot.replica()) >= dot.counter());
         is_in(&record.after) || removed.is_some_and(is_in)
     }
 
