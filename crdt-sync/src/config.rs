@@ -211,7 +211,8 @@ pub struct Timing {
     pub datagram_idle_max: Duration,
     /// How often this replica tells one random peer which edits each replica is known to have. Default: 30 s.
     pub known_every: Duration,
-    /// How often a repair also compares a hash of the whole content, to find corrupted data. Default: 10 min.
+    /// How often a repair also compares a hash of the whole content, to find corrupted data. Replicas also pass on
+    /// the evidence of restored stores at this pace. Default: 10 min.
     pub content_hash_every: Duration,
     /// How long entries from an interrupted repair are kept, so that the next repair need not transfer them again. Also
     /// how long no repair is tried with a peer after [`Event::TooLarge`](crate::Event::TooLarge). Default: 10 min.

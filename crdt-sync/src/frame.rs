@@ -17,6 +17,8 @@ mod body;
 mod check;
 mod pack;
 pub(crate) mod pieces;
+#[cfg(not(crdt_small))]
+mod postmark;
 mod sets;
 
 pub use check::with_check;
@@ -93,6 +95,9 @@ pub struct FrameWriter {
     bytes_max: usize,
     /// None until a stream pushes an edit of a text or list. Other records repeat too little to pay for it.
     packer: Option<Packer>,
+    /// The postmark for the next frame.
+    #[cfg(not(crdt_small))]
+    pub(crate) postmark: Option<crate::Opening>,
 }
 
 impl FrameWriter {
@@ -107,6 +112,8 @@ impl FrameWriter {
             ids_max: limits.dictionary_ids_max,
             bytes_max: bytes_max(link, limits),
             packer: None,
+            #[cfg(not(crdt_small))]
+            postmark: None,
         }
     }
 
@@ -142,6 +149,9 @@ impl FrameWriter {
         let kind = message.kind();
         let mut flags = if names_scope(self.link, kind) { SCOPE } else { 0 };
         let new = self.take_in_ids(message, &mut flags);
+        #[cfg(not(crdt_small))]
+        let postmark =
+            self.postmark.take().map(|postmark| postmark::write(postmark, &self.ids)).inspect(|_| flags |= EXTENSIONS);
         let mut to = Encoder::new(&self.ids);
         to.byte(Open::VERSION);
         to.byte(kind);
@@ -157,6 +167,10 @@ impl FrameWriter {
             }
         }
         message.write_body(&mut to);
+        #[cfg(not(crdt_small))]
+        if let Some(postmark) = postmark {
+            crate::record::codec::write_extensions(&[postmark], &mut to);
+        }
         if to.has_sequence() && kind == PUSH && self.link == LinkKind::Stream {
             self.packer.get_or_insert_with(Packer::new);
         }
@@ -242,6 +256,9 @@ pub struct FrameReader {
     believes: bool,
     /// Reads damaged frames, for a fault.
     trusts: bool,
+    /// The postmark of the last frame that was read.
+    #[cfg(not(crdt_small))]
+    pub(crate) postmark: Option<crate::Opening>,
 }
 
 /// What stands before the body.
@@ -269,6 +286,8 @@ impl FrameReader {
             #[cfg(any(test, feature = "sim"))]
             believes: false,
             trusts: false,
+            #[cfg(not(crdt_small))]
+            postmark: None,
         }
     }
 
@@ -423,7 +442,7 @@ impl FrameReader {
         Ok(from.count(17)?)
     }
 
-    fn body<S: DotStore>(&self, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
+    fn body<S: DotStore>(&mut self, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
         let limits = DecodeLimits {
             set_replicas_max: self.limits.set_replicas_max,
             set_runs_max: self.limits.set_runs_max,
@@ -434,9 +453,15 @@ impl FrameReader {
         let mut from = Decoder::within(frame, head.body, &self.ids, limits);
         let message =
             Message::read_body(head.kind, self.scope, &self.limits, &mut from).map_err(|error| self.named(error))?;
-        if head.flags & EXTENSIONS != 0 {
-            // None is known yet: what need not be understood is left out.
-            read_extensions(&self.limits, &mut from)?;
+        #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers skip all extensions"))]
+        let extensions =
+            if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
+        #[cfg(not(crdt_small))]
+        {
+            // Other frames bring no edits, and some of them are read before their sender is authorised.
+            let may_have_one =
+                self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
+            self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
         }
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());

@@ -123,8 +123,8 @@ pub enum Message<S: DotStore> {
     Slot(SlotMessage<Arc<Record<S>>>),
     /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
     AskRights(Box<AskRights<S>>),
-    /// (128) Reports the last counter of the receiver's id in an earlier opening of its store. If the store does not
-    /// know that counter, it was restored from an older copy. Otherwise the receiver confirms it by sending it back.
+    /// (128) Says how far an opening of a store has got. If that is the receiver's store and it does not know this, it was
+    /// restored from an older copy. Other receivers remember the message and pass it on.
     #[cfg(not(crdt_small))]
     Heard(crate::Opening),
 }

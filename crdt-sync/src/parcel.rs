@@ -4,11 +4,13 @@
 //! parcel := "crdt-sync" · version u8 · kind u8 (0: request, 1: answer) · (length u32, big-endian · frame)* · seal
 //! seal   := XXH3-128 of all that comes before it, 16 bytes, little-endian
 //!
-//! request := Open · Summary                                        what is here
+//! request := Open · Summary · Heard*                               what is here
 //! answer  := Open · Summary{Log} · Push* · Finish                  the records that are not there, causes first
 //!          | Open · Summary{LiveSet} · Entries* · LiveSet+ · Finish
 //!          | Open · Summary{Whole} · Entries* · Finish             each of them: · Retirements*
 //! ```
+//! In an answer, `Heard*` may follow the `Open`.
+//!
 //! The frames are those that a stream link would carry, without their checks, so whoever reads a link can read a
 //! parcel. An answer is one side of a repair. It has no sketch, as nobody could be asked for more cells. The seal finds
 //! out what broke on the way. It does not say who packed the parcel: sign or encrypt it where the channel is not
@@ -24,6 +26,9 @@ use crate::{CancelReason, Config, FrameError, FrameReader, FrameWriter, LinkKind
 const MAGIC: &[u8; 9] = b"crdt-sync";
 const VERSION: u8 = 1;
 const SEAL_BYTES: usize = 16;
+/// More openings in one parcel are skipped.
+#[cfg(not(crdt_small))]
+const OPENINGS_MAX: usize = 64;
 
 /// A parcel could not be exported or imported. Nothing has changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -135,18 +140,26 @@ pub(crate) struct Unpacked<'b> {
 pub(crate) struct Messages<'b> {
     rest: &'b [u8],
     frames: FrameReader,
+    /// The openings among the messages so far.
+    #[cfg(not(crdt_small))]
+    pub(crate) openings: Vec<crate::Opening>,
 }
 
 impl Messages<'_> {
-    /// The next message, with the size of its frame.
+    /// The next message that is not about an opening, with the size of its frame.
     pub(crate) fn next<S: DotStore>(&mut self) -> Result<Option<(Message<S>, usize)>, ParcelError> {
         while let Some((length, after)) = self.rest.split_first_chunk() {
             let length = u32::from_be_bytes(*length) as usize;
             let (frame, after) = after.split_at_checked(length).ok_or(ParcelError::Damaged)?;
             self.rest = after;
-            // Others are of a kind that may be skipped.
-            if let Some(message) = self.frames.read_bare::<S>(frame)? {
-                return Ok(Some((message, length)));
+            match self.frames.read_bare::<S>(frame)? {
+                #[cfg(not(crdt_small))]
+                Some(Message::Heard(opening)) => {
+                    self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
+                }
+                Some(message) => return Ok(Some((message, length))),
+                // A kind that may be skipped.
+                None => {}
             }
         }
         if self.rest.is_empty() { Ok(None) } else { Err(ParcelError::Damaged) }
@@ -177,7 +190,12 @@ pub(crate) fn unpack<'b, S: DotStore>(
     }
     let rest = sealed.get(MAGIC.len() + 2..).ok_or(ParcelError::Damaged)?;
     let frames = FrameReader::new(LinkKind::Stream, config.scope, &config.limits).seeded(seed);
-    let mut messages = Messages { rest, frames };
+    let mut messages = Messages {
+        rest,
+        frames,
+        #[cfg(not(crdt_small))]
+        openings: Vec::new(),
+    };
     match messages.next::<S>()? {
         Some((Message::Open(open), _)) => Ok(Unpacked { open, messages }),
         _ => Err(ParcelError::Damaged),

@@ -59,12 +59,9 @@ pub(crate) struct Peer {
     /// Until when its record is waited for, once it has named dots of edits that it was not shown.
     #[cfg(not(crdt_small))]
     pub(crate) proof_due: Option<Steady>,
-    /// The earlier opening of its store that it has confirmed to know.
+    /// After so many more repairs it is told again of the earlier openings of its store.
     #[cfg(not(crdt_small))]
-    pub(crate) confirmed_opening: Option<crate::Opening>,
-    /// Its introduction came as a datagram, and may be that of an opening which has ended.
-    #[cfg(not(crdt_small))]
-    pub(crate) may_be_stale: bool,
+    pub(crate) reminders_left: u8,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -126,9 +123,7 @@ impl Peer {
             #[cfg(not(crdt_small))]
             proof_due: None,
             #[cfg(not(crdt_small))]
-            confirmed_opening: None,
-            #[cfg(not(crdt_small))]
-            may_be_stale: false,
+            reminders_left: 0,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,

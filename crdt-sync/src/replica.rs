@@ -444,8 +444,14 @@ impl<S: DotStore> Replica<S> {
         while self.pieces.is_empty()
             && let Some((peer, message)) = self.ready.pop_front()
         {
+            #[cfg(not(crdt_small))]
+            let postmark = self.postmark_for(peer, &message);
             // The link may have gone, and what was said on it with it.
             let Some(link) = self.peers.get_mut(&peer) else { continue };
+            #[cfg(not(crdt_small))]
+            {
+                link.writer.postmark = postmark;
+            }
             // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
             let Ok(frame) = link.writer.try_write(&message) else {
                 self.stats.frames_too_large += 1;

@@ -194,7 +194,7 @@ pub struct Meta {
     pub unshown: DotSet,
     /// The last openings of this store, oldest first, each with the last counter of its id when it began.
     pub openings: Vec<Opening>,
-    /// The last known opening of each peer, with the last counter that the peer was heard to have.
+    /// Openings of other stores, each with the last counter that it was heard to have.
     pub heard: Vec<Opening>,
 }
 

@@ -34,6 +34,8 @@ mod limits;
 mod memory;
 #[path = "situations/net.rs"]
 mod net;
+#[path = "situations/openings.rs"]
+mod openings;
 #[path = "situations/pair.rs"]
 mod pair;
 #[path = "situations/parcel.rs"]

@@ -141,7 +141,7 @@ pub(crate) enum CarriedNews<S: DotStore> {
 }
 
 /// Reads what was told; nothing is concluded before count, hash and sum prove that all is there.
-pub(crate) fn read<S: DotStore>(mut messages: Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
+pub(crate) fn read<S: DotStore>(messages: &mut Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
     let mut heard = Heard { leg: Leg::once(), records: Vec::new(), live: DotSet::new(), retirements: Vec::new() };
     let of = |reason| ParcelError::of(reason, view.config);
     while let Some((message, bytes)) = messages.next()? {

@@ -4,14 +4,14 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore};
+use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use super::receive::News;
 use crate::inbox::{in_causal_order, missing_cause};
 use crate::parcel::{Kind, Unpacked, pack, unpack};
 use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
-use crate::{Message, Now, ParcelError, Record, SummaryOf, Ticket};
+use crate::{Message, Now, ParcelError, Record, Ticket};
 
 /// Bytes of a row of the table of retired replicas: an id, its place in the dictionary, a counter.
 const RETIREMENT_BYTES: usize = 32;
@@ -20,14 +20,18 @@ impl<S: DotStore> Replica<S> {
     /// Exports a request: bytes that say what this replica has. A peer answers them with [`export`](Self::export), and
     /// [`import`](Self::import) accepts the answer, at any later time. Send the bytes only once the ticket is durable.
     ///
-    /// The request takes a few bytes for each replica that ever wrote, whatever the size of the state.
+    /// The request takes a few bytes for each replica that ever wrote, whatever the size of the state. Up to 600 more
+    /// bytes help to notice a store that was restored from an older copy.
     ///
     /// # Errors
     /// If the store has failed, or the request would not fit a frame.
     pub fn export_request(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
         let summary = self.with_view(None, now, |_, view| ask(view));
-        let bytes = pack(Kind::Request, self.label(), vec![summary], u32::MAX, &self.config)?;
+        let messages = core::iter::once(summary);
+        #[cfg(not(crdt_small))]
+        let messages = messages.chain(self.openings_for_parcel(None).into_iter().map(Message::Heard));
+        let bytes = pack(Kind::Request, self.label(), messages.collect(), u32::MAX, &self.config)?;
         Ok((bytes, self.disk.last))
     }
 
@@ -35,7 +39,7 @@ impl<S: DotStore> Replica<S> {
     /// once the ticket is durable.
     ///
     /// The parcel holds either the missing records, or the missing entries and at most one bit for each edit that both
-    /// replicas know. The same state answers the same request with the same bytes. The replica does not assume that the
+    /// replicas know. A replica that has learnt nothing in between answers the same request with the same bytes. The replica does not assume that the
     /// peer ever receives the parcel.
     ///
     /// # Errors
@@ -43,14 +47,20 @@ impl<S: DotStore> Replica<S> {
     /// [`staged_bytes_max`](crate::Limits::staged_bytes_max). Nothing has changed.
     pub fn export(&mut self, request: &[u8], now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        let (summary, frame_bytes_max) = self.read_request(request)?;
-        let asked = self.with_view(None, now, |_, view| Asked::read(summary, view));
+        let Unpacked { open, mut messages } = self.unpack(Kind::Request, request)?;
+        let (Some((Message::Summary(summary), _)), None) = (messages.next::<S>()?, messages.next::<S>()?) else {
+            return Err(ParcelError::Contradictory);
+        };
+        let asked = self.with_view(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
         self.check_identity(asked.received(), now);
         #[cfg(not(crdt_small))]
         self.check_unshown(asked.received());
-        self.answer(&asked, self.config.limits.staged_bytes_max, frame_bytes_max, now)
+        // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
+        #[cfg(not(crdt_small))]
+        messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
+        self.answer(&asked, Some(open.replica), self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
     }
 
     /// Exports all data as a parcel that any peer can import, without a request.
@@ -59,7 +69,7 @@ impl<S: DotStore> Replica<S> {
     /// As [`export`](Self::export).
     pub fn export_all(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        self.answer(&Asked::nothing(), self.config.limits.staged_bytes_max, u32::MAX, now)
+        self.answer(&Asked::nothing(), None, self.config.limits.staged_bytes_max, u32::MAX, now)
     }
 
     /// Exports a parcel for every peer that has received these dots. It gives up once its entries have more than `bytes_max`.
@@ -71,7 +81,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        self.answer(&Asked::having(base), bytes_max, u32::MAX, now)
+        self.answer(&Asked::having(base), None, bytes_max, u32::MAX, now)
     }
 
     /// Imports a parcel that a peer made with [`export`](Self::export) or [`export_all`](Self::export_all). Afterwards
@@ -87,11 +97,8 @@ impl<S: DotStore> Replica<S> {
     /// If the bytes are not a valid parcel for this replica; see [`ParcelError`]. Nothing has changed.
     pub fn import(&mut self, parcel: &[u8], now: Now) -> Result<(DotSet, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        let Unpacked { open, messages } = unpack::<S>(Kind::Answer, parcel, self.seed, &self.config)?;
-        if let Some(reason) = self.misfit(&open) {
-            return Err(ParcelError::Incompatible(reason));
-        }
-        let carried = self.with_view(None, now, |_, view| read(messages, view))?;
+        let mut unpacked = self.unpack(Kind::Answer, parcel)?;
+        let carried = self.with_view(None, now, |_, view| read(&mut unpacked.messages, view))?;
         let Carried { received, frontier, news, retirements } = carried;
         let fresh = received.difference(&self.received);
         #[cfg(not(crdt_small))]
@@ -105,6 +112,8 @@ impl<S: DotStore> Replica<S> {
             CarriedNews::Merge(Some(delta)) => self.take_told(Cow::Owned(delta), &received, &frontier, None, now),
         }
         self.check_identity(&received, now);
+        #[cfg(not(crdt_small))]
+        self.take_carried_openings(unpacked.open.replica, &unpacked.messages.openings, now);
         retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
         self.take_retirements(retirements);
         self.notice_gaps(now);
@@ -126,20 +135,31 @@ impl<S: DotStore> Replica<S> {
         crate::Open { instance: 0, ..self.greeting() }
     }
 
-    fn read_request(&self, request: &[u8]) -> Result<(SummaryOf, u32), ParcelError> {
-        let Unpacked { open, mut messages } = unpack::<S>(Kind::Request, request, self.seed, &self.config)?;
-        if let Some(reason) = self.misfit(&open) {
-            return Err(ParcelError::Incompatible(reason));
-        }
-        match (messages.next::<S>()?, messages.next::<S>()?) {
-            (Some((Message::Summary(summary), _)), None) => Ok((*summary, open.frame_bytes_max)),
-            _ => Err(ParcelError::Contradictory),
-        }
+    fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
+        let unpacked = unpack::<S>(kind, bytes, self.seed, &self.config)?;
+        self.misfit(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
     }
 
+    /// Reads only the openings of a parcel whose dots are all here. They may name other edits there.
+    #[cfg(all(feature = "engine", not(crdt_small)))]
+    pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
+        let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
+        messages.next::<S>()?;
+        self.take_carried_openings(open.replica, &messages.openings, now);
+        Ok(())
+    }
+
+    #[cfg(not(crdt_small))]
+    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::Opening], now: Now) {
+        openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
+        self.remember_openings();
+    }
+
+    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers pass on no openings"))]
     fn answer(
         &mut self,
         asked: &Asked,
+        asker: Option<ReplicaId>,
         bytes_max: usize,
         frame_bytes_max: u32,
         now: Now,
@@ -155,6 +175,14 @@ impl<S: DotStore> Replica<S> {
         let rows: Vec<_> = self.retired().into_vec();
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
+        #[cfg(not(crdt_small))]
+        {
+            // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
+            let is_passed_on = asker.is_some() || asked.received().is_empty();
+            let others = if is_passed_on { self.openings_for_parcel(asker) } else { Vec::new() };
+            let own = self.postmark(self.received.last(self.id()));
+            messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
+        }
         let bytes = pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)?;
         #[cfg(not(crdt_small))]
         {

@@ -130,7 +130,7 @@ impl<S: DotStore> Replica<S> {
             #[cfg(not(crdt_small))]
             reissue,
             #[cfg(not(crdt_small))]
-            openings: super::openings::Openings::open(meta, instance, ids),
+            openings: super::openings::Openings::open(meta, &loaded.received, instance, ids, now.steady),
             #[cfg(not(crdt_small))]
             unshown: if has_rows { super::unshown::Unshown::open(unshown, &writer) } else { Default::default() },
             instance,

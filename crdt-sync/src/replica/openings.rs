@@ -1,44 +1,116 @@
 //! A proof that a store was put back, which needs no file system and no log.
 //!
 //! Each opening of a store draws a nonce, [`Open::instance`](crate::Open::instance). The store keeps the nonces of its last
-//! openings, each with the counter at which it began. A peer keeps the last nonce that it has heard under an id, and how far
-//! that id was then. When the id comes back with another nonce, the peer tells it both. If the store does not know that the
-//! opening got so far, it is an older copy, and gives up the id.
+//! openings, each with the counter at which it began. Whoever gets an edit from its writer also learns the nonce, and remembers
+//! how far that opening has got. If the writer hears this later and does not know it, its store is an older copy. It gives up
+//! the id.
 //!
 //! This also works after the store has used the lost dots again. By then no set of dots shows that anything is wrong.
 //!
-//! A store that does know it sends the message back. Only then does the peer forget the earlier opening, so a lost datagram
-//! loses no proof.
+//! **How a peer learns the nonce.** A stream names it once, in its introduction. Datagrams, hints and parcels arrive alone, so
+//! each one that brings edits of its sender has a postmark.
 //!
-//! A datagram does not name its opening, and an introduction may outlive its sender. So on a datagram link the peer first has the
-//! present opening confirmed in the same way, with the counter 0. It can still credit the wrong opening: if it keeps the link
-//! over a restart, misses the new introduction, and happens to send its own just then. That costs an id, and no edit.
+//! **How the writer hears of it.** A peer tells it when they meet, and in parcels. The two may never meet again, so replicas
+//! also pass on what they remember, a little at a time.
 
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use crate::peer::Peer;
 use crate::schedule::Allowance;
-use crate::{LinkKind, Message, Meta, Now, Opening, PeerId, Steady};
+use crate::{LinkKind, Message, Meta, Now, Opening, PeerId, Role, Steady};
 
 /// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.
 const OWN_MAX: usize = 16;
+/// How many openings of one other id a replica remembers. Only the writer can tell which of them was lost.
+const PER_ID_MAX: usize = 4;
+/// How many it remembers in all.
+const HEARD_MAX: usize = 1_024;
+/// How many it passes on at a time, to a peer or in a parcel.
+const PASSED_ON_MAX: usize = 32;
+/// To how many peers it passes them on in one round.
+const FAN_OUT: usize = 4;
 
 pub(super) struct Openings {
     /// The openings of this store, oldest first, each with the last counter of its id when it began.
     pub(super) own: Vec<Opening>,
-    /// One opening for each peer, with the last counter that it was heard to have. The one that was heard last comes last.
-    heard: Vec<Opening>,
+    heard: Heard,
+    /// Whether `heard` has news that the store lacks.
+    is_unsaved: bool,
     /// How often a batch may take `heard` along. It is stored with all that is known of the members, which can be large.
     saves: Allowance<8, 5_000>,
+    /// When `heard` was last passed on.
+    passed_on: Steady,
+}
+
+/// Openings of others, each with the last counter that it was heard to have. The first one is the next to be forgotten.
+#[derive(Clone)]
+struct Heard(Vec<Opening>);
+
+impl Heard {
+    /// Returns whether this is news. Hearsay never pushes out the opening of another id that a writer has named itself.
+    fn add(&mut self, new: Opening, is_from_writer: bool) -> bool {
+        let Self(rows) = self;
+        let known = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
+        if new.last <= known.map_or(0, |at| rows[at].last) {
+            return false;
+        }
+        let mut place = known.unwrap_or(0);
+        if let Some(at) = known {
+            rows.remove(at);
+        } else if rows.iter().filter(|old| old.replica == new.replica).count() >= PER_ID_MAX {
+            let of_id = rows.iter().enumerate().filter(|(_, old)| old.replica == new.replica);
+            let Some((oldest, _)) = of_id.min_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last) else {
+                return false;
+            };
+            rows.remove(oldest);
+            place = oldest;
+        } else if rows.len() >= HEARD_MAX {
+            if !is_from_writer {
+                return false;
+            }
+            rows.remove(0);
+        }
+        rows.insert(if is_from_writer { rows.len() } else { place }, new);
+        true
+    }
+
+    /// Notes how far the replica at a stream has got. Returns whether that is news.
+    fn add_linked(&mut self, peer: &Peer, received: &DotSet) -> bool {
+        let Some(open) = peer.open.as_ref().filter(|_| peer.kind == LinkKind::Stream && is_writer(peer)) else {
+            return false;
+        };
+        let last = peer.acked.last(open.replica).min(received.last(open.replica));
+        // An opening without new edits loses none.
+        let has_edits = last > 0 && !self.0.iter().rev().any(|old| old.replica == open.replica && old.last >= last);
+        has_edits && self.add(Opening { replica: open.replica, nonce: open.instance, last }, true)
+    }
+}
+
+fn is_writer(peer: &Peer) -> bool {
+    peer.member().is_some() && !peer.only_reads
 }
 
 impl Openings {
     /// Adds a new opening under these ids, each with its last counter.
-    pub(super) fn open(meta: Option<&Meta>, nonce: u64, ids: impl Iterator<Item = (ReplicaId, u64)>) -> Self {
+    pub(super) fn open(
+        meta: Option<&Meta>,
+        received: &DotSet,
+        nonce: u64,
+        ids: impl Iterator<Item = (ReplicaId, u64)>,
+        now: Steady,
+    ) -> Self {
         let (own, heard) = meta.map(|meta| (meta.openings.clone(), meta.heard.clone())).unwrap_or_default();
-        let mut openings = Self { own, heard, saves: Allowance::new(Steady(0)) };
-        ids.for_each(|(replica, last)| openings.begin(Opening { replica, nonce, last }));
+        let (heard, saves) = (Heard(heard), Allowance::new(Steady(0)));
+        let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
+        let ids: Vec<_> = ids.collect();
+        // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
+        if let Some(was) = meta.map(|meta| meta.replica).filter(|was| ids.last().is_some_and(|(id, _)| id != was))
+            && let Some(maker) = openings.maker_of(was, received.last(was))
+        {
+            openings.heard.add(maker, true);
+        }
+        ids.into_iter().for_each(|(replica, last)| openings.begin(Opening { replica, nonce, last }));
         openings
     }
 
@@ -50,6 +122,12 @@ impl Openings {
         }
     }
 
+    /// The own opening that has made the dot `last` of an id, if the store still knows it.
+    fn maker_of(&self, replica: ReplicaId, last: u64) -> Option<Opening> {
+        let maker = self.own.iter().rfind(|own| own.replica == replica && own.last < last)?;
+        Some(Opening { last, ..*maker })
+    }
+
     /// Whether this store has never been as far as a peer has heard.
     pub(super) fn is_behind(&self, heard: Opening) -> bool {
         let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
@@ -59,37 +137,15 @@ impl Openings {
     }
 }
 
-/// The opening that has introduced itself at a link, with the counter 0.
-fn present(peer: &Peer) -> Option<Opening> {
-    peer.open.as_ref().map(|open| Opening { replica: open.replica, nonce: open.instance, last: 0 })
-}
-
-/// Notes how far the replica at a link has got, among at most `count_max` others. Returns whether that is new.
-fn note(heard: &mut Vec<Opening>, peer: &Peer, received: &DotSet, count_max: usize) -> bool {
-    let is_trusted = peer.member().is_some() && !peer.only_reads && !peer.may_be_stale;
-    let Some(open) = peer.open.as_ref().filter(|_| is_trusted) else { return false };
-    // Only edits that are here count: a mere claim must not cost another replica its id.
-    let last = peer.acked.last(open.replica).min(received.last(open.replica));
-    let new = Opening { replica: open.replica, nonce: open.instance, last };
-    // An opening without new edits loses none. An older opening stays until the peer has confirmed it.
-    let stays = |old: &Opening| old.last >= new.last || old.nonce != new.nonce && peer.confirmed_opening != Some(*old);
-    if new.last == 0 || heard.iter().any(|old| old.replica == new.replica && stays(old)) {
-        return false;
-    }
-    heard.retain(|old| old.replica != new.replica);
-    heard.push(new);
-    heard.drain(..heard.len().saturating_sub(count_max));
-    true
-}
-
+/// Learning and keeping the openings of others.
 impl<S: DotStore> Replica<S> {
     /// What the store keeps of the openings of others, including those that are linked now.
     pub(super) fn heard_openings(&self) -> Vec<Opening> {
         let mut heard = self.openings.heard.clone();
         for peer in self.peers.values().filter(|_| self.unshown.is_on) {
-            note(&mut heard, peer, &self.received, self.config.limits.links_max);
+            heard.add_linked(peer, &self.received);
         }
-        heard
+        heard.0
     }
 
     /// A batch is made. If it has edits of others, it should also say which openings made them, as a crash ends links unseen.
@@ -100,18 +156,90 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    /// Notes how far the replicas at all links have got.
+    /// Notes how far the replicas at all links have got, and has the next batch store all news.
     pub(super) fn remember_openings(&mut self) {
         for peer in self.peers.values().filter(|_| self.unshown.is_on) {
-            self.pending.meta |= note(&mut self.openings.heard, peer, &self.received, self.config.limits.links_max);
+            self.pending.meta |= self.openings.heard.add_linked(peer, &self.received);
         }
+        self.pending.meta |= core::mem::take(&mut self.openings.is_unsaved);
     }
 
     /// The replica at this link leaves.
     pub(super) fn remember_opening(&mut self, link: PeerId) {
         if let Some(peer) = self.peers.get(&link).filter(|_| self.unshown.is_on) {
-            self.pending.meta |= note(&mut self.openings.heard, peer, &self.received, self.config.limits.links_max);
+            self.pending.meta |= self.openings.heard.add_linked(peer, &self.received);
         }
+    }
+
+    /// Says which opening has made the own dots up to `last`. A replica without a store can't be put back, and has no postmark.
+    pub(super) fn postmark(&self, last: u64) -> Option<Opening> {
+        let (replica, last) = (self.writer.id(), last.min(self.writer.last()));
+        let has_store = self.unshown.is_on && self.has_disk() && self.config.role == Role::Replica;
+        let present = Opening { replica, nonce: self.instance, last };
+        (has_store && last > 0).then(|| self.openings.maker_of(replica, last).unwrap_or(present))
+    }
+
+    /// The postmark for a frame that arrives alone, if it brings own edits.
+    pub(super) fn postmark_for(&self, link: PeerId, message: &Message<S>) -> Option<Opening> {
+        self.peers.get(&link).filter(|peer| peer.kind != LinkKind::Stream)?;
+        let me = self.writer.id();
+        self.postmark(match message {
+            Message::Push(records) => {
+                records.iter().filter(|record| record.own.replica == me).map(|record| record.own.last).max()?
+            }
+            Message::Finish(_) => self.disk.received.last(me),
+            _ => return None,
+        })
+    }
+
+    /// Remembers the postmark of a frame. Call this before its edits are stored.
+    pub(super) fn remember_postmark(&mut self, from: PeerId, postmark: Option<Opening>) {
+        let is_trusted = self.unshown.is_on && self.peers.get(&from).is_some_and(|peer| !peer.only_reads);
+        if let Some(postmark) = postmark.filter(|postmark| is_trusted && postmark.replica != self.writer.id()) {
+            self.openings.is_unsaved |= self.openings.heard.add(postmark, true);
+        }
+    }
+
+    /// Looks at the postmark of a frame after its edits. A message system hands a writer its own frames, too.
+    pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
+        let is_trusted = self.peers.get(&from).is_some_and(|peer| !peer.only_reads);
+        if let Some(own) = postmark.filter(|postmark| is_trusted && postmark.replica == self.writer.id())
+            && self.screen(from, &Message::Heard(own), now)
+        {
+            self.judge_opening(own, now);
+        }
+    }
+
+    /// A peer that may write says how far an opening has got. Only the writer of that opening can judge it.
+    pub(super) fn take_opening(&mut self, heard: Opening, is_from_writer: bool, now: Now) {
+        if !self.unshown.is_on {
+            return;
+        }
+        self.judge_opening(heard, now);
+        if heard.replica != self.writer.id() && !self.roster.retired().contains_key(&heard.replica) {
+            self.openings.is_unsaved |= self.openings.heard.add(self.as_far_as_received(heard), is_from_writer);
+        }
+    }
+
+    /// Gives up the id if this is an opening of its store that was lost. Tabs share their ids, so they can't judge.
+    pub(super) fn judge_opening(&mut self, heard: Opening, now: Now) {
+        let is_own = self.unshown.is_on && self.config.role == Role::Replica && heard.replica == self.writer.id();
+        if is_own && self.openings.is_behind(heard) {
+            self.identity_lost(Dot::new(heard.replica, heard.last), now);
+        }
+    }
+
+    /// An edit that never arrived here can't be lost here.
+    fn as_far_as_received(&self, heard: Opening) -> Opening {
+        Opening { last: heard.last.min(self.received.last(heard.replica)), ..heard }
+    }
+}
+
+/// Telling the writer.
+impl<S: DotStore> Replica<S> {
+    /// The openings that may be told, newest first.
+    fn openings_to_tell(&self) -> impl Iterator<Item = Opening> {
+        self.openings.heard.0.iter().rev().map(|heard| self.as_far_as_received(*heard)).filter(|heard| heard.last > 0)
     }
 
     /// Another opening, or another id, has introduced itself at a link.
@@ -121,45 +249,85 @@ impl<S: DotStore> Replica<S> {
         let earlier: Vec<PeerId> = self.peers.iter().filter(is_earlier).map(|(link, _)| *link).collect();
         earlier.into_iter().for_each(|link| self.remember_opening(link));
         if let Some(peer) = self.peers.get_mut(&from) {
-            (peer.confirmed_opening, peer.may_be_stale) = (None, peer.kind == LinkKind::Datagram);
+            peer.reminders_left = if peer.kind == LinkKind::Datagram { 4 } else { 1 };
+        }
+    }
+
+    /// Tells the replica at a link what was heard of its id before its present opening.
+    pub(super) fn tell_opening(&mut self, to: PeerId) {
+        let Some(open) = self.peers.get(&to).filter(|peer| is_writer(peer)).and_then(|peer| peer.open.as_ref()) else {
+            return;
+        };
+        let is_earlier = |heard: &Opening| heard.replica == open.replica && heard.nonce != open.instance;
+        for opening in self.openings_to_tell().filter(is_earlier).collect::<Vec<_>>() {
+            self.send(to, Message::Heard(opening));
         }
     }
 
     /// A repair ends. A datagram may have been lost, and the last edits of the earlier opening may have only just arrived.
     pub(super) fn tell_opening_again(&mut self, to: PeerId) {
-        // A browser never confirms, so a stream is told once more at most, unless its peer is known to answer.
-        let is_due =
-            |peer: &Peer| peer.kind == LinkKind::Datagram || !peer.is_repaired || peer.confirmed_opening.is_some();
-        if self.peers.get(&to).is_some_and(is_due) {
+        if let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.reminders_left > 0) {
+            peer.reminders_left -= 1;
             self.tell_opening(to);
         }
     }
 
-    /// Tells the replica at a link what was heard of its id before its present opening, unless it has confirmed that.
-    pub(super) fn tell_opening(&mut self, to: PeerId) {
-        let Some(peer) = self.peers.get(&to).filter(|peer| peer.member().is_some() && !peer.only_reads) else { return };
-        let Some(present) = present(peer).filter(|_| self.unshown.is_on) else { return };
-        let is_earlier = |heard: &&Opening| heard.replica == present.replica && heard.nonce != present.nonce;
-        let earlier = self.openings.heard.iter().find(is_earlier).copied();
-        let earlier = earlier.filter(|earlier| peer.confirmed_opening != Some(*earlier));
-        for opening in earlier.into_iter().chain(peer.may_be_stale.then_some(present)) {
-            self.send(to, Message::Heard(opening));
+    /// Now and then, tells a few peers of their own openings, and of those whose writers are not linked here.
+    pub(super) fn pass_on_openings(&mut self, now: Now) {
+        if now.steady - self.openings.passed_on < self.config.timing.content_hash_every {
+            return;
+        }
+        self.openings.passed_on = now.steady;
+        self.openings.heard.0.retain(|heard| !self.roster.retired().contains_key(&heard.replica));
+        let linked: Vec<ReplicaId> = self.peers.values().filter_map(Peer::member).collect();
+        let absent: Vec<Opening> = self.openings_to_tell().filter(|heard| !linked.contains(&heard.replica)).collect();
+        let peers = self.partners(|link, peer| is_writer(peer) && self.has_room(link));
+        for to in self.some_of(&peers, FAN_OUT) {
+            self.tell_opening(to);
+            self.some_of(&absent, PASSED_ON_MAX).into_iter().for_each(|heard| self.send(to, Message::Heard(heard)));
         }
     }
 
-    /// A peer says how far it has heard an earlier opening of this store to be, or confirms what it was told of its own.
-    pub(super) fn check_opening(&mut self, from: PeerId, heard: Opening, now: Now) {
-        if heard.replica != self.writer.id() {
-            let Some(peer) = self.peers.get_mut(&from).filter(|peer| peer.is(heard.replica)) else { return };
-            if heard.last > 0 {
-                peer.confirmed_opening = Some(heard);
-            }
-            peer.may_be_stale &= present(peer) != Some(heard);
-        } else if self.unshown.is_on && self.openings.is_behind(heard) {
-            self.identity_lost(Dot::new(heard.replica, heard.last), now);
-        } else if self.has_room(from) {
-            let is_stale = heard.last == 0 && heard.nonce != self.instance;
-            self.send(from, if is_stale { Message::Open(self.greeting()) } else { Message::Heard(heard) });
+    /// At most `count` neighbours, from a random place on.
+    fn some_of<T: Copy>(&mut self, all: &[T], count: usize) -> Vec<T> {
+        let start = if all.len() > count { self.draw.below(all.len()) } else { 0 };
+        all.iter().cycle().skip(start).take(count.min(all.len())).copied().collect()
+    }
+
+    /// The openings that a parcel passes on. Those of its receiver come first.
+    pub(super) fn openings_for_parcel(&self, receiver: Option<ReplicaId>) -> Vec<Opening> {
+        let mut openings: Vec<Opening> = self.openings_to_tell().collect();
+        openings.sort_by_key(|heard| Some(heard.replica) != receiver);
+        openings.truncate(PASSED_ON_MAX);
+        openings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn opening(id: usize, nonce: u64, last: u64) -> Opening {
+        Opening { replica: ReplicaId::from_u128(id as u128 + 1), nonce, last }
+    }
+
+    #[test]
+    fn the_furthest_openings_of_an_id_stay() {
+        let mut heard = Heard(Vec::new());
+        for last in [5, 1, 7, 3, 6] {
+            assert!(heard.add(opening(0, last, last), false));
         }
+        assert!(!heard.add(opening(0, 1, 1), false) && !heard.add(opening(0, 5, 4), true));
+        heard.0.sort_by_key(|row| row.last);
+        assert_eq!(heard.0, [3, 5, 6, 7].map(|last| opening(0, last, last)));
+    }
+
+    #[test]
+    fn hearsay_is_forgotten_first_and_pushes_nothing_out() {
+        let mut heard = Heard(Vec::new());
+        assert!((1..HEARD_MAX).all(|id| heard.add(opening(id, 1, 1), true)));
+        assert!(heard.add(opening(0, 1, 1), false) && !heard.add(opening(HEARD_MAX, 1, 1), false));
+        assert!(heard.add(opening(HEARD_MAX, 1, 1), true));
+        assert!(heard.0.into_iter().eq((1..=HEARD_MAX).map(|id| opening(id, 1, 1))));
     }
 }

@@ -81,9 +81,15 @@ impl<S: DotStore> Replica<S> {
             return Err(self.strike(from, kind, FrameError::OutOfTurn(kind)));
         }
         peer.confirmed |= !is_greeting;
+        #[cfg(not(crdt_small))]
+        let postmark = peer.reader.postmark;
+        #[cfg(not(crdt_small))]
+        self.remember_postmark(from, postmark);
         self.hear(from, now);
         self.pending.bytes += crate::frame::plain_len(frame);
         let result = self.take_message(from, kind, message, frame.len(), now);
+        #[cfg(not(crdt_small))]
+        self.check_postmark(from, postmark, now);
         self.commit_received(now);
         self.look_at_calls(now);
         result.map_err(|error| self.strike(from, kind, error))
@@ -127,7 +133,7 @@ impl<S: DotStore> Replica<S> {
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
             #[cfg(not(crdt_small))]
-            Message::Heard(opening) => self.check_opening(from, opening, now),
+            Message::Heard(opening) => self.take_opening(opening, false, now),
             Message::Borrow => self.lend(from, now),
             Message::Lent { replica, next } => self.take_lent(from, replica, next),
             Message::Return { replica, last } => self.take_back(from, replica, last, now),

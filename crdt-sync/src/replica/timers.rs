@@ -77,6 +77,8 @@ impl<S: DotStore> Replica<S> {
         if self.due.repair <= now.steady {
             #[cfg(not(crdt_small))]
             self.remember_openings();
+            #[cfg(not(crdt_small))]
+            self.pass_on_openings(now);
             self.repair_somebody(now);
         }
         if self.due.known <= now.steady {

@@ -8,7 +8,7 @@
 //!
 //! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
-//! hold the record. `openings.rs` does without logs, for peers that got the lost edits directly.
+//! hold the record. `openings.rs` does without logs.
 //!
 //! Only edits since the last opening are issued again. Earlier ones may have been in the copy that was put back, and the lost
 //! run may have sent them.

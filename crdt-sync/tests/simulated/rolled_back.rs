@@ -61,7 +61,8 @@ fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
 #[test]
 fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
     let (plan, mut all) = (Plan::from_environment(600), Tally::default());
-    for seed in plan.seed..plan.seed + plan.runs {
+    // In these the lost edit left by an engine, a parcel or a datagram, or only a copy of a store had it.
+    for seed in (plan.seed..plan.seed + plan.runs).chain([6_651, 8_670, 9_463, 12_636, 14_999]) {
         let mut schedule = Schedule::draw(seed, &plan);
         schedule.profile.machines_stop = false;
         let (len, replicas) = (schedule.steps.len(), schedule.profile.replicas);
@@ -71,15 +72,10 @@ fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
         schedule.steps.splice(at..at, back);
         schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
         let met = tally(&schedule);
-        // A peer remembers the opening if it got the lost edits over a link, has had the opening confirmed, and keeps its disk.
-        let Profile { links, weather, engine, .. } = &schedule.profile;
-        let is_confirmed = weather.loss_percent == 0 || !links.contains(&LinkKind::Datagram);
-        let keep_disks = met.restores <= 1 && met.clones + met.rescues == 0;
-        let is_remembered = !engine && met.parcels_taken == 0 && is_confirmed && keep_disks;
-        assert!(met.untold == 0 || !is_remembered, "seed {seed}: an acknowledged edit may be lost, and nobody said so");
+        assert_eq!(met.untold, 0, "seed {seed}: an acknowledged edit may be lost, and nobody said so");
         all.add(&met);
     }
-    eprintln!("{} runs: {} saved, {} with a dot made twice, {} untold", all.runs, all.saved, all.tainted, all.untold);
+    eprintln!("{} runs: {} saved, {} with a dot made twice", all.runs, all.saved, all.tainted);
     assert!(all.saved >= plan.runs / 20, "the runs met too little");
 }
 

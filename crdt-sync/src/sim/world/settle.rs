@@ -82,7 +82,7 @@ impl<S: Enrolled> World<S> {
         if self.oracle.has_reused_dots() && !self.have_equal_bytes() {
             self.reconcile()?;
         }
-        self.tally.untold += u64::from(self.oracle.is_loss_untold());
+        self.await_report()?;
         self.tally.saved += u64::from(self.tally.reissues > 0 && !self.oracle.tainted);
         self.oracle.check_owed()?;
         self.look_closely()?;
@@ -128,6 +128,19 @@ impl<S: Enrolled> World<S> {
         }
         self.tally.reconciled += 1;
         Check::Told.holds(self.oracle.is_told, || "replicas differed, and none of them has reported it".into())
+    }
+
+    /// One dot names two acknowledged edits, and the replicas agree. Word of the lost opening has to reach its writer.
+    fn await_report(&mut self) -> Result<(), Violation> {
+        let round_ms = self.profile.config.timing.content_hash_every.as_millis() as u64;
+        for _ in 0..2 * self.nodes.len() {
+            if self.oracle.is_loss_untold() {
+                self.run(round_ms)?;
+                self.until_equal()?;
+            }
+        }
+        self.tally.untold += u64::from(self.oracle.is_loss_untold());
+        Ok(())
     }
 
     fn until_equal(&mut self) -> Result<(), Violation> {

@@ -49,6 +49,11 @@ impl<S: Enrolled> World<S> {
             Step::Clone(at, of, marker) if at % count != of % count => {
                 let image = self.nodes[of % count].disk.image();
                 self.tally.clones += 1;
+                // The copy saves no edit that its original lacks, although it may have other edits under the same dots.
+                let (mut disks, none): (Vec<_>, _) =
+                    (self.nodes.iter().map(|node| node.disk.received()).collect(), DotSet::new());
+                disks[at % count] = &none;
+                self.oracle.disks_replaced(&disks);
                 self.replace_disk(at % count, &image, *marker)?;
             }
             Step::Clone(..) => {}
