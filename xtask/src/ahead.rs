@@ -1,4 +1,4 @@
-//! Builds for later steps while the browser steps mostly wait.
+//! Builds for later steps while earlier ones leave a core idle.
 
 use std::process::Command;
 use std::thread;

@@ -10,8 +10,8 @@ use std::process::Command;
 
 const SECONDS: u64 = 60;
 
-/// Options of a build for a short run. Core and sync forbid unsafe code, so the address sanitizer is left to long runs.
-pub(crate) const QUICK: &[&str] = &["--sanitizer", "none", "--codegen-units", "16"];
+/// Options of a build for a short run, which is hardly optimised. Core and sync forbid unsafe code, so the address sanitizer is left to long runs.
+pub(crate) const QUICK: &[&str] = &["--sanitizer", "none", "--dev"];
 
 pub(crate) fn fuzz(arguments: &[String]) -> Outcome {
     let wanted = Wanted::parse(arguments)?;

@@ -40,7 +40,12 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("storm", storm),
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
-        Step::new("features", features),
+        Step::new("features", move || {
+            if all_will_run {
+                build_ahead();
+            }
+            features()
+        }),
         Step::new("web target", web_target),
         Step::new("target without a system", bare_target),
         Step::new("oldest compiler", oldest_compiler),
@@ -49,12 +54,7 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("new user: two processes", new_user::sync_readme),
         Step::new("new user: product surface", new_user::product_surface),
         Step::new("new user: misuse", new_user::misuse),
-        Step::new("wasm: build", move || {
-            if all_will_run {
-                build_ahead();
-            }
-            web::build()
-        }),
+        Step::new("wasm: build", web::build),
         Step::new("wasm: seam in Node", web::seam),
         Step::new("wasm: seam in Chromium", web::browser),
         Step::new("wasm: package", web::package),
@@ -90,7 +90,7 @@ fn documentation() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
-/// All of them, though one has failed: one run shows everything that is wrong. The laws try a quarter of their usual
+/// All of them, though one has failed: one run shows everything that is wrong. The laws try fewer than their usual
 /// histories, for time; `soak` tries a million.
 fn tests() -> Result<Verdict, Failure> {
     // Cargo picks its own order. If it starts the slowest program last, one core idles for a quarter of an hour.
@@ -100,7 +100,7 @@ fn tests() -> Result<Verdict, Failure> {
     run::run_tests(
         command
             .envs([("CODEC_STATES", "3000"), ("CODEC_STRING_LENGTH", "6")])
-            .envs([("LAWS_HISTORIES", "2000"), ("LAWS_FRESH", "1000")]),
+            .envs([("LAWS_HISTORIES", "1000"), ("LAWS_FRESH", "1000")]),
     )?;
     Ok(Verdict::Passed)
 }
@@ -211,7 +211,8 @@ fn lint_outside(folder: &str, targets: &str) -> Command {
     run::cargo(["clippy", "--locked", targets, "--manifest-path", &format!("{folder}/Cargo.toml"), "--", "-Dwarnings"])
 }
 
-/// The last three steps have target folders of their own, unless the user names one for all.
+/// From `features` on, one core is often idle. The last three steps can be built meanwhile: they have target folders of
+/// their own, unless the user names one for all.
 fn build_ahead() {
     if std::env::var_os("CARGO_TARGET_DIR").is_none() {
         let seeds = run::cargo(SEEDS.into_iter().chain(["--no-run"]));
