@@ -269,5 +269,6 @@ fn two_thousand_calls_of_ten_clients_are_judged_within_two_seconds() {
     let refused = history.linearizable(&Register::default());
     assert!(matches!(refused, Err(Unexplained::Impossible(_))), "{refused:?}");
     let spent = busy().saturating_sub(start);
-    assert!(spent < Duration::from_secs(2), "{spent:?}");
+    // The two seconds are for an optimised build, which `soak` runs.
+    assert!(spent < Duration::from_secs(if cfg!(debug_assertions) { 6 } else { 2 }), "{spent:?}");
 }
