@@ -158,7 +158,8 @@ for (const seed of [1, 2, 3]) {
       if (n % 4 === 0) b.root.tags.delete(n - 8);
       await sleep(2);
     }
-    await until(() => same(a, b), "both are equal", 30_000);
+    // A lost frame can cost a whole repair, and the next one may be 10 seconds away. It has taken 24 seconds.
+    await until(() => same(a, b), "both are equal", 180_000);
     assert.equal(a.root.stock.value, 60);
     assert.ok(counts.lost > 10, `${counts.lost} of ${counts.sent} frames were lost`);
     a.dispose();
@@ -395,24 +396,8 @@ test("a connection that fails is tried again soon, whatever the runtime says of 
 });
 
 test("a real port that refuses is tried again soon, and is reached once it listens", () => {
-  const program = `import { once } from "node:events";
-    import { createServer } from "node:http";
-    import { connect } from "crdt-wasm";
-    import { webSocket } from "crdt-wasm/connect";
-    import { make, until } from "./test/help.mjs";
-    const server = createServer();
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    const { port } = server.address();
-    await once(server.close(), "close");
-    const { status } = connect(make(), webSocket("ws://127.0.0.1:" + port));
-    let failures = 0;
-    status.subscribe(() => (failures += status.snapshot().state === "offline"));
-    // A socket whose failure nobody notices is given up after 15 seconds.
-    await until(() => failures >= 2, "two attempts fail", 25_000);
-    const [request] = await once(server.listen(port, "127.0.0.1"), "upgrade");
-    process.stdout.write(request.headers["sec-websocket-protocol"], () => process.exit());`;
-  const flags = [...(process.version.startsWith("v20.") ? ["--experimental-websocket"] : []), "--no-warnings", "--input-type=module"];
-  assert.equal(execFileSync(process.execPath, [...flags, "-e", program], { cwd: new URL("..", import.meta.url), encoding: "utf8", timeout: 90_000 }), "crdt.v1");
+  const flags = [...(process.version.startsWith("v20.") ? ["--experimental-websocket"] : []), "--no-warnings"];
+  assert.equal(execFileSync(process.execPath, [...flags, join(import.meta.dirname, "refused.mjs")], { encoding: "utf8", timeout: 90_000 }), "crdt.v1");
 });
 
 test("what the platform lacks is an error at the call, which says what to use", () => {

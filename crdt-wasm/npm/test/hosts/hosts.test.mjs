@@ -36,6 +36,11 @@ for (const [name, place, words] of [["Bun", ["@oven", "bin/bun"], ["run"]], ["De
       project.run(program(...place), ...words, `readme${at}.mjs`);
     });
   });
+
+  test(`${name} tries a port that refuses again soon, and reaches it once it listens`, () => {
+    for (const file of ["help.mjs", "refused.mjs"]) copyFileSync(join(import.meta.dirname, "..", file), join(project.root, file));
+    assert.equal(project.run(program(...place), ...words, "refused.mjs"), "crdt.v1");
+  });
 }
 
 // Each version of Node reports a connection that fails in its own way.
