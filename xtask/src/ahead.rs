@@ -1,4 +1,4 @@
-//! Builds for later steps while earlier ones leave a core idle.
+//! Builds for later steps while the browser steps mostly wait.
 
 use std::process::Command;
 use std::thread;

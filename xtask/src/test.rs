@@ -30,7 +30,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     run_steps("test", &steps)
 }
 
-/// The cheap ones first: a slip in formatting should show within seconds.
+/// A slip in formatting shows within seconds. Steps that only compile come last, as they are built ahead.
 fn steps(all_will_run: bool) -> Vec<Step> {
     vec![
         Step::new("format", format),
@@ -40,26 +40,26 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("storm", storm),
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
-        Step::new("features", move || {
-            if all_will_run {
-                build_ahead();
-            }
-            features()
-        }),
-        Step::new("web target", web_target),
-        Step::new("target without a system", bare_target),
-        Step::new("oldest compiler", oldest_compiler),
         Step::new("readme: figures", figures::compare),
         Step::new("new user: readme", new_user::readme),
         Step::new("new user: two processes", new_user::sync_readme),
         Step::new("new user: product surface", new_user::product_surface),
         Step::new("new user: misuse", new_user::misuse),
-        Step::new("wasm: build", web::build),
+        Step::new("wasm: build", move || {
+            if all_will_run {
+                build_ahead();
+            }
+            web::build()
+        }),
         Step::new("wasm: seam in Node", web::seam),
         Step::new("wasm: seam in Chromium", web::browser),
         Step::new("wasm: package", web::package),
         Step::new("wasm: package in Chromium", web::package_in_browser),
         Step::new("browser", page::browser),
+        Step::new("features", || run_each(feature_checks()?)),
+        Step::new("web target", || run_each(web_builds()?)),
+        Step::new("target without a system", || run_each(bare_builds()?)),
+        Step::new("oldest compiler", oldest_compiler),
         Step::new("benches compile", benches),
         Step::new("fuzz: seeds", seeds),
         Step::new("fuzz", || fuzz::fuzz_each(None, FUZZ_SECONDS, fuzz::QUICK)),
@@ -124,14 +124,16 @@ pub(crate) fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict,
 
 /// Features only add, and no code asks for two at once: so each crate must stand with none and with each alone. The lints
 /// see it with all.
-fn features() -> Result<Verdict, Failure> {
+fn feature_checks() -> Result<Vec<Command>, Failure> {
+    let mut checks = Vec::new();
     for package in ["crdt-core", "crdt-sync"] {
-        check_features(package, "")?;
-        for feature in features_of(package)? {
-            check_features(package, &feature)?;
+        for feature in [String::new()].into_iter().chain(features_of(package)?) {
+            let mut check = without_defaults("clippy", package, &feature);
+            check.args(["--quiet", "--", "-Dwarnings"]);
+            checks.push(check);
         }
     }
-    Ok(Verdict::Passed)
+    Ok(checks)
 }
 
 fn features_of(package: &str) -> Result<Vec<String>, Failure> {
@@ -144,53 +146,56 @@ fn features_of(package: &str) -> Result<Vec<String>, Failure> {
     Ok(features)
 }
 
-fn check_features(package: &str, set: &str) -> Outcome {
-    let mut command = run::cargo(["clippy", "--quiet", "--locked", "--package", package, "--no-default-features"]);
-    run::run(command.args(["--features", set, "--", "-Dwarnings"]))
+fn web_builds() -> Result<Vec<Command>, Failure> {
+    builds_for(WEB_TARGET, &["crdt-core", "crdt-sync", "crdt-wasm"])
 }
 
-fn web_target() -> Result<Verdict, Failure> {
-    tools::ensure_target(WEB_TARGET)?;
-    build_for(WEB_TARGET, "crdt-core")?;
-    build_for(WEB_TARGET, "crdt-sync")?;
-    build_for(WEB_TARGET, "crdt-wasm")
-}
-
-fn bare_target() -> Result<Verdict, Failure> {
-    tools::ensure_target(BARE_TARGET)?;
-    build_for(BARE_TARGET, "crdt-core")
+fn bare_builds() -> Result<Vec<Command>, Failure> {
+    builds_for(BARE_TARGET, &["crdt-core"])
 }
 
 /// Without the default features, as those draw randomness from a system.
-fn build_for(target: &str, package: &str) -> Result<Verdict, Failure> {
-    let mut arguments = vec!["build", "--locked", "--no-default-features"];
-    arguments.extend(["--package", package, "--target", target]);
-    if package == "crdt-core" {
-        arguments.extend(["--features", "serde"]);
-    }
-    done(&arguments)
+fn builds_for(target: &str, packages: &[&str]) -> Result<Vec<Command>, Failure> {
+    tools::ensure_target(target)?;
+    let build = |package: &&str| {
+        let mut build = without_defaults("build", package, if *package == "crdt-core" { "serde" } else { "" });
+        build.args(["--target", target]);
+        build
+    };
+    Ok(packages.iter().map(build).collect())
+}
+
+/// In a folder of its own, so that it can run beside other builds.
+fn without_defaults(verb: &str, package: &str, features: &str) -> Command {
+    let mut command = run::cargo([verb, "--locked", "--package", package, "--no-default-features"]);
+    command.args(["--features", features]).env("CARGO_TARGET_DIR", run::target_dir().join("features"));
+    command
 }
 
 /// The minimum version in the manifest is a promise to users of the library.
 fn oldest_compiler() -> Result<Verdict, Failure> {
-    let manifest = run::root().join("Cargo.toml");
-    let text = run::read(&manifest)?;
-    let oldest = text
-        .lines()
-        .find_map(|line| line.strip_prefix("rust-version = "))
-        .map(|version| version.trim().trim_matches('"'))
-        .ok_or_else(|| Failure::new("Cargo.toml states no rust-version"))?;
-    if !tools::toolchain_runs(oldest) {
+    let oldest = oldest_version()?;
+    if !tools::toolchain_runs(&oldest) {
         return Ok(Verdict::Skipped(format!(
             "no such toolchain: `rustup toolchain install {oldest} --profile minimal`"
         )));
     }
-    // A folder of its own: two compilers in one would rebuild everything each time.
-    let folder = run::target_dir().join(oldest);
-    let mut command = run::cargo_of(oldest, ["check", "--locked"]);
+    run_each(vec![check_with(&oldest)])
+}
+
+fn oldest_version() -> Result<String, Failure> {
+    let text = run::read(&run::root().join("Cargo.toml"))?;
+    let version = text.lines().find_map(|line| line.strip_prefix("rust-version = "));
+    let version = version.ok_or_else(|| Failure::new("Cargo.toml states no rust-version"))?;
+    Ok(version.trim().trim_matches('"').to_owned())
+}
+
+/// In a folder of its own: two compilers in one would rebuild everything each time.
+fn check_with(toolchain: &str) -> Command {
+    let mut command = run::cargo_of(toolchain, ["check", "--locked"]);
     command.args(["-p", "crdt-core", "-p", "crdt-sync", "--all-features"]);
-    run::run(command.env("CARGO_TARGET_DIR", folder))?;
-    Ok(Verdict::Passed)
+    command.env("CARGO_TARGET_DIR", run::target_dir().join(toolchain));
+    command
 }
 
 /// The benches live outside the workspace, so nothing else would notice that a
@@ -211,14 +216,24 @@ fn lint_outside(folder: &str, targets: &str) -> Command {
     run::cargo(["clippy", "--locked", targets, "--manifest-path", &format!("{folder}/Cargo.toml"), "--", "-Dwarnings"])
 }
 
-/// From `features` on, one core is often idle. The last three steps can be built meanwhile: they have target folders of
-/// their own, unless the user names one for all.
+/// The browser steps mostly wait. All steps after them build in folders of their own, so they can be built meanwhile.
 fn build_ahead() {
+    let mut builds: Vec<Command> =
+        [feature_checks(), web_builds(), bare_builds()].into_iter().flatten().flatten().collect();
+    builds
+        .extend(oldest_version().ok().filter(|oldest| tools::toolchain_runs(oldest)).map(|oldest| check_with(&oldest)));
+    // Benches and fuzzer have their own folders only if the user names none for all.
     if std::env::var_os("CARGO_TARGET_DIR").is_none() {
         let seeds = run::cargo(SEEDS.into_iter().chain(["--no-run"]));
-        let builds = [lint_outside("benches", "--all-targets"), lint_outside("fuzz", "--tests"), seeds];
-        ahead::build(builds.into_iter().chain(fuzz::cargo_fuzz("build", fuzz::QUICK).ok()).collect());
+        builds.extend([lint_outside("benches", "--all-targets"), lint_outside("fuzz", "--tests"), seeds]);
+        builds.extend(fuzz::cargo_fuzz("build", fuzz::QUICK).ok());
     }
+    ahead::build(builds);
+}
+
+fn run_each(commands: Vec<Command>) -> Result<Verdict, Failure> {
+    commands.into_iter().try_for_each(|mut command| run::run(&mut command))?;
+    Ok(Verdict::Passed)
 }
 
 fn done(arguments: &[&str]) -> Result<Verdict, Failure> {
