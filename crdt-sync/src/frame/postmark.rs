@@ -46,6 +46,19 @@ fn decode(from: &mut Decoder<'_>, ids: &Ids) -> Result<Opening, DecodeError> {
 mod tests {
     use super::*;
 
+    /// A stranger could send a postmark with its introduction, and so cost any writer its id.
+    #[test]
+    fn an_introduction_has_no_postmark() {
+        use crate::{Config, FrameReader, FrameWriter, LinkKind, Message, Open, ScopeId};
+        let (config, replica) = (Config::new(ScopeId::named("marks")), ReplicaId::from_u128(1));
+        let mut writer = FrameWriter::new(LinkKind::Datagram, config.scope, &config.limits);
+        let mut reader = FrameReader::new(LinkKind::Datagram, config.scope, &config.limits);
+        writer.postmark = Some(Opening { replica, nonce: 1, last: 1 });
+        let frame = writer.write(&Message::<crdt_core::OrSet<u64>>::Open(Open::new(replica, 0, &config)));
+        assert!(reader.read::<crdt_core::OrSet<u64>>(&frame).unwrap().is_some());
+        assert_eq!(reader.postmark, None);
+    }
+
     #[test]
     fn a_postmark_has_these_bytes_and_a_short_one_is_none() {
         let replica = ReplicaId::from_bytes([9; 16]);

@@ -20,8 +20,8 @@ impl<S: DotStore> Replica<S> {
     /// Exports a request: bytes that say what this replica has. A peer answers them with [`export`](Self::export), and
     /// [`import`](Self::import) accepts the answer, at any later time. Send the bytes only once the ticket is durable.
     ///
-    /// The request takes a few bytes for each replica that ever wrote, whatever the size of the state. Up to 600 more
-    /// bytes help to notice a store that was restored from an older copy.
+    /// The request takes a few bytes for each replica that ever wrote, whatever the size of the state. Up to 32 entries of
+    /// about 20 bytes each help to notice a store that was restored from an older copy.
     ///
     /// # Errors
     /// If the store has failed, or the request would not fit a frame.

@@ -75,6 +75,17 @@ fn a_request_brings_it_back_too() {
     assert!(is_told(&net));
 }
 
+/// Whoever sends a request may be allowed only to read. It could cost any writer its id.
+#[test]
+fn a_request_says_nothing_about_third_replicas() {
+    let mut net = lost_by_parcel();
+    let now = net.now();
+    let (request, _) = net.replicas[HOLDER].0.export_request(now).unwrap();
+    net.replicas[THIRD].0.export(&request, now).unwrap();
+    net.pass(2 * ROUND_MS);
+    assert!(!is_told(&net));
+}
+
 #[test]
 fn others_pass_it_on_if_the_writer_never_meets_the_holder() {
     let mut net = lost_by_parcel();
