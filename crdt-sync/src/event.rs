@@ -96,7 +96,8 @@ pub enum Event {
     /// Drop what still names the old dots. A [`History`](crdt_core::History) would undo the peer's edits, and a read with an
     /// older token may time out.
     ///
-    /// In one case the edits count twice: a copy of the store has sent them under the same id, and the peer's log does not show that.
+    /// In two cases the edits count twice. A copy of the store has sent them under the same id, and the peer's log does not show
+    /// that. Or somebody restores a copy that was made after the edits and before this event.
     #[cfg(not(crdt_small))]
     Reissued {
         /// The dots that the edits had.
@@ -109,9 +110,9 @@ pub enum Event {
     ///
     /// That happens in these cases:
     ///
-    /// - the edits were made before the store was last opened, or a commit builds on them;
-    /// - a parcel or an engine reveals the clash;
-    /// - the replica can't find out whether the peer has different edits or the same ones.
+    /// - the replica can't find out whether the peer has different edits or the same ones;
+    /// - the store was opened and edited more than 64 times since, or the only voter has committed on top of the edits;
+    /// - a data type of your own does not [say how its entries move](crdt_core::DotStore::undo).
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
     /// make again what is missing. Do not repeat them blindly: they may have survived. The event may also come if the peer got

@@ -150,8 +150,8 @@ pub enum Fault {
     UnshownUnchecked,
     /// Edits are issued again although the peer may have got them from a copy of the store. (`OneDotOneEdit`.)
     ReissuedWithoutProof,
-    /// Edits that are issued again remove nothing elsewhere. (`Effect`.)
-    ReissuedWithoutRemovals,
+    /// A store keeps no checkpoints, so a restart costs the edits that could be issued again. (`Told`.)
+    CheckpointsForgotten,
 }
 
 /// The faults that are switched on; none by default.

@@ -56,9 +56,9 @@ pub(crate) struct Peer {
     /// Unshown edits wait until it has said what it has, or so many more repairs have failed. On some links none succeeds.
     #[cfg(not(crdt_small))]
     pub(crate) tries_left: u8,
-    /// Until when its record is waited for, once it has named dots of edits that it was not shown.
+    /// The dot whose record it was asked for as a proof, and until when the replica waits for that.
     #[cfg(not(crdt_small))]
-    pub(crate) proof_due: Option<Steady>,
+    pub(crate) proof: Option<(crdt_core::Dot, Steady)>,
     /// After so many more repairs it is told again of the earlier openings of its store.
     #[cfg(not(crdt_small))]
     pub(crate) reminders_left: u8,
@@ -119,9 +119,9 @@ impl Peer {
             is_too_narrow: false,
             is_repaired: false,
             #[cfg(not(crdt_small))]
-            tries_left: 3,
+            tries_left: if kind == LinkKind::Hint { 0 } else { 3 },
             #[cfg(not(crdt_small))]
-            proof_due: None,
+            proof: None,
             #[cfg(not(crdt_small))]
             reminders_left: 0,
             retirements_told: 0,

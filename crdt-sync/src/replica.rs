@@ -8,7 +8,7 @@
 //!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs)
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
-//!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs, reissue.rs)
+//!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs, screen.rs, reissue.rs)
 //!   links on which one end only reads                         (reading.rs)
 //!   calls that wait for edits, and for what others say         (wait.rs, ask.rs, answer.rs)
 //!   what a read gets, how old it is, and its token             (achieved.rs, age.rs, cover.rs)
@@ -23,6 +23,8 @@ mod answer;
 mod ask;
 mod carry;
 mod change;
+#[cfg(not(crdt_small))]
+mod checkpoints;
 mod commit;
 mod commits;
 mod cover;
@@ -47,6 +49,8 @@ mod receive;
 #[cfg(not(crdt_small))]
 mod reissue;
 mod rights;
+#[cfg(not(crdt_small))]
+mod screen;
 mod spread;
 mod timers;
 mod turns;
@@ -120,6 +124,8 @@ pub struct Replica<S: DotStore> {
     openings: openings::Openings,
     #[cfg(not(crdt_small))]
     reissue: reissue::Reissue<S>,
+    #[cfg(not(crdt_small))]
+    suspicion: screen::Suspicion,
     clock: HybridClock,
     state: Causal<S>,
     received: DotSet,
@@ -206,6 +212,9 @@ struct Pending {
     batch: Batch,
     /// The identity and what belongs to it changed.
     meta: bool,
+    /// The checkpoints changed. That alone needs no batch: an opening ignores those whose edits were shown.
+    #[cfg(not(crdt_small))]
+    checkpoints: bool,
     /// Bytes of the frames that came since.
     bytes: usize,
 }

@@ -105,6 +105,10 @@ pub struct Batch {
     /// What this replica has promised and accepted as a [voter](crate::Config::voters) on commits, if it changed. It
     /// replaces the old bytes. A store that loses them loses commits: a voter that forgets its promise may decide twice.
     pub slot: Option<Vec<u8>>,
+    /// What the replica needs to [issue its edits again](crate::Event::Reissued) after a restart, if it changed. It replaces
+    /// the old bytes.
+    #[cfg(not(crdt_small))]
+    pub checkpoints: Option<Vec<u8>>,
     /// The new metadata, if it changed. It replaces the old one.
     pub meta: Option<Meta>,
 }
@@ -128,11 +132,13 @@ impl Batch {
             stage,
             retired,
             slot,
+            #[cfg(not(crdt_small))]
+            checkpoints,
             meta,
         } = self;
         let has_rows = !put.is_empty() || !remove.is_empty() || !log_put.is_empty() || !log_drop.is_empty();
         #[cfg(not(crdt_small))]
-        let has_rows = has_rows || !feed.is_empty() || !withdrawn.is_empty();
+        let has_rows = has_rows || !feed.is_empty() || !withdrawn.is_empty() || checkpoints.is_some();
         let has_dots = !seen.is_empty() || !received.is_empty() || !retired.is_empty() || frontier.is_some();
         !has_rows && !has_dots && stage.is_none() && slot.is_none() && meta.is_none()
     }
@@ -247,6 +253,9 @@ pub struct Loaded {
     pub retired: Vec<(ReplicaId, u64)>,
     /// What this replica has promised and accepted as a voter, as the last batch had it; `None` if none had.
     pub slot: Option<Vec<u8>>,
+    /// The last [`Batch::checkpoints`]; empty if no batch had any.
+    #[cfg(not(crdt_small))]
+    pub checkpoints: Vec<u8>,
     /// The metadata; `None` in a new store.
     pub meta: Option<Meta>,
     /// A number that is stored outside the store itself, for example in a file next to it. If it differs from

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 use core::fmt;
 
-use super::history::{Moves, Task, Undoing};
+use super::history::{Moves, Undoing};
 use crate::codec::DEPTH_MAX;
 use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
 
@@ -24,8 +24,8 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// let _ = peer.edit(&mut Writer::resume(id, 1), |sold| sold.increment(20));   // the copy lacks this edit
 ///
 /// let mut writer = Writer::resume(id, 1);
-/// let mut checkpoint = Checkpoint::new(&restored, &writer);
-/// checkpoint.note(&restored.edit(&mut writer, |sold| sold.increment(3)).0);   // it takes the same dot
+/// let checkpoint = Checkpoint::new(&restored, &writer);
+/// let _ = restored.edit(&mut writer, |sold| sold.increment(3));               // it takes the same dot
 ///
 /// let again = checkpoint.reissue(&restored, fresh).unwrap();
 /// let totals = checkpoint.roll_back(&mut restored);
@@ -39,27 +39,36 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// elsewhere. The new id [reclaims](crate::Edit::reclaim) the rights of a [`BoundedCounter`](crate::BoundedCounter) that the
 /// edits have used. **Drop the writer's [`History`](crate::History)**: it names the old dots, so it would undo other edits.
 ///
-/// **Cost.** A checkpoint holds a copy of the writer's running totals, and the dots that its edits have removed.
+/// **Cost.** A checkpoint holds a copy of the writer's running totals.
 pub struct Checkpoint<S: DotStore> {
     replica: ReplicaId,
     last: u64,
     /// A running total includes the edits before the checkpoint, which stay with the old id.
     totals: Causal<S>,
-    removed: DotSet,
+    later: Vec<ReplicaId>,
 }
 
 /// Gives the dots from `first` on to another replica, in the same order.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Renaming {
     pub(crate) first: Dot,
-    pub(crate) to: ReplicaId,
+    to: ReplicaId,
+    /// Writers that came afterwards, in their order. They keep their dots, but their entries may name the renamed ones.
+    later: Vec<ReplicaId>,
 }
 
 impl Renaming {
-    /// The new name of a dot, or `None` if it keeps its name.
-    pub(crate) fn of(self, dot: Dot) -> Option<Dot> {
-        let before = dot.counter().checked_sub(self.first.counter())?;
-        (dot.replica() == self.first.replica()).then(|| Dot::known(self.to, before + 1))
+    /// The new name of a dot, or `None` if it is older than the checkpoint.
+    pub(crate) fn of(&self, dot: Dot) -> Option<Dot> {
+        if dot.replica() != self.first.replica() {
+            return self.later.contains(&dot.replica()).then_some(dot);
+        }
+        Some(Dot::known(self.to, dot.counter().checked_sub(self.first.counter())? + 1))
+    }
+
+    /// How many writers have edited since the checkpoint, up to and including this one.
+    pub(crate) fn turn_of(&self, writer: ReplicaId) -> i64 {
+        self.later.iter().zip(2..).find(|(later, _)| **later == writer).map_or(1, |(_, turn)| turn)
     }
 }
 
@@ -73,20 +82,37 @@ impl<S: DotStore> Checkpoint<S> {
             own.insert_run(replica, 1, last);
         }
         let mut totals = Causal::<S>::with_seed(held.live.seed());
+        // This renames no dot that there is, and only asks what an entry is.
+        let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), to: replica, later: Vec::new() };
         held.live.among(&own, |dots, place| {
-            // This renames no dot that there is, and only asks what the entry is.
-            let (dot, renaming) = (dots.first(), Renaming { first: Dot::known(replica, COUNTER_MAX), to: replica });
-            if rename::<S>(&mut held.store.entry(dot, place), dot, renaming, None) == Moves::InPart {
+            if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, None) == Moves::InPart {
                 totals.held.copy_in(dots, &held.store, place);
                 totals.seen.insert_dots(dots);
             }
         });
-        Self { replica, last, totals, removed: DotSet::new() }
+        Self { replica, last, totals, later: Vec::new() }
     }
 
-    /// Notes what an edit has removed. Call this for each edit of the writer.
-    pub fn note(&mut self, edit: &Delta<S>) {
-        self.removed.union_with(edit.retired());
+    /// Returns the dot of the first edit after the checkpoint, whether it was made yet or not.
+    #[must_use]
+    pub fn first(&self) -> Dot {
+        Dot::known(self.replica, COUNTER_MAX.min(self.last + 1))
+    }
+
+    /// Returns the running totals that the checkpoint holds. To keep a checkpoint over a restart, store them and
+    /// [`first`](Self::first). Then call [`new`](Self::new) with a state that has only these totals.
+    #[must_use]
+    pub fn totals(&self) -> Delta<S> {
+        self.totals.restrict(&self.totals.seen)
+    }
+
+    /// Says that another writer took over this state afterwards, under a new id. Nobody else may have its edits either.
+    ///
+    /// They keep their dots. But they may name the edits that move, so `reissue` and `roll_back` replace them as well.
+    pub fn followed_by(&mut self, writer: ReplicaId) {
+        if writer != self.replica && !self.later.contains(&writer) {
+            self.later.push(writer);
+        }
     }
 
     /// Returns the dots of the writer's edits since the checkpoint, or `None` if it has made none.
@@ -96,7 +122,18 @@ impl<S: DotStore> Checkpoint<S> {
         Some(DotRun::known(Dot::known(self.replica, self.last + 1), len))
     }
 
+    /// These dots, and those of the later writers.
+    fn all_dots(&self, state: &Causal<S>) -> DotSet {
+        let mut dots = DotSet::from_iter(self.dots(state));
+        for (writer, first, last) in state.seen.runs().filter(|(writer, ..)| self.later.contains(writer)) {
+            dots.insert_run(writer, first, last);
+        }
+        dots
+    }
+
     /// Returns these edits as one delta of `fresh`, an id that was never used. The state does not change.
+    ///
+    /// The state does not know which edit has removed what. So the delta removes everything that is removed in the state.
     ///
     /// Returns `None` if an entry can't move. Either it lies in a store of your own without [`undo`](DotStore::undo), or it
     /// would be too deep or too large under its new name.
@@ -105,14 +142,16 @@ impl<S: DotStore> Checkpoint<S> {
         let seed = state.held.live.seed();
         let mut delta = Delta::with_seed(seed);
         let Some(dots) = self.dots(state) else { return Some(delta) };
-        let (old, renaming) = (DotSet::from_iter([dots]), Renaming { first: dots.first(), to: fresh });
+        let (old, first) = (self.all_dots(state), dots.first());
+        let renaming = Renaming { first, to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
-            let moves = rename::<S>(&mut entry, dot, renaming, Some(&self.totals));
+            let moves = rename::<S>(&mut entry, dot, &renaming, Some(&self.totals));
             S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;
             delta.entries.put(renaming.of(dot).unwrap_or(dot), entry, seed);
         }
+        delta.own = old.difference(&DotSet::from_iter([dots]));
         delta.own.insert_run(fresh, 1, dots.len());
-        delta.retired = self.removed.difference(&old).difference(&self.totals.seen);
+        delta.retired = state.seen.difference(&state.live()).difference(&old).difference(&self.totals.seen);
         Some(delta)
     }
 
@@ -121,8 +160,8 @@ impl<S: DotStore> Checkpoint<S> {
     /// Returns the running totals that the edits had replaced. Merge them, and the result of [`reissue`](Self::reissue), before
     /// anything else. Then go on with [`Writer::new`] of the fresh id, which skips the dots that the state has seen.
     pub fn roll_back(self, state: &mut Causal<S>) -> Delta<S> {
-        let totals = self.totals.restrict(&self.removed);
-        let mut forgotten = DotSet::from_iter(self.dots(state));
+        let totals = self.totals.restrict(&self.totals.seen.difference(&state.live()));
+        let mut forgotten = self.all_dots(state);
         let mut live = Vec::new();
         state.held.live.among(&forgotten, |dots, _| live.push(dots));
         live.into_iter().for_each(|dots| state.held.take_back(dots));
@@ -133,8 +172,8 @@ impl<S: DotStore> Checkpoint<S> {
     }
 }
 
-fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: Renaming, totals: Option<&S>) -> Moves {
-    let mut undoing = Undoing::new(Task::Reissue { dot, renaming });
+fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: &Renaming, totals: Option<&S>) -> Moves {
+    let mut undoing = Undoing::reissuing(dot, renaming.clone());
     S::undo(entry, totals, None, &mut undoing);
     undoing.moves
 }

@@ -10,6 +10,9 @@
 //! whole log. Each node compares what it has read from the log with what it has on disk, and appends the difference as a
 //! parcel. The engine's acknowledgement never counts as that of a replica.
 //!
+//! A node that was restarted reads the log to its end before it appends its new edits. Its store may be an older copy, and the
+//! log may have the edits that it lacks; see [`Event::Reissued`](crate::Event::Reissued).
+//!
 //! **Not on the engine:** acknowledgements, quorum reads, commits, requests for rights and presence. They need links.
 //!
 //! **Cost.** Every node reads every message. A node that also has links appends the records that those bring first, so
@@ -62,7 +65,7 @@ use super::{Data, Node};
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<Riding, HintError> {
-    let hint = hint::open(node, wire::room(engine.message_bytes_max()))?;
+    let hint = hint::open_by(node, wire::room(engine.message_bytes_max()), crate::Replica::log_up)?;
     let report = Report::new(node.core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, Box::new(engine), ride, report.clone()).run();
     #[cfg(feature = "relay")]

@@ -30,15 +30,23 @@ use super::core::Core;
 use super::link::Outgoing;
 use super::{Data, Later, Node};
 use crate::frame::PUSH;
-use crate::{FrameError, LinkKind, PeerId};
+use crate::{FrameError, LinkKind, Now, PeerId, Replica};
 
 /// Opens a hint link. A frame has at most `frame_bytes_max` bytes, unless a single record is longer.
 ///
 /// # Errors
 /// If the node is closed, or has as many links as it may have.
 pub fn open<S: Data>(node: &Node<S>, frame_bytes_max: usize) -> Result<Hint<S>, HintError> {
+    open_by(node, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
+}
+
+pub(super) fn open_by<S: Data>(
+    node: &Node<S>,
+    frame_bytes_max: usize,
+    up: fn(&mut Replica<S>, PeerId, Now),
+) -> Result<Hint<S>, HintError> {
     let core = Arc::clone(&node.core);
-    let Some((peer, outgoing)) = core.link_up(LinkKind::Hint, None) else {
+    let Some((peer, outgoing)) = core.link_up_by(up) else {
         return Err(if core.is_closed() { HintError::Closed } else { HintError::TooManyLinks });
     };
     core.limit_frames(peer, frame_bytes_max);

@@ -15,9 +15,17 @@ use crate::{CancelReason, Finish, Message, ParcelError, PeerId, Plan, Record, Re
 /// There is one exchange in a parcel, so its name tells nothing.
 const REPAIR: RepairId = RepairId(0);
 
-/// What is here, for somebody who will tell what is not.
-pub(crate) fn ask<S: DotStore>(view: &View<'_, S>) -> Message<S> {
-    summary(&Told::now(view), Plan::Ask, view)
+/// What is here apart from the `doubted` dots, for somebody who will tell the rest.
+pub(crate) fn ask<S: DotStore>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
+    let mut message = summary(&Told::now(view), Plan::Ask, view);
+    if cfg!(not(crdt_small))
+        && let Message::Summary(summary) = &mut message
+    {
+        summary.received.subtract(doubted);
+        summary.frontier.subtract(doubted);
+        summary.live_count = summary.live_count.min(summary.received.len());
+    }
+    message
 }
 
 fn summary<S: DotStore>(told: &Told, plan: Plan, view: &View<'_, S>) -> Message<S> {
@@ -63,10 +71,11 @@ impl Asked {
 }
 
 /// All that the other side lacks of what is here now: `records` has the log's, where it holds them in memory, already
-/// in frames. Entries are at most that many bytes.
+/// in frames. They are taken at any cost if they are `needed`. Entries are at most that many bytes.
 pub(crate) fn tell<S: DotStore>(
     asked: &Asked,
     records: impl FnOnce(&DotSet) -> Option<Vec<Vec<Arc<Record<S>>>>>,
+    needed: bool,
     bytes_max: usize,
     view: &View<'_, S>,
 ) -> Result<Vec<Message<S>>, CancelReason> {
@@ -76,7 +85,7 @@ pub(crate) fn tell<S: DotStore>(
     let common = told.seen.intersection(&theirs.seen);
     // Without an alphabet no sketch is chosen.
     let sizes = |least| Sizes { theirs, want: &want, common: &common, alphabet: None, least };
-    let mut plan = choose(&sizes(theirs.plan), view).plan;
+    let mut plan = if needed { Plan::Log } else { choose(&sizes(theirs.plan), view).plan };
     if plan == Plan::Log {
         match records(&told.received.difference(&theirs.received)) {
             Some(frames) => {

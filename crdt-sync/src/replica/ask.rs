@@ -126,7 +126,7 @@ impl<S: DotStore> Replica<S> {
         }
         // A peer may have other edits under dots that can still be issued again, and would say yes.
         #[cfg(not(crdt_small))]
-        if self.reissuable().is_some_and(|dots| ask.need.last(self.id()) >= dots.first().counter()) {
+        if self.reissuable().runs().any(|(id, first, _)| ask.need.last(id) >= first) {
             return;
         }
         if let Some(waiting) = self.calls.waiting.get_mut(&call) {

@@ -8,6 +8,8 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use super::receive::News;
+#[cfg(not(crdt_small))]
+use super::screen::Shown;
 use crate::inbox::{in_causal_order, missing_cause};
 use crate::parcel::{Kind, Unpacked, pack, unpack};
 use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
@@ -27,10 +29,15 @@ impl<S: DotStore> Replica<S> {
     /// If the store has failed, or the request would not fit a frame.
     pub fn export_request(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        let summary = self.with_view(None, now, |_, view| ask(view));
+        // The peer may have other edits under dots that can still be issued again. Its answer should bring them.
+        #[cfg(not(crdt_small))]
+        let doubted = self.reissuable();
+        #[cfg(crdt_small)]
+        let doubted = DotSet::new();
+        let summary = self.with_view(None, now, |_, view| ask(&doubted, view));
         let messages = core::iter::once(summary);
         #[cfg(not(crdt_small))]
-        let messages = messages.chain(self.openings_for_parcel(None).into_iter().map(Message::Heard));
+        let messages = messages.chain(self.openings_for_parcel(&[]).into_iter().map(Message::Heard));
         let bytes = pack(Kind::Request, self.label(), messages.collect(), u32::MAX, &self.config)?;
         Ok((bytes, self.disk.last))
     }
@@ -54,13 +61,16 @@ impl<S: DotStore> Replica<S> {
         let asked = self.with_view(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
+        #[cfg(not(crdt_small))]
+        self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
         self.check_identity(asked.received(), now);
         #[cfg(not(crdt_small))]
         self.check_unshown(asked.received());
         // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
         #[cfg(not(crdt_small))]
         messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
-        self.answer(&asked, Some(open.replica), self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
+        let ids = [open.replica, open.former.unwrap_or(open.replica)];
+        self.answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
     }
 
     /// Exports all data as a parcel that any peer can import, without a request.
@@ -69,7 +79,7 @@ impl<S: DotStore> Replica<S> {
     /// As [`export`](Self::export).
     pub fn export_all(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        self.answer(&Asked::nothing(), None, self.config.limits.staged_bytes_max, u32::MAX, now)
+        self.answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
     }
 
     /// Exports a parcel for every peer that has received these dots. It gives up once its entries have more than `bytes_max`.
@@ -81,7 +91,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
-        self.answer(&Asked::having(base), None, bytes_max, u32::MAX, now)
+        self.answer(&Asked::having(base), &[], bytes_max, u32::MAX, now)
     }
 
     /// Imports a parcel that a peer made with [`export`](Self::export) or [`export_all`](Self::export_all). Afterwards
@@ -94,11 +104,16 @@ impl<S: DotStore> Replica<S> {
     /// edits, too.
     ///
     /// # Errors
-    /// If the bytes are not a valid parcel for this replica; see [`ParcelError`]. Nothing has changed.
+    /// If the bytes are not a valid parcel for this replica; see [`ParcelError`]. The data has not changed.
     pub fn import(&mut self, parcel: &[u8], now: Now) -> Result<(DotSet, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
         let mut unpacked = self.unpack(Kind::Answer, parcel)?;
         let carried = self.with_view(None, now, |_, view| read(&mut unpacked.messages, view))?;
+        #[cfg(not(crdt_small))]
+        if self.screen_parcel(&carried, &unpacked.messages.openings, now) {
+            // It was read against the old dots.
+            return self.import(parcel, now);
+        }
         let Carried { received, frontier, news, retirements } = carried;
         let fresh = received.difference(&self.received);
         #[cfg(not(crdt_small))]
@@ -120,6 +135,15 @@ impl<S: DotStore> Replica<S> {
         self.commit(now);
         self.look_at_calls(now);
         Ok((fresh, self.disk.last))
+    }
+
+    #[cfg(not(crdt_small))]
+    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::Opening], now: Now) -> bool {
+        let (records, entries) = match &carried.news {
+            CarriedNews::Records(records) => (&records[..], None),
+            CarriedNews::Merge(entries) => (&[][..], entries.as_ref()),
+        };
+        self.screen_carried(&Shown { dots: &carried.received, records, entries, openings }, now)
     }
 
     fn close_for_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
@@ -155,11 +179,11 @@ impl<S: DotStore> Replica<S> {
         self.remember_openings();
     }
 
-    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers pass on no openings"))]
+    /// `asker` has the present and the former id of the replica that has asked, if one has.
     fn answer(
         &mut self,
         asked: &Asked,
-        asker: Option<ReplicaId>,
+        asker: &[ReplicaId],
         bytes_max: usize,
         frame_bytes_max: u32,
         now: Now,
@@ -167,9 +191,11 @@ impl<S: DotStore> Replica<S> {
         let frame = self.config.limits.frame_bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
         let lacking = self.received.difference(asked.received());
         let records = self.in_causal_order(&lacking, asked.received()).map(|records| self.in_frames(records, frame));
+        // A replica that asks for its own edits may have been put back. Only records show whether it has other ones.
+        let is_proof = cfg!(not(crdt_small)) && records.is_some() && asker.iter().any(|id| lacking.last(*id) > 0);
         let told = self.with_view(None, now, |_, view| {
             let view = crate::repair::View { frame_bytes_max: frame, ..*view };
-            tell(asked, |_| records, bytes_max, &view)
+            tell(asked, |_| records, is_proof, bytes_max, &view)
         });
         let mut messages = told.map_err(|reason| ParcelError::of(reason, &self.config))?;
         let rows: Vec<_> = self.retired().into_vec();
@@ -178,7 +204,7 @@ impl<S: DotStore> Replica<S> {
         #[cfg(not(crdt_small))]
         {
             // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
-            let is_passed_on = asker.is_some() || asked.received().is_empty();
+            let is_passed_on = !asker.is_empty() || asked.received().is_empty();
             let others = if is_passed_on { self.openings_for_parcel(asker) } else { Vec::new() };
             let own = self.postmark(self.received.last(self.id()));
             messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));

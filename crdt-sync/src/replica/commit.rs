@@ -174,7 +174,10 @@ impl<S: DotStore> Replica<S> {
         self.close_record(now);
         self.move_frontier();
         #[cfg(not(crdt_small))]
-        self.remember_openings_in_batch(now);
+        {
+            self.remember_openings_in_batch(now);
+            self.add_checkpoints_to_batch();
+        }
         let Pending { put, remove, mut batch, meta, .. } = core::mem::take(&mut self.pending);
         if !self.has_disk() {
             self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);

@@ -8,6 +8,8 @@
 //! To propose a record again does no harm: a slot has one record, whoever offers it. So a commit whose time is over is
 //! proposed on until its slot is decided, and whoever made it can still find out what became of it.
 
+#[cfg(not(crdt_small))]
+mod held;
 mod route;
 #[cfg(feature = "drive")]
 mod sequenced;
@@ -176,8 +178,8 @@ impl<S: DotStore> Replica<S> {
     /// [`Event::Answered`] tells by `by`, at the latest, what became of it:
     ///
     /// * [`Committed`](Outcome::Committed): it has taken effect here, and a majority of the voters has it;
-    /// * [`Passed`](Outcome::Passed): another commit came first, and nothing of this one ever takes effect. Propose again:
-    ///   the closure then sees that other commit;
+    /// * [`Passed`](Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
+    ///   Nothing of it ever takes effect. Propose again: the closure then sees the new state;
     /// * [`Undecided`](Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
     /// * [`NoMajority`](Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
     ///
@@ -271,11 +273,6 @@ impl<S: DotStore> Replica<S> {
     ) -> Result<Option<Call>, EditError> {
         let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
         let own = Own { replica, first, last };
-        // A commit that names a withdrawn dot as its cause could never take effect.
-        #[cfg(not(crdt_small))]
-        if self.reissuable().is_some() {
-            self.keep_dots();
-        }
         let after = self.frontier.iter().filter(|dot| dot.replica() != replica).collect();
         let time = self.clock.tick(now.wall.0);
         let call = self.calls.next_call();
@@ -295,6 +292,8 @@ impl<S: DotStore> Replica<S> {
             self.events.push_back(Event::Answered { call, outcome: Outcome::Busy });
         } else {
             self.add_proposal(Arc::new(record), bytes, origin, by, 0, now);
+            #[cfg(not(crdt_small))]
+            self.hold_new_proposal();
         }
         self.look_at_order(now);
         Ok(Some(call))

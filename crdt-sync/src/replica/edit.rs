@@ -208,8 +208,6 @@ impl<S: DotStore> Replica<S> {
         if let Some(ticket) = self.take_in_alone(own) {
             return ticket;
         }
-        #[cfg(not(crdt_small))]
-        self.reissue.note(&delta);
         self.note_entries(&delta.entry_dots(), delta.retired());
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, RemovalUndotted) && delta.entry_count() == 0 {

@@ -30,7 +30,11 @@ impl<S: DotStore> Replica<S> {
         };
         self.pending.bytes += frame.len();
         #[cfg(not(crdt_small))]
-        self.remember_postmark(from, postmark);
+        {
+            self.remember_postmark(from, postmark);
+            records.iter().try_for_each(|record| self.check_record(record))?;
+            self.screen_hint(&records, postmark, now);
+        }
         self.take_push(from, records.clone(), now)?;
         #[cfg(not(crdt_small))]
         self.check_postmark(from, postmark, now);
@@ -43,6 +47,24 @@ impl<S: DotStore> Replica<S> {
         self.look_at_calls(now);
     }
 
+    /// Opens a hint link to a log. The log may hold lost edits of this store. So edits that can still be issued again do not go
+    /// there before [`log_read`](Self::log_read).
+    #[cfg(feature = "engine")]
+    pub(crate) fn log_up(&mut self, link: PeerId, now: Now) {
+        let waits = self.may_reissue();
+        if waits {
+            self.commit(now);
+        }
+        self.peer_up(link, crate::LinkKind::Hint, now);
+        self.peers.get_mut(&link).into_iter().for_each(|peer| peer.tries_left = waits.into());
+    }
+
+    /// The log at this link was read to its end.
+    #[cfg(feature = "engine")]
+    pub(crate) fn log_read(&mut self, link: PeerId) {
+        self.peers.get_mut(&link).into_iter().for_each(|peer| peer.tries_left = 0);
+    }
+
     /// Imports a parcel with these dots that came over a hint link. Its records do not go back there.
     #[cfg(feature = "engine")]
     pub(crate) fn import_hint(
@@ -52,7 +74,7 @@ impl<S: DotStore> Replica<S> {
         dots: &crdt_core::DotSet,
         now: Now,
     ) -> Result<(), crate::ParcelError> {
-        if dots.is_subset(&self.received) {
+        if dots.is_subset(&self.received) && dots.is_disjoint(&self.reissuable()) {
             #[cfg(not(crdt_small))]
             self.import_openings(parcel, now)?;
             return Ok(());

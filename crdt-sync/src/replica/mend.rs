@@ -237,7 +237,13 @@ impl<S: DotStore> Replica<S> {
             return Ok(false);
         }
         #[cfg(not(crdt_small))]
-        self.check_unshown(&received);
+        {
+            use super::screen::Shown;
+            if self.screen_carried(&Shown { entries: Some(delta), ..Shown::of(&received) }, now) {
+                return self.merge_outside(delta, seen, now);
+            }
+            self.check_unshown(&received);
+        }
         self.check_identity(&received, now);
         if received.is_subset(&self.received) && self.state.moves_of(delta) == Moves::default() {
             return Ok(true);

@@ -120,15 +120,11 @@ impl<S: DotStore> Replica<S> {
         let unshown = meta.filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
         #[cfg(not(crdt_small))]
         let ids = former.iter().map(|former| (former.replica, former.last)).chain([(writer.id(), writer.last())]);
-        #[cfg(not(crdt_small))]
-        let reissue = if has_rows && unshown.is_some() && writer.id() != fresh {
-            super::reissue::Reissue::possible(crdt_core::Checkpoint::new(&state, &writer), fresh)
-        } else {
-            super::reissue::Reissue::Never
-        };
         let mut replica = Self {
             #[cfg(not(crdt_small))]
-            reissue,
+            reissue: super::reissue::Reissue::Never,
+            #[cfg(not(crdt_small))]
+            suspicion: Default::default(),
             #[cfg(not(crdt_small))]
             openings: super::openings::Openings::open(meta, &loaded.received, instance, ids, now.steady),
             #[cfg(not(crdt_small))]
@@ -199,6 +195,15 @@ impl<S: DotStore> Replica<S> {
             kept_writer: None,
             config,
         };
+        #[cfg(not(crdt_small))]
+        if has_rows {
+            replica.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();
+            if let Some(meta) = unshown {
+                replica
+                    .set_checkpoint(super::checkpoints::Checkpoints::load(&loaded.checkpoints, &meta.unshown), fresh);
+            }
+            replica.pending.checkpoints = replica.checkpoint_firsts().is_empty();
+        }
         // A feed that is not continued would lack the changes of this run, so it goes.
         #[cfg(not(crdt_small))]
         replica.pending.batch.feed.extend(loaded.feed.keys().map(|number| (*number, None)));

@@ -130,10 +130,21 @@ impl Openings {
 
     /// Whether this store has never been as far as a peer has heard.
     pub(super) fn is_behind(&self, heard: Opening) -> bool {
+        self.successor_of(heard).is_some_and(|(next, _)| heard.last > next.last)
+    }
+
+    /// For an opening that got further than this store knows: the first dot that it made after the store was copied. None if
+    /// the store does not know the opening at all.
+    pub(super) fn went_on_at(&self, heard: Opening) -> Option<Dot> {
+        let (next, _) = self.successor_of(heard).filter(|(_, is_known)| *is_known)?;
+        Dot::new(heard.replica, next.last + 1)
+    }
+
+    /// The own opening at whose start this one has ended, and whether this one is known. If not, it has to be older than all.
+    fn successor_of(&self, heard: Opening) -> Option<(Opening, bool)> {
         let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
-        // An opening ended where the next one began. One that is not known has to be older than all that are.
-        let next = own.iter().rposition(|own| own.nonce == heard.nonce).map_or(0, |at| at + 1);
-        own.get(next).is_some_and(|next| heard.last > next.last)
+        let known = own.iter().rposition(|own| own.nonce == heard.nonce);
+        Some((**own.get(known.map_or(0, |at| at + 1))?, known.is_some()))
     }
 }
 
@@ -253,12 +264,13 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    /// Tells the replica at a link what was heard of its id before its present opening.
+    /// Tells the replica at a link what was heard of its id, and of its former one, before its present opening.
     pub(super) fn tell_opening(&mut self, to: PeerId) {
         let Some(open) = self.peers.get(&to).filter(|peer| is_writer(peer)).and_then(|peer| peer.open.as_ref()) else {
             return;
         };
-        let is_earlier = |heard: &Opening| heard.replica == open.replica && heard.nonce != open.instance;
+        let ids = [Some(open.replica), open.former];
+        let is_earlier = |heard: &Opening| ids.contains(&Some(heard.replica)) && heard.nonce != open.instance;
         for opening in self.openings_to_tell().filter(is_earlier).collect::<Vec<_>>() {
             self.send(to, Message::Heard(opening));
         }
@@ -294,10 +306,10 @@ impl<S: DotStore> Replica<S> {
         all.iter().cycle().skip(start).take(count.min(all.len())).copied().collect()
     }
 
-    /// The openings that a parcel passes on. Those of its receiver come first.
-    pub(super) fn openings_for_parcel(&self, receiver: Option<ReplicaId>) -> Vec<Opening> {
+    /// The openings that a parcel passes on. Those of its receiver's ids come first.
+    pub(super) fn openings_for_parcel(&self, receiver: &[ReplicaId]) -> Vec<Opening> {
         let mut openings: Vec<Opening> = self.openings_to_tell().collect();
-        openings.sort_by_key(|heard| Some(heard.replica) != receiver);
+        openings.sort_by_key(|heard| !receiver.contains(&heard.replica));
         openings.truncate(PASSED_ON_MAX);
         openings
     }

@@ -1,88 +1,87 @@
 //! Issues edits again under a fresh id, if a store was put back and they have taken dots that a peer has.
 //!
-//! A replica that keeps its id sets a checkpoint when it opens, and holds it until one of its edits leaves (`unshown.rs`).
-//! Until then, it screens the messages on its links. A peer that names a dot from after the checkpoint did not get it from
-//! this run. It has other edits under that dot, or it got these very edits from a copy of the store. In the second case they
-//! must not be issued again, or they would count twice.
-//!
-//! So the replica asks for the peer's record of the first dot, and compares it with its own. Meanwhile it takes nothing that
-//! names these dots. If a log lacks the record, two weaker signs decide. The peer has heard another opening get further than
-//! this store knows (`openings.rs`), or it has more dots of the id than were made here. Only a copy that goes on under the
-//! same id can give these signs falsely.
-//!
-//! Without any of that the message goes on, and [`Event::Contested`] hands the edits to the application.
+//! A replica that keeps its id sets a checkpoint when it opens (`checkpoints.rs`). It holds its checkpoints until one of its edits
+//! leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in (`screen.rs`).
 
-use core::time::Duration;
 use std::borrow::Cow;
-use std::sync::Arc;
 
-use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
 
 use super::Replica;
+use super::checkpoints::Checkpoints;
 use super::receive::News;
 use super::wait::Aim;
-use crate::repair::LogIndex as _;
-use crate::{CancelReason, Event, LinkKind, Message, Now, Own, Payload, PeerId, Record, Steady};
+use crate::{Event, Now, Own};
 
-/// How long the replica waits for a peer's record.
-const PROOF_WITHIN: Duration = Duration::from_secs(10);
-
-/// What becomes of the edits since the opening.
+/// What becomes of the unshown edits.
 pub(super) enum Reissue<S: DotStore> {
     /// They keep their dots.
     Never,
     /// They keep their dots, although a message that was held back has shown that another run uses the id.
-    Missed {
-        other_run: Dot,
-    },
-    Possible(Box<Possible<S>>),
+    Missed { other_run: Dot },
+    /// They can still move to this fresh id.
+    Possible(Checkpoints<S>, ReplicaId),
     /// They had the dots `from`, and have the dots `to`.
-    Done {
-        from: DotRun,
-        to: DotRun,
-    },
-}
-
-pub(super) struct Possible<S: DotStore> {
-    checkpoint: Checkpoint<S>,
-    fresh: ReplicaId,
-    /// A dot of the edits that a peer has named in a message which was held back.
-    named: Option<Dot>,
-    /// A dot of the id that another run has made, as a peer has shown.
-    other_run: Option<Dot>,
-    /// Until then, repairs with all peers wait for a proof. It never moves forward, so no peer can stall the others for long.
-    all_wait_until: Option<Steady>,
-}
-
-impl<S: DotStore> Reissue<S> {
-    pub(super) fn possible(checkpoint: Checkpoint<S>, fresh: ReplicaId) -> Self {
-        Self::Possible(Box::new(Possible { checkpoint, fresh, named: None, other_run: None, all_wait_until: None }))
-    }
-
-    /// The clash that was held back, if it still has to be reported.
-    pub(super) fn take_named(&mut self) -> Option<Dot> {
-        if let Self::Possible(possible) = self { possible.named.take() } else { None }
-    }
-
-    #[inline]
-    pub(super) fn note(&mut self, edit: &Delta<S>) {
-        if let Self::Possible(possible) = self {
-            possible.checkpoint.note(edit);
-        }
-    }
+    Done { from: DotRun, to: DotRun },
 }
 
 impl<S: DotStore> Replica<S> {
-    /// The dots of the edits that can still be issued again.
-    pub(super) fn reissuable(&self) -> Option<DotRun> {
-        let Reissue::Possible(possible) = &self.reissue else { return None };
-        possible.checkpoint.dots(&self.state)
+    /// The replica was opened with these checkpoints in its store.
+    pub(super) fn set_checkpoint(&mut self, mut checkpoints: Checkpoints<S>, fresh: ReplicaId) {
+        let is_resumed = self.id() != fresh;
+        if is_resumed || !checkpoints.is_empty() {
+            checkpoints.begin(&self.state, &self.writer);
+            // If the writer has taken the fresh id, the random number of this opening makes another one of it.
+            let other = if is_resumed { 0 } else { u128::from(self.instance | 1) };
+            let fresh = ReplicaId::from_u128(u128::from_be_bytes(fresh.to_bytes()) ^ other);
+            self.reissue = Reissue::Possible(checkpoints, fresh);
+        }
     }
 
-    /// Whether it still holds its checkpoint.
-    #[cfg(feature = "sim")]
+    /// The dots of the edits that can still be issued again.
+    pub(super) fn reissuable(&self) -> DotSet {
+        if let Reissue::Possible(checkpoints, _) = &self.reissue {
+            checkpoints.dots(&self.state)
+        } else {
+            DotSet::new()
+        }
+    }
+
+    /// The first of these edits in each opening, oldest first.
+    pub(crate) fn checkpoint_firsts(&self) -> Vec<Dot> {
+        let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
+        checkpoints.firsts().filter(|first| self.state.seen().contains(*first)).collect()
+    }
+
+    /// The first of these edits since the last opening.
+    pub(super) fn first_of_this_run(&self) -> Option<Dot> {
+        let Reissue::Possible(checkpoints, _) = &self.reissue else { return None };
+        checkpoints.firsts().next_back().filter(|first| self.state.seen().contains(*first))
+    }
+
+    /// Whether it still holds a checkpoint.
+    #[cfg(any(feature = "sim", feature = "engine"))]
     pub(crate) fn may_reissue(&self) -> bool {
-        matches!(self.reissue, Reissue::Possible(_))
+        matches!(self.reissue, Reissue::Possible(..))
+    }
+
+    /// A record of unshown edits was closed. The first one of an opening takes its checkpoint to the store.
+    pub(super) fn store_checkpoint_of(&mut self, own: Own) {
+        self.pending.checkpoints |= self.first_of_this_run() == Dot::new(own.replica, own.first);
+    }
+
+    pub(super) fn add_checkpoints_to_batch(&mut self) {
+        if !self.pending.checkpoints {
+            return;
+        }
+        let bytes = match &self.reissue {
+            Reissue::Possible(checkpoints, _) if !faulty!(self.config, CheckpointsForgotten) => {
+                checkpoints.encode(&self.state)
+            }
+            _ => Vec::new(),
+        };
+        let were_stored = core::mem::replace(&mut self.unshown.has_stored_checkpoints, !bytes.is_empty());
+        self.pending.batch.checkpoints = (were_stored || !bytes.is_empty()).then_some(bytes);
     }
 
     /// The old and the new dots of the edits that were issued again.
@@ -93,8 +92,26 @@ impl<S: DotStore> Replica<S> {
     /// Others may rely on the dots of all edits from now on.
     pub(super) fn keep_dots(&mut self) {
         self.report_named();
-        if let Reissue::Possible(possible) = &self.reissue {
-            self.reissue = possible.other_run.map_or(Reissue::Never, |other_run| Reissue::Missed { other_run });
+        if matches!(self.reissue, Reissue::Possible(..)) {
+            self.pending.checkpoints = true;
+            self.reissue = self.suspicion.other_run.map_or(Reissue::Never, |other_run| Reissue::Missed { other_run });
+            self.calls.ask_for_acknowledgements();
+            self.order.proposals.release();
+        }
+    }
+
+    /// A peer has the very edits of the opening that began with this dot. So it has those of all earlier ones.
+    pub(super) fn keep_dots_of_opening(&mut self, first: Dot) {
+        let Reissue::Possible(checkpoints, _) = &mut self.reissue else { return };
+        checkpoints.drop_through(first);
+        let (firsts, is_last) = (checkpoints.firsts().collect(), checkpoints.dots(&self.state).is_empty());
+        if is_last {
+            self.suspicion.named = None;
+            self.show();
+            self.keep_dots();
+        } else {
+            self.unshown.begin_at(firsts);
+            (self.pending.meta, self.pending.checkpoints) = (true, true);
             self.calls.ask_for_acknowledgements();
         }
     }
@@ -105,172 +122,58 @@ impl<S: DotStore> Replica<S> {
         let from = DotSet::from_iter([from]);
         if !dots.is_disjoint(&from) {
             dots.subtract(&from.difference(&self.received));
-            // The new dots travel as one record, so the last one stands for all.
+            // The new dots travel together, so the last one stands for all.
             dots.insert(to.last());
         }
         dots
     }
 
-    /// Returns whether a message may be handled. The next repair brings the edits that were held back.
-    pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
-        let dots = self.reissuable().filter(|_| !self.frozen && !faulty!(self.config, UnshownUnchecked));
-        if dots.is_some_and(|dots| self.holds_back(from, message, dots, now)) {
-            self.decline(from, message, now);
-            if self.reissued().is_some() {
-                self.repair_anew(now);
-            }
-            return false;
-        }
-        if let Reissue::Missed { other_run } = self.reissue {
-            self.reissue = Reissue::Never;
-            if other_run.replica() == self.id() {
-                self.identity_lost(Some(other_run), now);
-            }
-        }
-        true
-    }
-
-    fn holds_back(&mut self, from: PeerId, message: &Message<S>, dots: DotRun, now: Now) -> bool {
-        let (first, is_repair) =
-            (dots.first(), matches!(message, Message::Hello(_) | Message::Summary(_) | Message::Same(_)));
-        let named = self.last_named(from, message, dots);
-        let (Some(peer), Reissue::Possible(possible)) = (self.peers.get_mut(&from), &mut self.reissue) else {
-            return false;
-        };
-        if peer.proof_due.is_some() && matches!(message, Message::NotInLog(missing) if missing.contains(first)) {
-            peer.proof_due = Some(now.steady);
-            if self.peers.values().any(|other| other.proof_due > Some(now.steady)) {
-                return false;
-            }
-            possible.all_wait_until = Some(now.steady);
-            return self.go_by_signs(dots, now) || self.stop_waiting(now);
-        }
-        if named < first.counter() || peer.only_reads {
-            // A repair with this peer would show it the edits, and then they could not move any more.
-            let waits = possible.all_wait_until.is_some_and(|until| now.steady < until);
-            return is_repair && (waits || self.go_by_signs(dots, now));
-        }
-        possible.named = Some(first);
-        if named > dots.last().counter() || matches!(message, Message::Heard(_)) {
-            possible.other_run = Dot::new(first.replica(), named);
-        }
-        if faulty!(self.config, ReissuedWithoutProof) {
-            return self.reissue(dots, now);
-        }
+    /// Takes back the edits from this first dot of an opening on, and makes them under the fresh id, in one batch. Returns
+    /// false if they can't be renamed.
+    ///
+    /// They get no record. A repair or a parcel brings them to the peers, together with everything that they were made on.
+    pub(super) fn reissue(&mut self, first: Dot, now: Now) -> bool {
         self.close_record(now);
-        let first = DotSet::from_iter([first]);
-        match record_with(message, &first).filter(|_| self.log.holds(&first)) {
-            Some(theirs) if self.log.contradicts(theirs) => self.reissue(dots, now),
-            Some(_) => {
-                self.reissue.take_named();
-                self.show();
-                self.stop_waiting(now)
-            }
-            None => self.ask_for_proof(from, first, is_repair, now) || self.go_by_signs(dots, now),
-        }
-    }
-
-    /// No record can be compared. Returns whether the edits were issued again all the same.
-    fn go_by_signs(&mut self, dots: DotRun, now: Now) -> bool {
-        matches!(&self.reissue, Reissue::Possible(possible) if possible.other_run.is_some()) && self.reissue(dots, now)
-    }
-
-    /// Opens the repairs that were declined. Returns false, as nothing is held back any more.
-    fn stop_waiting(&mut self, now: Now) -> bool {
-        self.partners(|_, _| true).into_iter().for_each(|peer| self.repair_with(peer, now));
-        false
-    }
-
-    /// Ends the repair that a message belongs to, so that neither side waits for it.
-    fn decline(&mut self, from: PeerId, message: &Message<S>, now: Now) {
-        let tries_left = self.peers.get(&from).map_or(0, |peer| peer.tries_left);
-        match message {
-            Message::Hello(hello) => {
-                self.send(from, Message::Cancel { repair: hello.repair, reason: CancelReason::Busy });
-                self.drop_repair(from, now);
-            }
-            Message::Summary(_) | Message::Same(_) => self.give_up_repair(from, now),
-            _ => {}
-        }
-        // The link is not to blame, so the edits go on waiting.
-        self.peers.get_mut(&from).into_iter().for_each(|peer| peer.tries_left = tries_left);
-    }
-
-    /// The greatest counter of the id of `dots` that the sender of a message shows to know.
-    fn last_named(&self, from: PeerId, message: &Message<S>, dots: DotRun) -> u64 {
-        let (me, mine) = (dots.first().replica(), dots.last().counter());
-        let in_record = |record: &Arc<Record<S>>| {
-            let own = if record.own.replica == me { record.own.last } else { 0 };
-            let removed = if let Payload::Edit(delta) = &record.payload { delta.retired().last(me) } else { 0 };
-            own.max(removed).max(record.after.last(me))
-        };
-        let in_summary = |summary: &crate::SummaryOf| summary.received.last(me).max(summary.ahead.last(me));
-        match message {
-            Message::Push(records) => records.iter().map(in_record).max().unwrap_or(0),
-            Message::Have(theirs) => theirs.last(me),
-            Message::Known(rows) => {
-                rows.iter().filter(|(id, _)| *id != me).map(|(_, has)| has.last(me)).max().unwrap_or(0)
-            }
-            Message::Ask(ask) => ask.need.last(me),
-            Message::Answer(answer) => answer.frontier.last(me),
-            Message::Heard(heard) if heard.replica == me && self.openings.is_behind(*heard) => heard.last,
-            Message::Hello(hello) if hello.received_hash == self.sketch.key().set(&self.received) => mine,
-            Message::Hello(hello) => hello.summary.as_deref().map_or(0, in_summary),
-            Message::Summary(summary) => in_summary(summary),
-            Message::Same(repair) => self.repairs.told_in(from, *repair).map_or(0, |told| told.last(me)),
-            _ => 0,
-        }
-    }
-
-    /// Asks a peer for its record of a dot, once or `again`. Returns false if it is no use to wait for that.
-    fn ask_for_proof(&mut self, link: PeerId, first: DotSet, again: bool, now: Now) -> bool {
-        let peer = self.peers.get_mut(&link).filter(|peer| peer.kind != LinkKind::Hint && self.log.holds(&first));
-        let (Some(peer), Reissue::Possible(possible)) = (peer, &mut self.reissue) else { return false };
-        let (is_new, due) = (peer.proof_due.is_none(), now.steady + PROOF_WITHIN);
-        let waits = now.steady < *peer.proof_due.get_or_insert(due);
-        possible.all_wait_until.get_or_insert(due);
-        if is_new || waits && again {
-            self.send(link, Message::Want(first));
-        }
-        waits
-    }
-
-    /// Takes the edits back and makes them under the fresh id, in one batch. Returns false if they can't be renamed.
-    fn reissue(&mut self, from: DotRun, now: Now) -> bool {
-        self.close_record(now);
-        let Reissue::Possible(possible) = &self.reissue else { return false };
-        let Some(mut again) = possible.checkpoint.reissue(&self.state, possible.fresh) else {
+        let Reissue::Possible(checkpoints, fresh) = &mut self.reissue else { return false };
+        let fresh = *fresh;
+        let prepared = checkpoints.take(first).and_then(|checkpoint| {
+            Some((checkpoint.dots(&self.state)?, checkpoint.reissue(&self.state, fresh)?, checkpoint))
+        });
+        let Some((from, again, checkpoint)) = prepared else {
             self.keep_dots();
             return false;
         };
-        let Reissue::Possible(possible) = core::mem::replace(&mut self.reissue, Reissue::Never) else { return false };
-        let Possible { checkpoint, fresh, .. } = *possible;
-        if faulty!(self.config, ReissuedWithoutRemovals) {
-            let entries = again.restrict(again.own());
-            again = Delta::retiring(again.own().difference(entries.own()), DotSet::new());
-            crdt_core::Merge::merge(&mut again, entries);
-        }
         let to = Dot::new(fresh, 1).and_then(|first| DotRun::new(first, from.len())).expect("as many dots as before");
         let (old, mut news) = (DotSet::from_iter([from]), News::default());
+        // Edits under later ids keep their dots, but they may have named the old ones.
+        let mut replaced = again.own().difference(&DotSet::from_iter([to]));
+        replaced.union_with(&old);
 
-        self.merge_own(&Delta::retiring(DotSet::new(), old.clone()), &mut news);
+        self.merge_own(&Delta::retiring(DotSet::new(), replaced.clone()), &mut news);
         let totals = checkpoint.roll_back(&mut self.state);
+        self.withdraw_records(&replaced);
         self.withdraw(&old);
         self.merge_own(&totals, &mut news);
-        self.write_as(Writer::resume(fresh, to.len()));
-        self.reissue = Reissue::Done { from, to };
-        (self.disk.lease, self.pending.meta) = ((0, self.disk.last), true);
         self.merge_own(&again, &mut news);
-        let own = Own { replica: fresh, first: 1, last: to.len() };
-        self.note_received(own);
-        self.extend_lease(own.last);
-        self.write_record(own, Payload::Edit(again), now);
+        self.suspicion = Default::default();
+        self.doubt_former(first.replica(), u64::MAX, now);
+        self.write_as(Writer::resume(fresh, to.len()));
+        self.disk.lease = (0, self.disk.last);
+        self.extend_lease(to.len());
+        self.reissue = Reissue::Done { from, to };
+        self.note_received(Own { replica: fresh, first: 1, last: to.len() });
+        self.mended.insert_dots(to);
+        self.peers.values_mut().for_each(|peer| peer.behind = true);
+        self.frontier = DotSet::from_iter([to.last()]);
+        self.pending.batch.frontier = Some(self.frontier.clone());
+        (self.pending.meta, self.pending.checkpoints) = (true, true);
         self.commit(now);
 
         self.events.push_back(Event::Reissued { from, to });
         self.tell(news);
         self.doubt_lent();
         self.follow_reissued_in_calls();
+        self.pass_own_proposals(now);
         self.introduce_again();
         true
     }
@@ -281,24 +184,26 @@ impl<S: DotStore> Replica<S> {
         news.changes.extend(changes);
     }
 
-    /// Forgets these dots everywhere but in the state. Their records must be closed.
+    /// Drops the records of these dots. They must be closed.
+    fn withdraw_records(&mut self, dots: &DotSet) {
+        self.pending.batch.log_put.retain(|record| !record.own.touches(dots));
+        self.pending.batch.log_drop.extend(self.log.withdraw(dots));
+        self.outbox.retain(|(record, _)| !record.own.touches(dots));
+        self.fetches.wanted.retain(|_, wanted| wanted.dots.is_disjoint(dots));
+    }
+
+    /// Forgets these dots everywhere but in the state.
     fn withdraw(&mut self, dots: &DotSet) {
         self.move_frontier();
         let batch = &mut self.pending.batch;
         batch.withdrawn.union_with(dots);
-        batch.log_put.retain(|record| !record.own.touches(dots));
-        batch.log_drop.extend(self.log.withdraw(dots));
-        self.outbox.retain(|(record, _)| !record.own.touches(dots));
         let sets =
             [&mut self.received, &mut self.mended, &mut self.disk.received, &mut batch.seen, &mut batch.received];
         let on_the_way = self.disk.on_the_way.iter_mut().map(|(_, received)| received);
         let announced = self.peers.values_mut().map(|peer| &mut peer.announce);
         sets.into_iter().chain(on_the_way).chain(announced).for_each(|set| set.subtract(dots));
-        self.fetches.wanted.retain(|_, wanted| wanted.dots.is_disjoint(dots));
         self.roster.withdraw(dots);
         self.unshown.withdraw(dots);
-        // The frontier from before the edits is not known any more. The last dots of all writers cover it.
-        self.frontier = self.received.runs().filter_map(|(id, ..)| Dot::new(id, self.received.last(id))).collect();
     }
 
     /// No peer was asked for the old dots (`ask.rs`), so no late answer can pass for one about the new ones.
@@ -312,17 +217,11 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// All repairs so far have counted the old dots as received.
-    fn repair_anew(&mut self, now: Now) {
+    pub(super) fn repair_anew(&mut self, now: Now) {
         for peer in self.partners(|_, _| true) {
             self.give_up_repair(peer, now);
             self.repairs.forget_agreed(peer);
             self.repair_with(peer, now);
         }
     }
-}
-
-/// The record in a message that has one of these dots.
-fn record_with<'m, S: DotStore>(message: &'m Message<S>, dots: &DotSet) -> Option<&'m Record<S>> {
-    let Message::Push(records) = message else { return None };
-    records.iter().map(|record| &**record).find(|record| record.own.touches(dots))
 }

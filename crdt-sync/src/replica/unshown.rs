@@ -9,9 +9,6 @@
 //! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
 //! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
 //! hold the record. `openings.rs` does without logs.
-//!
-//! Only edits since the last opening are issued again. Earlier ones may have been in the copy that was put back, and the lost
-//! run may have sent them.
 
 use std::sync::Arc;
 
@@ -20,7 +17,7 @@ use crdt_core::{Dot, DotSet, DotStore, Writer};
 use super::Replica;
 use crate::peer::Peer;
 use crate::repair::{LogIndex as _, RepairAction};
-use crate::{Event, LinkKind, Message, Meta, Own, Payload, PeerId, Record};
+use crate::{Event, Message, Meta, Own, Payload, PeerId, Record};
 
 /// Which own edits have not left this replica, and which records it compares with those of its peers.
 #[derive(Default)]
@@ -31,6 +28,8 @@ pub(super) struct Unshown {
     firsts: DotSet,
     /// Dots that a store which was put back would have made twice.
     probes: DotSet,
+    /// Whether the store holds checkpoints, so that a batch has to delete them.
+    pub(super) has_stored_checkpoints: bool,
 }
 
 impl Unshown {
@@ -41,12 +40,20 @@ impl Unshown {
         let next = Dot::new(writer.id(), writer.last() + 1).filter(|_| is_resumed);
         let probes = firsts.iter().chain(next).collect();
         firsts.extend(next.filter(|_| firsts.last(writer.id()) == 0));
-        Self { is_on: true, firsts, probes }
+        Self { is_on: true, firsts, probes, has_stored_checkpoints: false }
     }
 
     /// The replica goes on with a writer that it had before.
     pub(super) fn resume(&mut self, writer: &Writer) {
         self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
+    }
+
+    /// A peer has all edits before these, which are the first ones of their openings.
+    pub(super) fn begin_at(&mut self, openings: Vec<Dot>) {
+        self.firsts = DotSet::new();
+        for first in openings {
+            self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
+        }
     }
 
     /// These dots name no own edits any more.
@@ -85,8 +92,10 @@ impl<S: DotStore> Replica<S> {
         if self.unshown.is_on && self.has_disk() && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
-        if !self.unshown.covers(own) {
-            self.keep_dots();
+        if self.unshown.covers(own) {
+            self.store_checkpoint_of(own)
+        } else {
+            self.keep_dots()
         }
         self.pending.meta |= (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica));
     }
@@ -99,14 +108,14 @@ impl<S: DotStore> Replica<S> {
             self.disk.lease.1 = self.next_ticket();
         }
         self.unshown.firsts = DotSet::new();
-        if self.reissuable().is_some() {
+        if !self.reissuable().is_empty() {
             self.keep_dots();
         }
     }
 
     /// Reports a clash that was held back for a proof which never came.
     pub(super) fn report_named(&mut self) {
-        if let Some(dot) = self.reissue.take_named() {
+        if let Some(dot) = self.suspicion.named.take() {
             self.check_unshown(&DotSet::from_iter([dot]));
         }
     }
@@ -116,7 +125,7 @@ impl<S: DotStore> Replica<S> {
         if !records.iter().any(|record| self.unshown.covers(record.own)) {
             return records;
         }
-        if self.peers.get(&to).is_some_and(|peer| peer.tries_left > 0 && peer.kind != LinkKind::Hint) {
+        if self.peers.get(&to).is_some_and(|peer| peer.tries_left > 0) {
             records.retain(|record| !self.unshown.covers(record.own));
         } else {
             self.show();
@@ -138,9 +147,7 @@ impl<S: DotStore> Replica<S> {
             if mine >= first.counter() {
                 let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
                 let entries = self.state.restrict(&dots).encode();
-                if id == self.writer.id() {
-                    self.reissue.take_named();
-                }
+                self.suspicion.named.take_if(|named| named.replica() == id);
                 self.events.push_back(Event::Contested { dots, entries });
                 self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
             }
@@ -172,6 +179,9 @@ impl<S: DotStore> Replica<S> {
             RepairAction::Ended { peer, tier: None } => {
                 if let Some(peer) = self.peers.get_mut(peer) {
                     peer.tries_left = peer.tries_left.saturating_sub(1);
+                    if peer.tries_left == 0 && !peer.only_reads {
+                        self.order.proposals.release();
+                    }
                 }
             }
             RepairAction::Send(_, Message::Entries { .. } | Message::Finish(_))

@@ -60,7 +60,9 @@ struct Knowledge<S: Enrolled> {
     grew: bool,
     /// Whether it can still issue its edits again, and which it has made.
     may_reissue: bool,
-    provisional: Option<reissue::Provisional<S>>,
+    provisional: reissue::Provisional<S>,
+    /// Whether it has made one since it was opened.
+    has_edited: bool,
     /// The first dot of the edits that it has issued again, until they are on its disk.
     reissued: Option<Dot>,
 }
@@ -78,7 +80,8 @@ impl<S: Enrolled> Knowledge<S> {
             active: Vec::new(),
             grew: true,
             may_reissue: false,
-            provisional: None,
+            provisional: reissue::Provisional::new(),
+            has_edited: false,
             reissued: None,
         }
     }
@@ -140,6 +143,11 @@ pub(super) fn identity(number: usize) -> ReplicaId {
     ReplicaId::from_u128(((number as u128 + 1) << 96) | u128::from(chance.draw()))
 }
 
+/// The number of an identity, or of the one that a replica has made this one of.
+fn number_of(id: ReplicaId) -> usize {
+    (u128::from_be_bytes(id.to_bytes()) >> 96) as usize - 1
+}
+
 impl<S: Enrolled> Oracle<S> {
     pub(super) fn new(nodes: usize, mode: Mode, strict: bool, blind: Vec<Check>) -> Self {
         Self {
@@ -192,7 +200,9 @@ impl<S: Enrolled> Oracle<S> {
         let id = replica.id();
         self.truth.entry(id).or_default().union_with(durable);
         let (stable, may_reissue) = (replica.stable().clone(), replica.may_reissue());
-        self.nodes[node] = Knowledge { stable, ids: vec![id], may_reissue, ..Knowledge::new(durable.clone()) };
+        let provisional = std::mem::replace(&mut self.nodes[node].provisional, reissue::Provisional::new());
+        self.nodes[node] =
+            Knowledge { stable, ids: vec![id], may_reissue, provisional, ..Knowledge::new(durable.clone()) };
     }
 
     /// It goes on under another identity, with the same memory.
@@ -269,7 +279,8 @@ impl<S: Enrolled> Oracle<S> {
     /// Notes a record that a batch brings to the log of the one who wrote it.
     pub(super) fn logged(&mut self, own: Own) {
         let dots = own.to_dot_set();
-        if !self.is_clashing(&dots) {
+        // An input may close a record and then issue its edits again.
+        if !self.is_clashing(&dots) && self.withdrawn.is_disjoint(&dots) {
             self.records.extend(dots.iter().map(|dot| (dot, own)));
         }
     }
@@ -318,8 +329,9 @@ impl<S: Enrolled> Oracle<S> {
     /// A replica stopped; this is on its disk. What it had made beyond that is gone, and nobody may have heard of it.
     /// Says how many edits were lost.
     pub(super) fn stopped(&mut self, node: usize, durable: &DotSet, unshown: bool) -> u64 {
-        // The next opening finds the edits under their old dots. Only a clash can be bound late, and that is no violation.
-        let _ = self.keep_dots(node);
+        // These dots go on naming the edits of others, also if the crash has lost the edits that took them here.
+        let clashing = self.nodes[node].provisional.clashing.clone();
+        self.nodes[node].provisional.keep_only(durable);
         self.tainted |= self.nodes[node].reissued.take().is_some();
         let unseen = self.strict || unshown;
         let waiting = std::mem::take(&mut self.nodes[node].waiting);
@@ -332,7 +344,7 @@ impl<S: Enrolled> Oracle<S> {
             lost += 1;
             if unseen {
                 // The counters may be used again: nobody saw them.
-                for dot in edit.dots.iter() {
+                for dot in edit.dots.difference(&clashing).iter() {
                     self.names.remove(&dot);
                     self.records.remove(&dot);
                 }
@@ -340,7 +352,8 @@ impl<S: Enrolled> Oracle<S> {
         }
         if unseen {
             let nodes = &self.nodes[node];
-            for dot in nodes.received.difference(durable).iter().filter(|dot| nodes.ids.contains(&dot.replica())) {
+            let lost = nodes.received.difference(durable).difference(&clashing);
+            for dot in lost.iter().filter(|dot| nodes.ids.contains(&dot.replica())) {
                 if self.names.get(&dot) == Some(&Named::Roster) && !self.safe.contains(dot) {
                     self.names.remove(&dot);
                     self.records.remove(&dot);
@@ -422,7 +435,8 @@ impl<S: Enrolled> Oracle<S> {
         let mut events = BTreeSet::new();
         let mut roster = DotSet::new();
         for dot in new.iter() {
-            let Some(name) = self.names.get(&dot).copied() else {
+            let own_name = self.nodes[node].provisional.own_name(dot);
+            let Some(name) = own_name.or_else(|| self.names.get(&dot).copied()) else {
                 let nameless = || format!("replica {node} has received {dot}, which names no edit");
                 self.blind.holds(Check::Shown, false, nameless)?;
                 continue;
@@ -430,7 +444,7 @@ impl<S: Enrolled> Oracle<S> {
             self.blind.holds(Check::Shown, !self.strict || self.safe.contains(dot), || {
                 format!("replica {node} has received {dot}, which is not durable where it was made")
             })?;
-            if let Some(record) = self.records.get(&dot) {
+            if let Some(record) = self.records.get(&dot).filter(|_| own_name.is_none()) {
                 self.blind.holds(Check::Whole, record.is_within(received), || {
                     format!("replica {node} has received {dot}, but not all of its record {record:?}")
                 })?;

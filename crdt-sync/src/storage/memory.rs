@@ -21,6 +21,8 @@ pub struct MemoryStorage {
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,
+    #[cfg(not(crdt_small))]
+    checkpoints: Vec<u8>,
     meta: Option<Meta>,
     engine_cursor: Option<Vec<u8>>,
 }
@@ -69,6 +71,10 @@ impl MemoryStorage {
         if batch.slot.is_some() {
             self.slot.clone_from(&batch.slot);
         }
+        #[cfg(not(crdt_small))]
+        if let Some(checkpoints) = &batch.checkpoints {
+            self.checkpoints.clone_from(checkpoints);
+        }
         if batch.meta.is_some() {
             self.meta.clone_from(&batch.meta);
         }
@@ -91,6 +97,8 @@ impl Storage for MemoryStorage {
             retired: self.retired.clone().into_iter().collect(),
             marker: self.meta.as_ref().map(|meta| meta.marker),
             slot: self.slot.clone(),
+            #[cfg(not(crdt_small))]
+            checkpoints: self.checkpoints.clone(),
             meta: self.meta.clone(),
             is_newest: true,
             commits_missing: 0,

@@ -351,3 +351,43 @@ async fn the_log_is_complete_at_every_step_of_a_snapshot() {
     assert_eq!(deaths_that_break_the_log(Faults::default()).await, 0);
     assert!(deaths_that_break_the_log(Fault::ParcelNotLast.into()).await > 0);
 }
+
+/// The node appended its new edit before it had read the log. So the lost edit and the new one shared a dot.
+#[tokio::test]
+async fn a_store_that_was_put_back_reads_the_log_before_it_appends() {
+    for as_parcel in [false, true] {
+        let (model, film) = (Model::default(), Filmed(Arc::default()));
+        let writer = Node::<Names>::open(film.clone(), config()).unwrap();
+        writer.edit(|names| names.insert("before")).await.unwrap();
+        let image = film.newest();
+        let riding = if as_parcel { None } else { Some(visit(&writer, model.clone(), quick()).await) };
+        writer.edit(|names| names.insert("lost")).await.unwrap();
+        assert!(riding.unwrap_or_else(|| ride(&writer, model.clone(), quick()).unwrap()).caught_up(LONG).await);
+        writer.close().await.unwrap();
+
+        model.restart(|server| server.hangs = true);
+        let (restored, reader) = (Node::<Names>::open(image, config()).unwrap(), node());
+        let _rides = [&restored, &reader].map(|node| ride(node, model.clone(), quick()).unwrap());
+        restored.edit(|names| names.insert("new")).await.unwrap();
+        model.server.send_modify(|server| server.hangs = false);
+        until(|| reader.read(Names::len) == 3 && digest(&restored) == digest(&reader)).await;
+    }
+}
+
+/// The first peer lacked the lost edit, so the dot was used twice. The node skipped the parcel, as it had all of its dots.
+#[tokio::test]
+async fn a_parcel_without_new_dots_still_reveals_a_lost_opening() {
+    let (model, film) = (Model::default(), Filmed(Arc::default()));
+    let writer = Node::<Names>::open(film.clone(), config()).unwrap();
+    writer.edit(|names| names.insert("before")).await.unwrap();
+    let image = film.newest();
+    writer.edit(|names| names.insert("lost")).await.unwrap();
+    drop(visit(&writer, model.clone(), quick()).await);
+
+    let restored = Node::<Names>::open(image, config()).unwrap();
+    restored.edit(|names| names.insert("new")).await.unwrap();
+    drop(visit(&restored, Model::default(), quick()).await);
+    assert_eq!(restored.id(), writer.id());
+    let _riding = ride(&restored, model, quick()).unwrap();
+    until(|| restored.id() != writer.id()).await;
+}

@@ -53,7 +53,30 @@ fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
         let Tally { saved, tainted, .. } = tally(&known_to_all(seed));
         assert_eq!((saved, tainted), (1, 0), "seed {seed}");
     }
-    assert_eq!(with(Fault::ReissuedWithoutRemovals, known_to_all(0)), Some(Check::Effect));
+}
+
+/// The replica is restarted between its offline edits, up to twice. In half of the runs the last restart is one of its machine.
+#[test]
+fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
+    let reopened = |seed: u64| {
+        let mut schedule = known_to_all(seed);
+        schedule.profile.machines_stop = seed % 3 == 2;
+        let stop = if seed % 5 < 2 { Step::Close(0) } else { Step::Crash(0, 0) };
+        for round in 0..=seed % 3 {
+            let again = [vec![Step::Wait(50), stop.clone(), Step::Restart(0)], edits(9 * seed + round, 0, seed % 4)];
+            let heal = schedule.steps.len() - 1;
+            schedule.steps.splice(heal..heal, again.concat());
+        }
+        schedule
+    };
+    let plan = Plan::from_environment(300);
+    for seed in plan.seed..plan.seed + plan.runs {
+        let Tally { reissues, tainted, .. } = tally(&reopened(seed));
+        assert_eq!(tainted, 0, "seed {seed}: {reissues}");
+    }
+    let mut forgetful = reopened(0);
+    forgetful.profile.config.faults = Fault::CheckpointsForgotten.into();
+    assert_eq!(tally(&forgetful).tainted, 1);
 }
 
 /// The same in the middle of any other trouble. An edit that a peer without the lost ones has taken can't move any more.
@@ -68,7 +91,11 @@ fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
         let (len, replicas) = (schedule.steps.len(), schedule.profile.replicas);
         let at = seed as usize % (len + 1);
         let lost = [edits(2 * seed, 0, 1 + seed % 3), vec![Step::Wait(seed % 400)]].concat();
-        let back = [lost, put_back(replicas, edits(2 * seed + 1, 0, 1 + seed % 4)), vec![Step::Heal]].concat();
+        let mut offline = edits(2 * seed + 1, 0, 1 + seed % 4);
+        if seed % 5 == 4 && seed > 0 {
+            offline.splice(1..1, [Step::Wait(50), Step::Crash(0, 0), Step::Restart(0)]);
+        }
+        let back = [lost, put_back(replicas, offline), vec![Step::Heal]].concat();
         schedule.steps.splice(at..at, back);
         schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
         let met = tally(&schedule);

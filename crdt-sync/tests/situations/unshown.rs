@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
-use crdt_sync::{Ack, Config, Event, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record};
+use crdt_sync::{
+    Ack, Config, Event, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record, Storage as _, Voters,
+};
 
 use crate::asking::{answers, id, put};
 use crate::net::{Net, Shop};
@@ -64,12 +66,16 @@ fn was_reissued(net: &Net) -> bool {
     net.events[0].iter().any(|event| matches!(event, Event::Reissued { .. }))
 }
 
-/// Replicas 0 and `peer` agree, and have these tags besides "before".
-fn assert_saved(net: &Net, peer: usize, tags: &[&str]) {
+/// Whether replicas 0 and `peer` agree, and have these tags besides "before".
+fn has_all(net: &Net, peer: usize, tags: &[&str]) -> bool {
     let [mine, theirs] = [0, peer].map(|at| net.replicas[at].0.state());
-    assert_eq!(mine.encode(), theirs.encode());
-    assert_eq!(mine.tags().len(), 1 + tags.len());
-    assert!(tags.iter().all(|tag| mine.tags().contains(*tag)));
+    let has_tags = mine.tags().len() == 1 + tags.len() && tags.iter().all(|tag| mine.tags().contains(*tag));
+    has_tags && mine.encode() == theirs.encode()
+}
+
+#[track_caller]
+fn assert_saved(net: &Net, peer: usize, tags: &[&str]) {
+    assert!(has_all(net, peer, tags));
     assert!(was_reissued(net) && handed_back(net).is_empty() && net.replicas[0].0.id() == FRESH);
 }
 
@@ -210,18 +216,142 @@ fn text_and_rights_of_both_runs_survive() {
     assert_eq!((shop.letter().to_string(), shop.seats().get("hall").unwrap().value()), ("Dear old Ada".into(), 5));
 }
 
+/// Only the edits since the last opening were issued again, so "a" was lost.
 #[test]
-fn a_store_remembers_which_edits_it_has_not_shown() {
-    for is_reboot in [false, true] {
-        let mut net = put_back(true);
+fn edits_of_earlier_openings_are_issued_again() {
+    for (has_log, is_reboot) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut net = put_back(has_log);
         put_offline(&mut net, &["a"]);
-        if is_reboot {
-            net.reboot(0, net.replicas[0].1.clone(), 71);
+        for (fresh, tags) in [(71, &["b", "c"][..]), (72, &[]), (73, &["d"])] {
+            if is_reboot {
+                net.reboot(0, net.replicas[0].1.clone(), fresh)
+            } else {
+                net.restart(0, fresh)
+            }
+            put_offline(&mut net, tags);
         }
-        net.restart(0, 72);
         net.link(0, 1);
-        assert_eq!(handed_back(&net), ["a"]);
+        net.pass(5_000);
+        assert!(has_all(&net, 1, &["a", "b", "c", "d"]) && handed_back(&net).is_empty(), "{has_log} {is_reboot}");
+        assert!(net.replicas[0].1.load().unwrap().checkpoints.is_empty());
+        net.restart(0, 74);
+        assert!(has_all(&net, 1, &["a", "b", "c", "d"]));
     }
+}
+
+/// The copy was made offline. The lost run has sent its edit, which must not count twice.
+#[test]
+fn only_the_edits_since_the_roll_back_are_issued_again() {
+    for (plan, is_reopened) in [(Plan::Log, false), (Plan::Log, true), (Plan::Whole, false)] {
+        let mut net = Net::with(2, |_, config| Config { plan: Some(plan), ..config });
+        let earn = |net: &mut Net, amount| {
+            net.edit(0, |shop| shop.seats().at("hall").mint(amount).unwrap());
+            net.pass(100);
+        };
+        earn(&mut net, 1);
+        net.restart(0, 60);
+        earn(&mut net, 10);
+        let image = net.replicas[0].1.clone();
+        if is_reopened {
+            net.restart(0, 61);
+        }
+        earn(&mut net, 100);
+        net.link(0, 1);
+        net.pass(1_000);
+        net.cut(0, 1);
+        net.replicas[0].1 = image;
+        for (fresh, amount) in [(70, 1_000), (71, 10_000)] {
+            net.restart(0, fresh);
+            earn(&mut net, amount);
+        }
+        net.link(0, 1);
+        net.pass(5_000);
+        net.assert_equal();
+        assert_eq!(net.replicas[1].0.state().seats().get("hall").unwrap().value(), 11_111, "{plan:?} {is_reopened}");
+    }
+}
+
+/// No log can tell. The peer had more dots, or had heard of an unknown opening, and the edit of the copy counted twice.
+#[test]
+fn a_weak_sign_moves_no_edit_of_an_earlier_opening() {
+    for (lost, new) in [(100, 0), (0, 1_000)] {
+        let mut net = Net::with(2, |_, config| Config { plan: Some(Plan::Whole), ..config });
+        let reopen_and_earn = |net: &mut Net, fresh, amount| {
+            net.restart(0, fresh);
+            net.edit(0, |shop| shop.items().entry("milk").add(amount));
+            net.pass(100);
+        };
+        reopen_and_earn(&mut net, 60, 10);
+        let image = net.replicas[0].1.clone();
+        reopen_and_earn(&mut net, 61, lost);
+        net.link(0, 1);
+        net.pass(1_000);
+        net.cut(0, 1);
+        net.replicas[0].1 = image;
+        reopen_and_earn(&mut net, 70, new);
+        net.link(0, 1);
+        net.pass(15_000);
+        assert_eq!(net.replicas[0].0.state().items().get("milk").unwrap().value(), (10 + lost + new).into());
+    }
+}
+
+/// After the reboot, a temporary id has typed into the text of the clashing edits.
+#[test]
+fn text_of_a_later_id_moves_with_the_text_that_it_stands_in() {
+    let mut net = put_back(true);
+    net.edit(0, |shop| shop.letter().push("Dear Ada"));
+    net.pass(100);
+    net.reboot(0, net.replicas[0].1.clone(), 71);
+    net.edit(0, |shop| _ = shop.letter().insert(5, "old "));
+    net.link(0, 1);
+    net.pass(5_000);
+    net.edit(0, |shop| _ = shop.letter().insert(9, "friend "));
+    net.pass(1_000);
+    assert!(has_all(&net, 1, &[]));
+    assert_eq!(net.replicas[1].0.state().letter().to_string(), "Dear old friend Ada");
+}
+
+/// The peer has no log, and remembers only an opening that began after the copy was made.
+#[test]
+fn edits_that_may_have_been_in_the_copy_are_handed_back() {
+    let mut net = Net::with(2, |_, config| Config { plan: Some(Plan::Whole), ..config });
+    let image = net.replicas[0].1.clone();
+    net.restart(0, 60);
+    put_offline(&mut net, &["lost", "lost too"]);
+    net.link(0, 1);
+    net.pass(1_000);
+    net.cut(0, 1);
+    net.replicas[0].1 = image;
+    for (fresh, tag) in [(70, "a"), (71, "b")] {
+        net.restart(0, fresh);
+        put_offline(&mut net, &[tag]);
+    }
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(handed_back(&net), ["a"]);
+    assert!(["b", "lost too"].iter().all(|tag| net.replicas[1].0.state().tags().contains(*tag)));
+}
+
+/// The proposal left at once, so the edit that it builds on could not move any more.
+#[test]
+fn a_commit_waits_until_a_peer_has_said_what_it_has() {
+    let mut net = put_back(true);
+    net.pass(100);
+    let voters = Voters::new([id(1)]).ok();
+    (0..2).for_each(|at| net.set_voters(at, voters.clone()));
+    put_offline(&mut net, &["a"]);
+    let propose = |net: &mut Net| {
+        let now = net.now();
+        let by = now.steady + Duration::from_secs(9);
+        net.replicas[0].0.propose(now, by, |shop| Ok::<_, ()>(shop.tags().insert("b"))).unwrap().unwrap();
+    };
+    propose(&mut net);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert!(matches!(answers(&mut net, 0)[..], [(_, Outcome::Passed)]));
+    propose(&mut net);
+    net.pass(1_000);
+    assert!(has_all(&net, 1, &["a", "b"]));
 }
 
 /// Only the edits of the former id were watched, so the clash under the fresh one was not reported.
@@ -274,21 +404,35 @@ fn a_removal_that_overtakes_the_summary_waits_for_the_proof() {
     assert_eq!(handed_back(&net), ["a"]);
 }
 
+/// The edits were only handed back, and the import removed "a".
 #[test]
-fn a_parcel_or_a_request_reveals_it_too() {
-    for is_request in [false, true] {
-        let mut net = put_back(true);
-        put_offline(&mut net, &["a"]);
+fn a_parcel_or_a_request_saves_the_edits_too() {
+    let (ask, tell) = (true, false);
+    // Replica 2 remembers no opening, so only its record tells.
+    for (peer, has_log, first) in
+        [(1, false, None), (1, false, Some(ask)), (1, false, Some(tell)), (2, true, Some(ask))]
+    {
+        let mut net = put_back_beside(&[2], has_log);
+        net.pass(1_000);
+        put_offline(&mut net, &["a", "b"]);
         let now = net.now();
-        if is_request {
-            let (request, _) = net.replicas[1].0.export_request(now).unwrap();
-            net.replicas[0].0.export(&request, now).unwrap();
-        } else {
-            let (parcel, _) = net.replicas[1].0.export_all(now).unwrap();
-            net.replicas[0].0.import(&parcel, now).unwrap();
+        let carry = |net: &mut Net, from: usize, to: usize| {
+            let (request, _) = net.replicas[to].0.export_request(now).unwrap();
+            let (parcel, _) = net.replicas[from].0.export(&request, now).unwrap();
+            net.replicas[to].0.import(&parcel, now).unwrap();
+            net.drain();
+        };
+        match first {
+            Some(true) => carry(&mut net, peer, 0),
+            Some(false) => carry(&mut net, 0, peer),
+            None => {
+                let (parcel, _) = net.replicas[peer].0.export_all(now).unwrap();
+                net.replicas[0].0.import(&parcel, now).unwrap();
+            }
         }
-        net.drain();
-        assert_eq!(handed_back(&net), ["a"]);
+        carry(&mut net, 0, peer);
+        carry(&mut net, peer, 0);
+        assert!(has_all(&net, peer, &["a", "b"]) && handed_back(&net).is_empty(), "{peer} {first:?}");
     }
 }
 

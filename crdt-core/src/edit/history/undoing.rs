@@ -14,6 +14,9 @@ pub struct Undoing {
     pub(crate) items_gone: u32,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
+    /// The dot of an entry that is issued again, and the new names. Pages never do that, and their build leaves the code out.
+    #[cfg(not(crdt_small))]
+    pub(crate) reissue: Option<(Dot, Renaming)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -39,21 +42,37 @@ pub(crate) enum Task {
     /// Add to the rivals which other characters a reader may see at the places of these, before or after a merge that takes
     /// out at most `going` dots. Only a text is asked this.
     Share { dots: DotRun, going: usize },
-    /// Turn the entry of this dot into that of its new name. `now` holds the running totals from before the renamed edits.
-    Reissue { dot: Dot, renaming: Renaming },
+    /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits.
+    Reissue,
 }
 
 impl Undoing {
     pub(crate) fn new(task: Task) -> Self {
-        Self { task, rivals: None, items_there: 0, items_gone: 0, moves: Moves::Whole }
+        Self {
+            task,
+            rivals: None,
+            items_there: 0,
+            items_gone: 0,
+            moves: Moves::Whole,
+            #[cfg(not(crdt_small))]
+            reissue: None,
+        }
     }
 
-    /// The dot of an entry that is issued again, and the new names. Pages never do that, and their build leaves the code out.
-    pub(crate) fn reissue(&self) -> Option<(Dot, Renaming)> {
-        match self.task {
-            Task::Reissue { dot, renaming } if cfg!(not(crdt_small)) => Some((dot, renaming)),
-            _ => None,
+    #[cfg_attr(crdt_small, expect(unused_variables, reason = "pages issue nothing again"))]
+    pub(crate) fn reissuing(dot: Dot, renaming: Renaming) -> Self {
+        Self {
+            #[cfg(not(crdt_small))]
+            reissue: Some((dot, renaming)),
+            ..Self::new(Task::Reissue)
         }
+    }
+
+    pub(crate) fn reissue(&self) -> Option<(Dot, &Renaming)> {
+        #[cfg(not(crdt_small))]
+        return self.reissue.as_ref().map(|(dot, renaming)| (*dot, renaming));
+        #[cfg(crdt_small)]
+        None
     }
 
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that

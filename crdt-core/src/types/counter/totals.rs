@@ -137,7 +137,9 @@ impl<T: Total> Totals<T> {
 
     /// Takes what stays with the old id out of a total that is issued again.
     pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) {
-        if let Some((dot, _)) = undoing.reissue() {
+        if let Some((dot, renaming)) = undoing.reissue()
+            && dot.replica() == renaming.first.replica()
+        {
             undoing.moves = Moves::InPart;
             *total = total.since(&before.map_or_else(T::default, |rows| rows.of(dot.replica())), dot.replica());
         }

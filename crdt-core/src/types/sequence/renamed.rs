@@ -6,7 +6,7 @@ use crate::edit::checkpoint::Renaming;
 
 impl Name {
     /// The new name of this element. All elements keep their order.
-    pub(crate) fn renamed(&self, renaming: Renaming) -> Self {
+    pub(crate) fn renamed(&self, renaming: &Renaming) -> Self {
         let Self { branch, index } = self;
         let Some(id) = renaming.of(self.id()) else { return self.clone() };
         if branch.is_restored() {
@@ -29,11 +29,11 @@ impl Name {
 }
 
 /// The branch with a new head, on the new name of the element that it hangs at.
-fn rehung(branch: &Branch, head: Dot, renaming: Renaming) -> Branch {
+fn rehung(branch: &Branch, head: Dot, renaming: &Renaming) -> Branch {
     let hook = *branch.hook();
     let Some(above) = branch.above() else { return Branch::new(None, hook, head) };
     let at = Name { branch: above.clone(), index: hook.index }.renamed(renaming);
     // Ids order the branches with equal hooks. This one stood nearest to its element, and must do so under any id.
-    let nearer = i64::from(hook.side == Side::Left);
+    let nearer = i64::from(hook.side == Side::Left) * renaming.turn_of(head.replica());
     Branch::new(Some(&at.branch), Hook { index: at.index, rank: hook.rank.saturating_add(nearer), ..hook }, head)
 }

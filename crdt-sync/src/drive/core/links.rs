@@ -11,6 +11,19 @@ impl<S: Data> Core<S> {
     /// A link came up, whose other end has proved to be that of the certificate, if there is one; none where too many
     /// are, or nothing more comes of the node.
     pub(in crate::drive) fn link_up(&self, kind: LinkKind, certificate: Option<Vec<u8>>) -> Option<(PeerId, Outgoing)> {
+        self.link_up_by(|replica, peer, now| {
+            replica.peer_up(peer, kind, now);
+            if let Some(certificate) = certificate {
+                replica.set_certificate(peer, certificate);
+            }
+        })
+    }
+
+    /// Makes a link, and has `up` report it to the replica.
+    pub(in crate::drive) fn link_up_by(
+        &self,
+        up: impl FnOnce(&mut crate::Replica<S>, PeerId, crate::Now),
+    ) -> Option<(PeerId, Outgoing)> {
         self.input(|machine, now| {
             if machine.closed || self.has_failed() || machine.links.len() >= self.limits.links_max {
                 return None;
@@ -18,10 +31,7 @@ impl<S: Data> Core<S> {
             machine.next_peer += 1;
             let (peer, link) = (PeerId(machine.next_peer), Outgoing::new());
             machine.links.insert(peer, link.clone());
-            machine.replica.peer_up(peer, kind, now);
-            if let Some(certificate) = certificate {
-                machine.replica.set_certificate(peer, certificate);
-            }
+            up(&mut machine.replica, peer, now);
             Some((peer, link))
         })
     }

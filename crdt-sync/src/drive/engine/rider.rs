@@ -120,6 +120,9 @@ impl<S: Data> Rider<S> {
                     _ => return Ok(Gone),
                 };
                 self.read(messages, progress).await?;
+                if page.is_end && !is_at_end {
+                    self.hint.core.ask(|replica, _, _| replica.log_read(self.hint.peer)).map_err(EngineError::new)?;
+                }
                 (is_same_log, is_at_end, heard) = (true, page.is_end, Instant::now());
                 self.report.read(&progress.ledger.cursor.logged, is_at_end);
             } else if heard.elapsed() >= ANSWER_WITHIN {

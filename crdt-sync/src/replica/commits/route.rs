@@ -39,6 +39,8 @@ impl<S: DotStore> Replica<S> {
 
     /// A record is put to the voters.
     pub(in crate::replica) fn offered(&mut self, record: &Record<S>) {
+        #[cfg(not(crdt_small))]
+        self.keep_causes_of(record);
         let same = |one: &&mut Proposal<S>| *one.record == *record;
         self.order.proposals.waiting.iter_mut().filter(same).for_each(|proposal| proposal.is_out = true);
     }
@@ -80,6 +82,8 @@ impl<S: DotStore> Replica<S> {
             // So that the answer comes in time.
             let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
             let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
+            #[cfg(not(crdt_small))]
+            self.keep_causes_of(&value);
             let proposal = &mut self.order.proposals.waiting[at];
             // Who says nothing about it may have put it to the voters.
             proposal.is_out |= given.is_some_and(|until| until <= now.steady);
@@ -131,7 +135,7 @@ impl<S: DotStore> Replica<S> {
         let open = self.slot() + 1;
         let is_new = self.order.proposals.turns.pass(proposal.caller(), own.first, came, open, now.steady);
         // The leader has not heard of a record that came too late to be passed on. A distant caller may be late each time.
-        if !is_new || proposal.asked > 0 || proposal.hops > HOPS_MAX || self.is_sequenced() {
+        if !is_new || own.first >= open || proposal.asked > 0 || proposal.hops > HOPS_MAX || self.is_sequenced() {
             return;
         }
         let Some(to) = self.whom_to_ask(proposal, false, now).filter(|to| self.has_room(*to)) else { return };

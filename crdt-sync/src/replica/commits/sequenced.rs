@@ -72,7 +72,11 @@ impl<S: DotStore> Replica<S> {
     /// From now on the record may get its slot. False if it was given up: then it must not be sent.
     pub(crate) fn let_out(&mut self, record: &Arc<Record<S>>) -> bool {
         let proposal = self.order.proposals.waiting.iter_mut().find(|one| Arc::ptr_eq(&one.record, record));
-        proposal.map(|proposal| proposal.is_out = true).is_some()
+        let is_waiting = proposal.map(|proposal| proposal.is_out = true).is_some();
+        if is_waiting {
+            self.keep_causes_of(record);
+        }
+        is_waiting
     }
 
     /// The first dot of a proposal whose slot came by a repair, which does not say whose record had it.
@@ -96,7 +100,8 @@ impl<S: DotStore> Replica<S> {
             return Err(SequencerError::damaged("an entry is no commit of this scope"));
         }
         self.check_record(record).map_err(SequencerError::damaged)?;
-        if !entry.causes.is_empty() && !record.after.is_subset(&self.received) {
+        // Causes that seem to be here may be lost edits with the dots of unshown ones.
+        if !entry.causes.is_empty() && (!record.after.is_subset(&self.received) || self.names_unshown(record)) {
             match self.import(&entry.causes, now) {
                 Ok(_) | Err(ParcelError::Gap) => {}
                 Err(error) => return Err(SequencerError::damaged(error)),

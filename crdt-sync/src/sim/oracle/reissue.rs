@@ -7,35 +7,50 @@ use crdt_core::laws::Enrolled;
 use crdt_core::laws::execution::EventId;
 use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, Merge, Writer};
 
-use super::{Knowledge, Named, Oracle};
+use super::{Knowledge, Named, Oracle, number_of};
 use crate::Replica;
 use crate::sim::violation::{Check, Violation};
 
-/// What a replica has made since its opening, while nobody was shown it.
+/// What a replica has made, while nobody was shown it. It outlasts a restart.
 pub(super) struct Provisional<S: Enrolled> {
-    checkpoint: Checkpoint<S>,
-    /// Each dot with what it names here.
+    /// One for each opening with edits, oldest first.
+    checkpoints: Vec<Checkpoint<S>>,
+    /// Each dot with what it names here, in the order in which they were made.
     names: Vec<(Dot, Named)>,
     /// Those of them that name something else elsewhere.
     pub(super) clashing: DotSet,
-    /// Another replica was opened from a disk that has some of them.
-    is_copied: bool,
+    /// Those of them that are on a disk from which another replica was opened.
+    copied: DotSet,
+}
+
+impl<S: Enrolled> Provisional<S> {
+    pub(super) fn new() -> Self {
+        Self { checkpoints: Vec::new(), names: Vec::new(), clashing: DotSet::new(), copied: DotSet::new() }
+    }
+
+    /// What a dot names here, if it names something else elsewhere.
+    pub(super) fn own_name(&self, dot: Dot) -> Option<Named> {
+        self.names.iter().find(|(own, _)| *own == dot && self.clashing.contains(dot)).map(|(_, name)| *name)
+    }
+
+    /// Forgets the edits that a crash has lost.
+    pub(super) fn keep_only(&mut self, durable: &DotSet) {
+        self.checkpoints.retain(|checkpoint| durable.contains(checkpoint.first()));
+        self.names.retain(|(dot, _)| durable.contains(*dot));
+        self.clashing = self.clashing.intersection(durable);
+    }
 }
 
 impl<S: Enrolled> Oracle<S> {
     /// Binds the dots of a new edit at a replica. Call it before the model has the edit.
     pub(super) fn bind_at(&mut self, node: usize, edit: &Delta<S>, name: Named) -> Result<(), Violation> {
-        let knowledge = &mut self.nodes[node];
-        let Some(first) = edit.own().iter().next().filter(|_| knowledge.may_reissue) else {
+        let Knowledge { may_reissue, has_edited, provisional, model, .. } = &mut self.nodes[node];
+        let Some(first) = edit.own().iter().next().filter(|_| *may_reissue) else {
             return self.bind(edit.own(), name);
         };
-        let provisional = knowledge.provisional.get_or_insert_with(|| Provisional {
-            checkpoint: Checkpoint::new(&knowledge.model, &Writer::resume(first.replica(), first.counter() - 1)),
-            names: Vec::new(),
-            clashing: DotSet::new(),
-            is_copied: false,
-        });
-        provisional.checkpoint.note(edit);
+        if !std::mem::replace(has_edited, true) {
+            provisional.checkpoints.push(Checkpoint::new(model, &Writer::resume(first.replica(), first.counter() - 1)));
+        }
         provisional.names.extend(edit.own().iter().map(|dot| (dot, name)));
         provisional.clashing.extend(edit.own().iter().filter(|dot| self.rewound && self.names.contains_key(dot)));
         self.has_clashed |= !provisional.clashing.is_empty();
@@ -45,59 +60,65 @@ impl<S: Enrolled> Oracle<S> {
 
     /// Whether a record takes a dot that names another edit elsewhere.
     pub(super) fn is_clashing(&self, dots: &DotSet) -> bool {
-        self.nodes.iter().filter_map(|node| node.provisional.as_ref()).any(|made| !made.clashing.is_disjoint(dots))
+        self.nodes.iter().any(|node| !node.provisional.clashing.is_disjoint(dots))
     }
 
     /// Whether a replica has such a clash, and has not met a peer yet. Equal dots do not mean equal edits until then.
     pub(in crate::sim) fn has_open_clash(&self) -> bool {
-        self.nodes.iter().filter_map(|node| node.provisional.as_ref()).any(|made| !made.clashing.is_empty())
+        self.nodes.iter().any(|node| !node.provisional.clashing.is_empty())
     }
 
     /// The dots on a replica's disk, without those that name other edits there than elsewhere.
     pub(super) fn without_clashes(&self, node: usize, disk: &DotSet) -> DotSet {
-        match &self.nodes[node] {
-            Knowledge { provisional: Some(made), .. } => disk.difference(&made.clashing),
-            Knowledge { reissued: Some(_), .. } => disk.difference(&self.withdrawn),
-            _ => disk.clone(),
-        }
+        let Knowledge { provisional, reissued, .. } = &self.nodes[node];
+        disk.difference(if reissued.is_some() { &self.withdrawn } else { &provisional.clashing })
     }
 
     /// Looks what has become of such edits after an input. Returns whether they were just issued again.
     pub(in crate::sim) fn follow_reissue(&mut self, node: usize, replica: &Replica<S>) -> Result<bool, Violation> {
-        if !self.nodes[node].may_reissue || replica.may_reissue() {
+        if !self.nodes[node].may_reissue && self.nodes[node].provisional.names.is_empty() {
             return Ok(false);
         }
-        let Some((from, to)) = replica.reissued() else { return self.keep_dots(node).map(|()| false) };
-        let is_copied = self.nodes[node].provisional.as_ref().is_some_and(|made| made.is_copied);
+        self.nodes[node].may_reissue = replica.may_reissue();
+        let Some((from, to)) = replica.reissued() else {
+            return self.keep_dots_before(node, &replica.checkpoint_firsts()).map(|()| false);
+        };
         self.blind.holds(Check::OneDotOneEdit, self.rewound || self.deceived, || {
             format!("replica {node} issues {from:?} again as {to:?}, and no disk was put back unnoticed")
         })?;
-        if is_copied || self.tainted || !self.rewound {
-            self.keep_dots(node)?;
+        self.keep_dots_before(node, &[from.first()])?;
+        let (old, made) = (DotSet::from_iter([from]), &self.nodes[node].provisional);
+        if !made.copied.is_disjoint(&old) || self.tainted || !self.rewound {
+            self.keep_dots_before(node, &[])?;
             (self.rewound, self.tainted, self.is_told) = (true, true, true);
-            self.nodes[node].stable.subtract(&DotSet::from_iter([from]));
+            self.nodes[node].stable.subtract(&old);
         } else {
             self.rename(node, from, to)?;
         }
-        self.renamed(node, to.first().replica());
+        self.renamed(node, replica.id());
         self.owed.take_if(|(debtor, ..)| *debtor == node);
         Ok(true)
     }
 
-    /// The edits keep their dots, so each clash is a dot that was made twice.
-    pub(super) fn keep_dots(&mut self, node: usize) -> Result<(), Violation> {
-        self.nodes[node].may_reissue = false;
-        let Some(Provisional { names, clashing, .. }) = self.nodes[node].provisional.take() else { return Ok(()) };
-        let mut twice = names.into_iter().filter(|(dot, _)| clashing.contains(*dot));
-        twice.try_for_each(|(dot, name)| self.bind(&DotSet::from_iter([dot]), name))
+    /// The edits before the first of these checkpoints keep their dots, so each clash there is a dot that was made twice.
+    pub(in crate::sim) fn keep_dots_before(&mut self, node: usize, firsts: &[Dot]) -> Result<(), Violation> {
+        let Provisional { checkpoints, names, clashing, .. } = &mut self.nodes[node].provisional;
+        checkpoints.drain(..checkpoints.iter().take_while(|one| !firsts.contains(&one.first())).count());
+        let count =
+            names.iter().take_while(|(dot, _)| Some(*dot) != checkpoints.first().map(Checkpoint::first)).count();
+        let twice: Vec<_> = names.drain(..count).filter(|(dot, _)| clashing.contains(*dot)).collect();
+        clashing.subtract(&twice.iter().map(|(dot, _)| *dot).collect());
+        twice.into_iter().try_for_each(|(dot, name)| self.bind(&DotSet::from_iter([dot]), name))
     }
 
     fn rename(&mut self, node: usize, from: DotRun, to: DotRun) -> Result<(), Violation> {
         let knowledge = &mut self.nodes[node];
-        knowledge.may_reissue = false;
-        let made = knowledge.provisional.take().filter(|made| made.checkpoint.dots(&knowledge.model) == Some(from));
+        let made = std::mem::replace(&mut knowledge.provisional, Provisional::new());
+        let Provisional { checkpoints, names, clashing, .. } = made;
         let unknown = || Check::OneDotOneEdit.broken(format!("replica {node} issues {from:?} again, and made others"));
-        let Provisional { checkpoint, names, clashing, .. } = made.ok_or_else(unknown)?;
+        let first = checkpoints.into_iter().next().filter(|first| first.dots(&knowledge.model) == Some(from));
+        let mut checkpoint = first.ok_or_else(unknown)?;
+        names.iter().for_each(|(dot, _)| checkpoint.followed_by(dot.replica()));
         let (old, fresh) = (DotSet::from_iter([from]), to.first().replica());
         let again = checkpoint.reissue(&knowledge.model, fresh).ok_or_else(unknown)?;
         let totals = checkpoint.roll_back(&mut knowledge.model);
@@ -111,7 +132,9 @@ impl<S: Enrolled> Oracle<S> {
         self.withdrawn.union_with(&old);
         // A datagram that names the old dots may arrive after the one with the new id.
         self.truth.entry(fresh).or_default().union_with(&old);
-        for ((dot, name), new) in names.into_iter().zip(to.iter()) {
+        let mut new_dots = to.iter();
+        for (dot, name) in names {
+            let new = if old.contains(dot) { new_dots.next().ok_or_else(unknown)? } else { dot };
             if !clashing.contains(dot) {
                 self.names.remove(&dot);
                 self.records.remove(&dot);
@@ -128,17 +151,18 @@ impl<S: Enrolled> Oracle<S> {
         let edit = &mut self.edits[id];
         edit.dots.subtract(&DotSet::from_iter([dot]));
         edit.dots.insert(new);
-        // They arrive as one record.
+        // They arrive together.
         edit.delta = all.clone();
-        self.execution.reissue(id, self.writers.get(&new.replica()).copied().unwrap_or(usize::MAX));
+        self.execution
+            .reissue(id, self.writers.get(&new.replica()).copied().unwrap_or_else(|| number_of(new.replica())));
     }
 
     /// A replica is opened from a copy of a disk that has these dots.
     pub(in crate::sim) fn copied(&mut self, dots: &DotSet) {
         // The copy may bring back edits under the dots that they had before.
         self.tainted |= !self.withdrawn.is_disjoint(dots);
-        for made in self.nodes.iter_mut().filter_map(|node| node.provisional.as_mut()) {
-            made.is_copied |= made.names.iter().any(|(dot, _)| dots.contains(*dot));
+        for made in self.nodes.iter_mut().map(|node| &mut node.provisional) {
+            made.copied.extend(made.names.iter().map(|(dot, _)| *dot).filter(|dot| dots.contains(*dot)));
             self.tainted |= !made.clashing.is_disjoint(dots);
         }
     }

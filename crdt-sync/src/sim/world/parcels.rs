@@ -133,14 +133,18 @@ impl<S: Enrolled> World<S> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         let before = (replica.state().encode(), replica.received().clone());
+        let was_reissued = replica.reissued().is_some();
         let taken = replica.import(&bytes, now);
         let after = (replica.state().encode(), replica.received().clone());
+        // The parcel may have shown that the store was put back. The oracle checks what the state is then.
+        let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
+        let had = before.1.difference(&DotSet::from_iter(moved));
         match taken {
             Ok((fresh, _)) => {
                 Check::Unchanged.holds(damage == Damage::None, || {
                     format!("replica {node} has taken in a parcel that was damaged: {damage:?}")
                 })?;
-                Check::Carried.holds(fresh == received.difference(&before.1), || {
+                Check::Carried.holds(fresh == received.difference(&had), || {
                     format!("replica {node} says that a parcel of {received:?} brought {fresh:?} to {:?}", before.1)
                 })?;
                 Check::Carried.holds(received.is_subset(&after.1), || {
@@ -152,7 +156,7 @@ impl<S: Enrolled> World<S> {
                 self.tally.parcels_for_others += u64::from(of.is_some_and(|of| of != here));
             }
             Err(error) => {
-                Check::Unchanged.holds(before == after, || {
+                Check::Unchanged.holds(before == after || moved.is_some(), || {
                     format!("replica {node} has refused a parcel ({error}) and taken some of it in")
                 })?;
                 let excused = match error {

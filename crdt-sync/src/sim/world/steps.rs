@@ -143,6 +143,7 @@ impl<S: Enrolled> World<S> {
 
     fn replace_disk(&mut self, node: usize, image: &Image, marker: Marker) -> Result<(), Violation> {
         self.stop(node, 0);
+        self.oracle.keep_dots_before(node, &[])?;
         // Whatever it had promised and accepted since is gone with it.
         self.oracle.commits.rewinds += 1;
         self.nodes[node].disk.replace(image, marker);

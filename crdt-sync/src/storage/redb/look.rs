@@ -17,8 +17,8 @@ use super::marker::Marker;
 use super::seal::unseal;
 use super::sum::{self, Sum};
 use super::tables::{
-    COMMITS, FEED, FORMAT, FORMAT_VERSION, FRONTIER, LOG, LOG_INDEX, META, RECEIVED, RETIRED, ROWS, SEEN, SLOT, SMALL,
-    STAGED, SUM,
+    CHECKPOINTS, COMMITS, FEED, FORMAT, FORMAT_VERSION, FRONTIER, LOG, LOG_INDEX, META, RECEIVED, RETIRED, ROWS, SEEN,
+    SLOT, SMALL, STAGED, SUM,
 };
 use super::{RedbStorage, checking, runs};
 use crate::storage::StorageFault;
@@ -131,6 +131,7 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
         match name {
             FRONTIER => loaded.frontier = frontier(bytes)?,
             SLOT => loaded.slot = Some(bytes.to_vec()),
+            CHECKPOINTS => loaded.checkpoints = bytes.to_vec(),
             META => loaded.meta = Some(Meta::decode(bytes)?),
             _ => {}
         }

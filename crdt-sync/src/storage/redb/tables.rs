@@ -32,6 +32,8 @@ pub(super) const META: &str = "meta";
 pub(super) const FRONTIER: &str = "frontier";
 /// What a voter has promised and accepted.
 pub(super) const SLOT: &str = "slot";
+/// Where the edits begin that can still be issued again.
+pub(super) const CHECKPOINTS: &str = "checkpoints";
 /// How far the node has read the log of an engine.
 pub(super) const ENGINE: &str = "engine";
 /// How often this store was committed: the marker beside it keeps a copy.
@@ -116,6 +118,9 @@ impl<'t> Tables<'t> {
         }
         if let Some(slot) = &batch.slot {
             self.small.put(SLOT, slot.as_slice())?;
+        }
+        if let Some(checkpoints) = &batch.checkpoints {
+            self.small.put(CHECKPOINTS, checkpoints.as_slice())?;
         }
         if let Some(meta) = &batch.meta {
             self.small.put(META, &meta.encode())?;

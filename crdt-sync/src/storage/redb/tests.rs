@@ -81,6 +81,7 @@ impl Arbitrary for AnyBatch {
             },
             retired: (0..small(g, 3)).map(|_| (replica(small(g, 4)), small(g, 9))).collect(),
             slot: bool::arbitrary(g).then(|| Vec::arbitrary(g)),
+            checkpoints: bool::arbitrary(g).then(|| Vec::arbitrary(g)),
             meta: bool::arbitrary(g).then(|| meta(small(g, 4))),
         })
     }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use crdt_core::ReplicaId;
 use crdt_sync::drive::sequencer::{Sequencer as _, SequencerError};
 use crdt_sync::drive::{CommitError, Node, ReadError};
 use crdt_sync::sim::Chance;
-use crdt_sync::{Call, Level, ScopeId};
+use crdt_sync::{Call, Config, Level, MemoryStorage, Now, Replica, ScopeId, Storage as _};
 
 use super::database::{self, Database};
 use super::tricks::{Line, Tricks};
@@ -19,6 +20,27 @@ pub(super) fn run(connect: Connect<'_>) {
     causes_that_fit_no_entry_wait_for_a_second_copy(connect);
     entries_are_trimmed_once_the_peers_have_them(connect);
     a_wrong_log_is_reported_and_not_used(connect);
+    a_store_that_was_put_back_finds_its_lost_edits_in_the_log(connect);
+}
+
+/// The lost edit and the new one took the same dot, and the node did not look at the causes of a commit that it seemed to have.
+fn a_store_that_was_put_back_finds_its_lost_edits_in_the_log(connect: Connect<'_>) {
+    let config = || Config::new(ScopeId::named("put back"));
+    let edited = |mut store: MemoryStorage, number: u64| {
+        let (fresh, now) = (ReplicaId::from_u128(number.into()), Now::default());
+        let mut replica = Replica::<Shop>::open(store.load().unwrap(), config(), fresh, [0; 32], now).unwrap();
+        replica.edit(now, |shop| shop.set().insert(number)).unwrap();
+        replica.close(now);
+        std::iter::from_fn(|| replica.poll_persist()).for_each(|persist| store.commit(&[persist.batch]).unwrap());
+        store
+    };
+    let image = edited(MemoryStorage::new(), 1);
+    for number in [2, 3] {
+        let node = Node::open_with_sequencer(edited(image.clone(), number), config(), connect()).unwrap();
+        book(&node, number, PATIENCE).unwrap();
+        let (reader, _) = lone("put back", connect);
+        soon(|| reader.read(|shop| shop.set().len()) == number as usize);
+    }
 }
 
 fn trouble(node: &Node<Shop>) -> Option<SequencerError> {

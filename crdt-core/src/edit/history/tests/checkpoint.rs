@@ -9,13 +9,13 @@ use crate::types::sequence::tests::Chance;
 use crate::{Causal, Checkpoint, Delta, History, Merge, ReplicaId, Writer};
 
 /// Runs `edits` after a checkpoint, and moves them to `fresh`. Returns the state from before the move, and the new delta.
-fn reissued(
-    person: &mut Person,
-    fresh: u128,
-    edits: impl FnOnce(&mut Person) -> Vec<Delta<All>>,
-) -> (Causal<All>, Delta<All>) {
-    let mut checkpoint = Checkpoint::new(&person.state, &person.writer);
-    edits(person).iter().for_each(|delta| checkpoint.note(delta));
+fn reissued(person: &mut Person, fresh: u128, edits: impl FnOnce(&mut Person)) -> (Causal<All>, Delta<All>) {
+    // It goes through a restart first.
+    let mut totals = Causal::<All>::new();
+    totals.merge(Delta::decode(&Checkpoint::new(&person.state, &person.writer).totals().encode()).unwrap());
+    let mut checkpoint = Checkpoint::new(&totals, &person.writer);
+    edits(person);
+    checkpoint.followed_by(person.writer.id());
     let before = person.state.clone();
     let again = checkpoint.reissue(&person.state, ReplicaId::from_u128(fresh)).unwrap();
     let totals = checkpoint.roll_back(&mut person.state);
@@ -47,7 +47,15 @@ fn a_reader_sees_the_same_data_and_a_peer_gets_it_beside_the_lost_edits() {
         let (mut old, mut peer) = (person.state.clone(), twin(&person));
         // The new id is smaller or greater than those of the others.
         let fresh = u128::from(seed % 2) * 9;
-        let (before, again) = reissued(&mut person, fresh, |person| random_edits(person, seed, chance));
+        let (before, again) = reissued(&mut person, fresh, |person| {
+            random_edits(person, seed, chance);
+            // Another writer goes on, with a smaller or a greater id.
+            if seed % 3 > 0 {
+                let id = ReplicaId::from_u128(if fresh > 0 && seed % 3 == 1 { 0 } else { 8 });
+                (person.writer, person.history) = (Writer::new(id), History::new(100));
+                random_edits(person, seed, chance);
+            }
+        });
         assert_eq!(format!("{:?}", *person.state), format!("{:?}", *before), "seed {seed}");
         let base = old.total().value();
         old.merge(&again);
@@ -67,7 +75,7 @@ fn text_that_both_typed_on_in_one_branch_stays_whole() {
     person.edit(|all| all.text().push("Buy "));
     let mut peer = twin(&person);
     peer.edit(|all| all.text().push("milk"));
-    let _ = reissued(&mut person, 9, |person| Vec::from([person.record(false, &mut |all| all.text().push("oat "))]));
+    let _ = reissued(&mut person, 9, |person| _ = person.record(false, &mut |all| all.text().push("oat ")));
     person.meet(&mut peer);
     assert_eq!(person.state.text().to_string(), "Buy oat milk");
 }
@@ -80,12 +88,12 @@ fn rights_that_the_edits_have_used_leave_the_old_id() {
     person.edit(|all| all.seats().grant(other, 1));
     person.edit(|all| all.visits().increment(4));
     let _ = reissued(&mut person, 9, |person| {
-        Vec::from([person.record(false, &mut |all| {
+        let _ = person.record(false, &mut |all| {
             all.seats().spend(3).unwrap();
             all.seats().grant(other, 2).unwrap();
             all.visits().increment(1).unwrap();
             all.seen().insert(1u64);
-        })])
+        });
     });
     assert_eq!((person.state.seats().value(), person.state.visits().value()), (7, 5));
     assert_eq!(person.state.seats().holders().collect::<Vec<_>>(), [(old, 4), (other, 3)]);
