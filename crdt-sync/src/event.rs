@@ -111,7 +111,8 @@ pub enum Event {
     /// That happens in these cases:
     ///
     /// - the replica can't find out whether the peer has different edits or the same ones;
-    /// - the store was opened and edited more than 64 times since, or the only voter has committed on top of the edits;
+    /// - the store has dropped the checkpoint of that opening: it keeps 64, and spends up to 1 MiB on the older ones;
+    /// - the only voter has committed on top of the edits;
     /// - a data type of your own does not [say how its entries move](crdt_core::DotStore::undo).
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and

@@ -150,7 +150,7 @@ pub enum Fault {
     UnshownUnchecked,
     /// Edits are issued again although the peer may have got them from a copy of the store. (`OneDotOneEdit`.)
     ReissuedWithoutProof,
-    /// A store keeps no checkpoints, so a restart costs the edits that could be issued again. (`Told`.)
+    /// A store keeps no checkpoints, so a restart costs the edits that could be issued again. (The tally `tainted`.)
     CheckpointsForgotten,
 }
 

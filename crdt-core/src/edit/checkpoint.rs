@@ -101,7 +101,6 @@ impl<S: DotStore> Checkpoint<S> {
 
     /// Returns the running totals that the checkpoint holds. To keep a checkpoint over a restart, store them and
     /// [`first`](Self::first). Then call [`new`](Self::new) with a state that has only these totals.
-    #[must_use]
     pub fn totals(&self) -> Delta<S> {
         self.totals.restrict(&self.totals.seen)
     }

@@ -3,7 +3,7 @@
 use super::law::{Broken, Law};
 use super::spec::Specification;
 use super::subject::{Refused, Subject, join_delta, reencoded};
-use crate::codec::{DecodeLimits, Kind};
+use crate::codec::{DecodeLimits, Decoder, Encoder, Ids, Kind};
 use crate::{Causal, Change, Delta, Dot, DotSet, DotStore, Merge, Observed, ReplicaId, Writer};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -126,6 +126,17 @@ impl<S: Enrolled> Subject for Store<S> {
         let decoded = Delta::<S>::decode_within(&bytes, limits).map_err(|error| error.to_string())?;
         if decoded != *delta || decoded.encode() != bytes {
             return Err(format!("it decodes to {decoded:?}"));
+        }
+        // The same as a part of a record, and as the row of a store.
+        let ids = Ids::ascending(delta.own().runs().chain(delta.retired().runs()).map(|(id, ..)| id));
+        let mut record = Encoder::new(&ids);
+        delta.write_to(&mut record);
+        let record = Delta::read_from(delta.own().clone(), &mut Decoder::new(&record.into_bytes(), &ids));
+        let row = delta.restrict(&delta.entry_dots().iter().take(1).collect());
+        for (form, written, read) in [("record", delta, record), ("row", &row, Delta::decode(&row.encode()))] {
+            if read.as_ref() != Ok(written) {
+                return Err(format!("as a {form}, {written:?} decodes to {read:?}"));
+            }
         }
         Ok(decoded)
     }

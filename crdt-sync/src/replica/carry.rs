@@ -188,11 +188,35 @@ impl<S: DotStore> Replica<S> {
         frame_bytes_max: u32,
         now: Now,
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        // A replica that asks for its own edits may have been put back. Records show best whether it has other ones.
+        let lacks_own = |id: &ReplicaId| self.received.last(*id) > asked.received().last(*id);
+        let wants_records = cfg!(not(crdt_small)) && asker.iter().any(lacks_own);
+        let mut pack = |wants_records| self.pack_answer(asked, asker, wants_records, (bytes_max, frame_bytes_max), now);
+        let bytes = match pack(wants_records) {
+            Err(ParcelError::TooLarge { .. }) if wants_records => pack(false),
+            packed => packed,
+        }?;
+        #[cfg(not(crdt_small))]
+        {
+            self.show();
+            self.commit(now);
+        }
+        Ok((bytes, self.disk.last))
+    }
+
+    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers pass on no openings"))]
+    fn pack_answer(
+        &mut self,
+        asked: &Asked,
+        asker: &[ReplicaId],
+        wants_records: bool,
+        (bytes_max, frame_bytes_max): (usize, u32),
+        now: Now,
+    ) -> Result<Vec<u8>, ParcelError> {
         let frame = self.config.limits.frame_bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
         let lacking = self.received.difference(asked.received());
         let records = self.in_causal_order(&lacking, asked.received()).map(|records| self.in_frames(records, frame));
-        // A replica that asks for its own edits may have been put back. Only records show whether it has other ones.
-        let is_proof = cfg!(not(crdt_small)) && records.is_some() && asker.iter().any(|id| lacking.last(*id) > 0);
+        let is_proof = wants_records && records.is_some();
         let told = self.with_view(None, now, |_, view| {
             let view = crate::repair::View { frame_bytes_max: frame, ..*view };
             tell(asked, |_| records, is_proof, bytes_max, &view)
@@ -209,13 +233,7 @@ impl<S: DotStore> Replica<S> {
             let own = self.postmark(self.received.last(self.id()));
             messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
         }
-        let bytes = pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)?;
-        #[cfg(not(crdt_small))]
-        {
-            self.show();
-            self.commit(now);
-        }
-        Ok((bytes, self.disk.last))
+        pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)
     }
 
     /// The records of these dots, each after what it was made on, where all of them are in memory.

@@ -19,6 +19,10 @@ const BYTES_MAX: usize = 1 << 20;
 pub(super) struct Checkpoints<S: DotStore>(Vec<Checkpoint<S>>);
 
 impl<S: DotStore> Checkpoints<S> {
+    pub(super) fn none() -> Self {
+        Self(Vec::new())
+    }
+
     /// Reads those whose edits are still unshown. Bytes that can't be read count as none: a clash is then only reported.
     pub(super) fn load(mut bytes: &[u8], unshown: &DotSet) -> Self {
         let mut all = Vec::new();
@@ -27,7 +31,7 @@ impl<S: DotStore> Checkpoints<S> {
             match read(&mut bytes) {
                 Some(checkpoint) if is_unshown(checkpoint.first()) => all.push(checkpoint),
                 Some(_) => all.clear(),
-                None => return Self(Vec::new()),
+                None => return Self::none(),
             }
         }
         Self(all)

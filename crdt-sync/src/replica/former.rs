@@ -121,10 +121,12 @@ impl<S: DotStore> Replica<S> {
         let Some(mut former) = self.former.take() else { return };
         self.pending.meta = true;
         if !self.roster.retired().contains_key(&former.replica) {
-            former.since.push(self.writer.id());
+            let temporary = self.writer.id();
+            former.since.push(temporary);
             self.write_as(Writer::resume(former.replica, former.last));
             #[cfg(not(crdt_small))]
             {
+                self.set_checkpoint_after(temporary);
                 self.unshown.resume(&self.writer);
                 self.openings.begin(crate::Opening {
                     replica: former.replica,

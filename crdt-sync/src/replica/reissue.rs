@@ -31,11 +31,21 @@ impl<S: DotStore> Replica<S> {
         let is_resumed = self.id() != fresh;
         if is_resumed || !checkpoints.is_empty() {
             checkpoints.begin(&self.state, &self.writer);
-            // If the writer has taken the fresh id, the random number of this opening makes another one of it.
-            let other = if is_resumed { 0 } else { u128::from(self.instance | 1) };
-            let fresh = ReplicaId::from_u128(u128::from_be_bytes(fresh.to_bytes()) ^ other);
-            self.reissue = Reissue::Possible(checkpoints, fresh);
+            self.reissue = Reissue::Possible(checkpoints, if is_resumed { fresh } else { self.id_beside(fresh) });
         }
+    }
+
+    /// The replica has taken its former id back. A peer that was absent may still have lost edits of it.
+    pub(super) fn set_checkpoint_after(&mut self, temporary: ReplicaId) {
+        if matches!(self.reissue, Reissue::Never) && self.unshown.is_on && self.has_disk() {
+            self.suspicion = Default::default();
+            self.set_checkpoint(Checkpoints::none(), self.id_beside(temporary));
+        }
+    }
+
+    /// Another unused id, for a replica that has used the fresh one which it was given.
+    fn id_beside(&self, used: ReplicaId) -> ReplicaId {
+        ReplicaId::from_u128(u128::from_be_bytes(used.to_bytes()) ^ u128::from(self.instance | 1))
     }
 
     /// The dots of the edits that can still be issued again.

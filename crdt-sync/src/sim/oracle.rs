@@ -217,6 +217,7 @@ impl<S: Enrolled> Oracle<S> {
     /// either.
     pub(super) fn resumed(&mut self, node: usize, id: ReplicaId, received: &DotSet) -> Result<(), Violation> {
         self.renamed(node, id);
+        self.nodes[node].has_edited = false;
         let new = received.difference(&self.nodes[node].received);
         let retirements: DotSet = new.iter().filter(|dot| dot.replica() == id).collect();
         let next = Dot::new(id, received.last(id) + 1);

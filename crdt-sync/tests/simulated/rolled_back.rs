@@ -55,12 +55,14 @@ fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
     }
 }
 
-/// The replica is restarted between its offline edits, up to twice. In half of the runs the last restart is one of its machine.
+/// The replica is restarted between its offline edits, up to three times. In a third of the runs its machine restarts, too.
 #[test]
 fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
     let reopened = |seed: u64| {
         let mut schedule = known_to_all(seed);
+        // A machine stops with every second stop of its replica. That must not be the roll-back, which it would reveal.
         schedule.profile.machines_stop = seed % 3 == 2;
+        schedule.steps.splice(..0, [Step::Wait(500), Step::Crash(0, 0), Step::Restart(0), Step::Wait(20_000)]);
         let stop = if seed % 5 < 2 { Step::Close(0) } else { Step::Crash(0, 0) };
         for round in 0..=seed % 3 {
             let again = [vec![Step::Wait(50), stop.clone(), Step::Restart(0)], edits(9 * seed + round, 0, seed % 4)];
@@ -71,8 +73,8 @@ fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
     };
     let plan = Plan::from_environment(300);
     for seed in plan.seed..plan.seed + plan.runs {
-        let Tally { reissues, tainted, .. } = tally(&reopened(seed));
-        assert_eq!(tainted, 0, "seed {seed}: {reissues}");
+        let Tally { saved, tainted, .. } = tally(&reopened(seed));
+        assert_eq!((saved, tainted), (1, 0), "seed {seed}");
     }
     let mut forgetful = reopened(0);
     forgetful.profile.config.faults = Fault::CheckpointsForgotten.into();
@@ -84,15 +86,15 @@ fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
 #[test]
 fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
     let (plan, mut all) = (Plan::from_environment(600), Tally::default());
-    // In these the lost edit left by an engine, a parcel or a datagram, or only a copy of a store had it.
-    for seed in (plan.seed..plan.seed + plan.runs).chain([6_651, 8_670, 9_463, 12_636, 14_999]) {
+    // In the first one a parcel moved the edits. In the others the lost edit left by an engine, a parcel or a datagram, or only a copy of a store had it.
+    for seed in (plan.seed..plan.seed + plan.runs).chain([3_897, 6_651, 8_670, 9_463, 12_636, 14_999]) {
         let mut schedule = Schedule::draw(seed, &plan);
         schedule.profile.machines_stop = false;
         let (len, replicas) = (schedule.steps.len(), schedule.profile.replicas);
         let at = seed as usize % (len + 1);
         let lost = [edits(2 * seed, 0, 1 + seed % 3), vec![Step::Wait(seed % 400)]].concat();
         let mut offline = edits(2 * seed + 1, 0, 1 + seed % 4);
-        if seed % 5 == 4 && seed > 0 {
+        if seed % 5 == 4 {
             offline.splice(1..1, [Step::Wait(50), Step::Crash(0, 0), Step::Restart(0)]);
         }
         let back = [lost, put_back(replicas, offline), vec![Step::Heal]].concat();

@@ -295,6 +295,19 @@ fn a_weak_sign_moves_no_edit_of_an_earlier_opening() {
     }
 }
 
+/// The operator was wrong to vouch for the disk. The edit under that id was only handed back.
+#[test]
+fn edits_under_a_former_id_that_was_taken_back_are_issued_again() {
+    let mut net = put_back(true);
+    net.reboot(0, net.replicas[0].1.clone(), 71);
+    let now = net.now();
+    net.replicas[0].0.take_former_id(now);
+    put_offline(&mut net, &["a"]);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert!(has_all(&net, 1, &["a"]) && was_reissued(&net));
+}
+
 /// After the reboot, a temporary id has typed into the text of the clashing edits.
 #[test]
 fn text_of_a_later_id_moves_with_the_text_that_it_stands_in() {
@@ -302,10 +315,10 @@ fn text_of_a_later_id_moves_with_the_text_that_it_stands_in() {
     net.edit(0, |shop| shop.letter().push("Dear Ada"));
     net.pass(100);
     net.reboot(0, net.replicas[0].1.clone(), 71);
-    net.edit(0, |shop| _ = shop.letter().insert(5, "old "));
+    net.edit(0, |shop| shop.letter().insert(5, "old "));
     net.link(0, 1);
     net.pass(5_000);
-    net.edit(0, |shop| _ = shop.letter().insert(9, "friend "));
+    net.edit(0, |shop| shop.letter().insert(9, "friend "));
     net.pass(1_000);
     assert!(has_all(&net, 1, &[]));
     assert_eq!(net.replicas[1].0.state().letter().to_string(), "Dear old friend Ada");

@@ -76,10 +76,10 @@ impl<S: Enrolled> Oracle<S> {
 
     /// Looks what has become of such edits after an input. Returns whether they were just issued again.
     pub(in crate::sim) fn follow_reissue(&mut self, node: usize, replica: &Replica<S>) -> Result<bool, Violation> {
-        if !self.nodes[node].may_reissue && self.nodes[node].provisional.names.is_empty() {
+        let could_reissue = std::mem::replace(&mut self.nodes[node].may_reissue, replica.may_reissue());
+        if !could_reissue && self.nodes[node].provisional.names.is_empty() {
             return Ok(false);
         }
-        self.nodes[node].may_reissue = replica.may_reissue();
         let Some((from, to)) = replica.reissued() else {
             return self.keep_dots_before(node, &replica.checkpoint_firsts()).map(|()| false);
         };
