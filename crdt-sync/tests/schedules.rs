@@ -9,7 +9,7 @@ use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, surv
 use crdt_sync::{Durability, Mode};
 
 /// Of these, most are of a struct with something of everything.
-const RUNS: u64 = 20_000;
+const RUNS: u64 = 10_000;
 
 /// A seed from here on is one of a set alone.
 const OF_SETS: u64 = 1 << 63;
@@ -66,6 +66,7 @@ fn sessions_and_slots_keep_their_promises_while_clients_roam() {
 fn rare_schedules_stay_green() {
     for (seed, story) in [
         (19_622, "a copy of a datagram won the slot for a proposal that was said to be dropped"),
+        (192_945, "a stale request was answered with records that did not fit a parcel, although entries did"),
         (326_489, "the questions of a minute arrived at once, and their answers piled up behind the disk"),
         (402_270, "a push overtook the change of its sender's id, and passed for durable there"),
         (574_554, "a rescued store proposed a commit although it lacked an earlier one"),

@@ -17,6 +17,7 @@ mod history;
 mod mutants;
 mod new_user;
 mod page;
+mod programs;
 mod quick;
 mod run;
 mod soak;

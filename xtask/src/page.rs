@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 use crate::{tools, wasm};
@@ -12,6 +13,9 @@ const PLAIN: [&str; 3] = ["index.html", "style.css", "icon.svg"];
 
 /// What the page may weigh without the package, in bytes of brotli: a page that shows a library should not hide it.
 const BYTES_MAX: u64 = 25_000;
+
+/// The test files that `cargo xtask test` runs. `demo --check` and `soak` run all of them.
+const QUICK_TESTS: [&str; 5] = ["page", "crash", "order", "seats", "texts"];
 
 /// Prints how many bytes of brotli files are together.
 const WEIGH: &str = "const { readFileSync } = require('fs'), { brotliCompressSync } = require('zlib');
@@ -57,14 +61,18 @@ fn weigh() -> Outcome {
 }
 
 /// The step of `cargo xtask test`. A browser that is not there makes it fail: what was skipped is not known to work.
-pub(crate) fn browser() -> Result<Verdict, Failure> {
-    check()?;
+pub(crate) fn browser(programs: Programs) -> Result<Verdict, Failure> {
+    run_tests(programs, |name| QUICK_TESTS.contains(&name))?;
     Ok(Verdict::Passed)
 }
 
 /// Tabs of one browser and of two, a relay that dies, replicas in Rust, and what helps or hinders people, in Chromium;
 /// leaves pictures of the page in `target/screenshots`.
 pub(crate) fn check() -> Outcome {
+    run_tests(Programs::Build, |_| true)
+}
+
+fn run_tests(programs: Programs, is_wanted: fn(&str) -> bool) -> Outcome {
     if let Some(missing) = wasm::missing() {
         return Err(Failure::new(missing));
     }
@@ -73,23 +81,20 @@ pub(crate) fn check() -> Outcome {
     };
     build(false)?;
     wasm::install(&sources())?;
-    let programs = ["--package", "crdt-examples", "--bin", "market", "--package", "crdt-sync", "--bin", "crdt-relay"];
-    let mut programs_built = run::cargo(["build", "--locked", "--features", "crdt-sync/relay"]);
-    run::run(programs_built.args(programs))?;
-
-    let built = |name: &str| run::target_dir().join("debug").join(format!("{name}{}", std::env::consts::EXE_SUFFIX));
     // One after the other: a tab that waits for its turn is as slow as one that is broken.
     let mut tests = wasm::node(&["--test", "--test-concurrency=1", "--test-reporter=spec"]);
-    tests.args(tests_in(&sources().join("test"))?);
-    tests.env("MARKET", built("market")).env("RELAY", built("crdt-relay")).env("CHROME", chromium);
+    tests.args(tests_in(&sources().join("test"), is_wanted)?);
+    tests.env("MARKET", programs.market()?).env("RELAY", programs.relay()?).env("CHROME", chromium);
     tests.env("PAGE", folder()).env("SCREENSHOTS", run::target_dir().join("screenshots"));
     run::run_tests(&mut tests)
 }
 
-fn tests_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+fn tests_in(folder: &Path, is_wanted: fn(&str) -> bool) -> Result<Vec<PathBuf>, Failure> {
     let listed = std::fs::read_dir(folder).map_err(|error| Failure::file(folder, &error))?;
     let mut tests: Vec<PathBuf> = listed.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    tests.retain(|path| path.to_string_lossy().ends_with(".test.mjs"));
+    tests.retain(|path| {
+        path.file_name().and_then(|name| name.to_str()?.strip_suffix(".test.mjs")).is_some_and(is_wanted)
+    });
     tests.sort();
     Ok(tests)
 }

@@ -7,7 +7,7 @@ use crate::fuzz::{fuzz_each, number};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds};
 use crate::test::storm_with;
-use crate::{bench, costs, mutants, tools, web};
+use crate::{bench, costs, mutants, page, test, tools, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -51,6 +51,9 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
             Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
             Step::new("model", model),
             Step::new("miri", miri),
+            Step::new("each feature alone", test::each_feature),
+            Step::new("benches compile", test::benches),
+            Step::new("the whole demo page", || page::check().map(|()| Verdict::Passed)),
             Step::new("wasm: golden bytes", web::golden),
             Step::new("wasm: other engines", web::engines),
             Step::new("wasm: a slow line", web::slow_line),

@@ -1,9 +1,10 @@
 //! `cargo xtask test [filter]`: everything that must pass before a change is
 //! good, from formatting to ten seconds of fuzzing each target.
 
+use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};
-use crate::{ahead, engine, figures, fuzz, new_user, page, tools, web};
+use crate::{ahead, engine, figures, fuzz, new_user, page, tools, wasm, web};
 use std::process::Command;
 
 /// No operating system, so no standard library to lean on by mistake.
@@ -32,12 +33,18 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 
 /// A slip in formatting shows within seconds. Steps that only compile come last, as they are built ahead.
 fn steps(all_will_run: bool) -> Vec<Step> {
+    let programs = if all_will_run { Programs::Tested } else { Programs::Build };
     vec![
         Step::new("format", format),
         Step::new("lints", lints),
         Step::new("documentation", documentation),
         Step::new("tests", tests),
-        Step::new("storm", storm),
+        Step::new("storm", move || {
+            if all_will_run {
+                build_ahead();
+            }
+            storm()
+        }),
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
         Step::new("readme: figures", figures::compare),
@@ -45,22 +52,16 @@ fn steps(all_will_run: bool) -> Vec<Step> {
         Step::new("new user: two processes", new_user::sync_readme),
         Step::new("new user: product surface", new_user::product_surface),
         Step::new("new user: misuse", new_user::misuse),
-        Step::new("wasm: build", move || {
-            if all_will_run {
-                build_ahead();
-            }
-            web::build()
-        }),
-        Step::new("wasm: seam in Node", web::seam),
-        Step::new("wasm: seam in Chromium", web::browser),
+        Step::new("wasm: build", web::build),
+        Step::new("wasm: seam in Node", move || web::seam(programs)),
+        Step::new("wasm: seam in Chromium", move || web::browser(programs)),
         Step::new("wasm: package", web::package),
-        Step::new("wasm: package in Chromium", web::package_in_browser),
-        Step::new("browser", page::browser),
-        Step::new("features", || run_each(feature_checks()?)),
+        Step::new("wasm: package in Chromium", move || web::package_in_browser(programs)),
+        Step::new("browser", move || page::browser(programs)),
+        Step::new("features", || run_each(feature_checks(is_basic)?)),
         Step::new("web target", || run_each(web_builds()?)),
         Step::new("target without a system", || run_each(bare_builds()?)),
         Step::new("oldest compiler", oldest_compiler),
-        Step::new("benches compile", benches),
         Step::new("fuzz: seeds", seeds),
         Step::new("fuzz", || fuzz::fuzz_each(None, FUZZ_SECONDS, fuzz::QUICK)),
     ]
@@ -122,12 +123,22 @@ pub(crate) fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict,
     Ok(Verdict::Passed)
 }
 
+/// The step of `soak`: every feature alone.
+pub(crate) fn each_feature() -> Result<Verdict, Failure> {
+    run_each(feature_checks(|_, _| true)?)
+}
+
+/// The features that `test` checks alone. The others take minutes to build.
+fn is_basic(package: &str, feature: &str) -> bool {
+    package == "crdt-core" || ["", "sim", "redb", "drive", "tcp", "engine"].contains(&feature)
+}
+
 /// Features only add, and no code asks for two at once: so each crate must stand with none and with each alone. The lints
 /// see it with all.
-fn feature_checks() -> Result<Vec<Command>, Failure> {
+fn feature_checks(is_wanted: fn(&str, &str) -> bool) -> Result<Vec<Command>, Failure> {
     let mut checks = Vec::new();
     for package in ["crdt-core", "crdt-sync"] {
-        for feature in [String::new()].into_iter().chain(features_of(package)?) {
+        for feature in [String::new()].into_iter().chain(features_of(package)?).filter(|one| is_wanted(package, one)) {
             let mut check = without_defaults("clippy", package, &feature);
             check.args(["--quiet", "--", "-Dwarnings"]);
             checks.push(check);
@@ -200,7 +211,7 @@ fn check_with(toolchain: &str) -> Command {
 
 /// The benches live outside the workspace, so nothing else would notice that a
 /// change to the library broke them.
-fn benches() -> Result<Verdict, Failure> {
+pub(crate) fn benches() -> Result<Verdict, Failure> {
     run::run(&mut lint_outside("benches", "--all-targets"))?;
     Ok(Verdict::Passed)
 }
@@ -216,16 +227,16 @@ fn lint_outside(folder: &str, targets: &str) -> Command {
     run::cargo(["clippy", "--locked", targets, "--manifest-path", &format!("{folder}/Cargo.toml"), "--", "-Dwarnings"])
 }
 
-/// The browser steps mostly wait. All steps after them build in folders of their own, so they can be built meanwhile.
+/// The storm and the browser steps mostly wait. Later steps that build in folders of their own can be built meanwhile.
 fn build_ahead() {
-    let mut builds: Vec<Command> =
-        [feature_checks(), web_builds(), bare_builds()].into_iter().flatten().flatten().collect();
+    let mut builds = vec![wasm::wasm_tools_cargo("build")];
+    builds.extend([feature_checks(is_basic), web_builds(), bare_builds()].into_iter().flatten().flatten());
     builds
         .extend(oldest_version().ok().filter(|oldest| tools::toolchain_runs(oldest)).map(|oldest| check_with(&oldest)));
-    // Benches and fuzzer have their own folders only if the user names none for all.
+    // The fuzzer has its own folder only if the user names none for all.
     if std::env::var_os("CARGO_TARGET_DIR").is_none() {
         let seeds = run::cargo(SEEDS.into_iter().chain(["--no-run"]));
-        builds.extend([lint_outside("benches", "--all-targets"), lint_outside("fuzz", "--tests"), seeds]);
+        builds.extend([lint_outside("fuzz", "--tests"), seeds]);
         builds.extend(fuzz::cargo_fuzz("build", fuzz::QUICK).ok());
     }
     ahead::build(builds);

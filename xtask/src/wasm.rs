@@ -132,9 +132,14 @@ fn cargo_home() -> Option<PathBuf> {
 
 /// The tool that writes glue and measures.
 fn wasm_tools<const N: usize>(arguments: [&str; N]) -> Command {
-    let mut command =
-        run::cargo(["run", "--quiet", "--locked", "--manifest-path", "xtask/wasm-tools/Cargo.toml", "--"]);
-    command.args(arguments).env("CARGO_TARGET_DIR", run::target_dir().join("wasm-tools"));
+    let mut command = wasm_tools_cargo("run");
+    command.arg("--").args(arguments);
+    command
+}
+
+pub(crate) fn wasm_tools_cargo(verb: &str) -> Command {
+    let mut command = run::cargo([verb, "--quiet", "--locked", "--manifest-path", "xtask/wasm-tools/Cargo.toml"]);
+    command.env("CARGO_TARGET_DIR", run::target_dir().join("wasm-tools"));
     command
 }
 

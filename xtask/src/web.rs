@@ -3,7 +3,9 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::process::Command;
 
+use crate::programs::Programs;
 use crate::run::{self, Failure};
 use crate::steps::Verdict;
 use crate::{third_party, tools, wasm};
@@ -22,13 +24,13 @@ pub(crate) fn build() -> Result<Verdict, Failure> {
 }
 
 /// The seam, driven from Node.
-pub(crate) fn seam() -> Result<Verdict, Failure> {
+pub(crate) fn seam(programs: Programs) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
     let tests = ["parity", "hostile", "leak"].map(|name| format!("../tests/node/{name}.test.mjs"));
     let mut command = wasm::node(&["--test", "--test-reporter=spec"]);
-    command.args(tests).env("TRANSCRIPTS", transcripts()?);
+    command.args(tests).env("TRANSCRIPTS", transcripts(programs)?);
     run::run(&mut command)?;
     Ok(Verdict::Passed)
 }
@@ -69,33 +71,31 @@ fn chromium() -> Result<PathBuf, Failure> {
 }
 
 /// The package in a real browser: pages, tabs, the relay.
-pub(crate) fn package_in_browser() -> Result<Verdict, Failure> {
+pub(crate) fn package_in_browser(programs: Programs) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    run::run(wasm::node(&["test/run.mjs", "browser"]).env("CHROME", chromium()?))?;
+    run::run(wasm::node(&["test/run.mjs", "browser"]).env("CHROME", chromium()?).env("RELAY", programs.relay()?))?;
     Ok(Verdict::Passed)
 }
 
 /// The seam in a real browser.
-pub(crate) fn browser() -> Result<Verdict, Failure> {
+pub(crate) fn browser(programs: Programs) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
     let chrome = chromium()?;
     let mut command = wasm::node(&["../tests/node/chromium.mjs"]);
-    run::run(command.env("TRANSCRIPTS", transcripts()?).env("CHROME", chrome))?;
+    run::run(command.env("TRANSCRIPTS", transcripts(programs)?).env("CHROME", chrome))?;
     Ok(Verdict::Passed)
 }
 
 /// What native Rust answers, one file for each history.
-fn transcripts() -> Result<OsString, Failure> {
-    let mut files: Vec<PathBuf> = Vec::new();
+fn transcripts(programs: Programs) -> Result<OsString, Failure> {
+    let (program, mut files) = (programs.transcript()?, Vec::new());
     for (seed, steps) in HISTORIES {
         let file = run::target_dir().join("transcripts").join(format!("{seed}.txt"));
-        let mut command =
-            run::cargo(["run", "--quiet", "--locked", "--package", "crdt-wasm", "--example", "transcript", "--"]);
-        let transcript = run::output(command.args([seed.to_string(), steps.to_string()]))?;
+        let transcript = run::output(Command::new(&program).args([seed.to_string(), steps.to_string()]))?;
         run::write(&file, &transcript)?;
         files.push(file);
     }

@@ -27,10 +27,14 @@ async function freePort() {
   return port;
 }
 
-/** Builds it, with these lines in its configuration. */
-async function makeRelay(settings = "") {
+function build() {
   const built = execFileSync("cargo", ["build", "--locked", "-q", "-p", "crdt-sync", "--features", "relay", "--bin", "crdt-relay", "--message-format=json-render-diagnostics"], { cwd: workspace, encoding: "utf8", maxBuffer: 1 << 28 });
-  const program = built.trim().split("\n").map((line) => JSON.parse(line)).find(({ executable }) => executable)?.executable;
+  return built.trim().split("\n").map((line) => JSON.parse(line)).find(({ executable }) => executable)?.executable;
+}
+
+/** A relay with these lines in its configuration. It is built, unless `RELAY` names the program. */
+async function makeRelay(settings = "") {
+  const program = process.env.RELAY ?? build();
   const folder = mkdtempSync(join(tmpdir(), "crdt-relay-"));
   const port = await freePort();
   const config = join(folder, "relay.toml");
