@@ -129,9 +129,9 @@ fn a_copy_of_a_machine_whose_original_goes_on_does_not_take_its_id() {
 }
 
 /// Nothing shows that the disk was put back, and the peer has other edits under the dots that are made again. The replica is
-/// opened once more, so its edits may have been in the image. One of two is lost; that is a known limit, and it is told.
+/// opened once more before it meets the peer. The checkpoint of the first opening says which edits have to move.
 #[test]
-fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_and_that_is_told() {
+fn edits_on_a_disk_that_was_put_back_unnoticed_are_kept_over_a_restart() {
     for edits in 1..=3 {
         let mut world = met(Profile::calm(2), 12);
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, put(1))]);
@@ -139,20 +139,26 @@ fn edits_on_a_disk_that_was_put_back_unnoticed_may_be_lost_before_a_peer_is_met_
         play(&mut world, [Step::Restore(0, Marker::Matches)]);
         play(&mut world, (0..edits).flat_map(|n| [Step::Edit(0, put(10 + n)), Step::Wait(100)]));
         play(&mut world, [Step::Close(0), Step::Restart(0), Step::Heal, Step::Wait(1_300_000)]);
-        let tally = world.tally();
-        assert!(tally.identities_lost + tally.equivocations > 0);
-        assert_eq!(tags(&world, 0), tags(&world, 1));
+        let all: Vec<_> = [1, 2].into_iter().chain(10..10 + edits).collect();
+        assert_eq!([tags(&world, 0), tags(&world, 1)], [all.clone(), all]);
+        assert_eq!((world.tally().reissues, world.tally().equivocations), (1, 0));
     }
+}
+
+/// A store without its checkpoints can't issue the edits of an earlier opening again. So a clash stays, and has to be reported.
+fn without_checkpoints(faults: &[Fault]) -> Profile {
+    let mut profile = Profile::calm(2);
+    profile.config.faults = faults.iter().copied().chain([Fault::CheckpointsForgotten]).collect();
+    profile
 }
 
 /// Both have the same dots, so only the hash of their content shows that they differ.
 #[test]
 fn a_difference_that_nobody_notices_turns_the_check_red() {
     let settled = |faults: &[Fault]| {
-        let mut profile = Profile::calm(2);
+        let mut profile = without_checkpoints(faults);
         // Without a log, no record can be compared.
         profile.config.limits.log_bytes_max = 0;
-        profile.config.faults = faults.iter().copied().collect();
         let mut world = met(profile, 12);
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, put(1))]);
         play(&mut world, [Step::Wait(100), Step::Cut(0, 1), Step::Restore(0, Marker::Matches), Step::Edit(0, put(2))]);
@@ -166,9 +172,7 @@ fn a_difference_that_nobody_notices_turns_the_check_red() {
 #[test]
 fn a_silent_loss_turns_the_check_red() {
     let settled = |faults: &[Fault]| {
-        let mut profile = Profile::calm(2);
-        profile.config.faults = faults.iter().copied().collect();
-        let mut world = met(profile, 12);
+        let mut world = met(without_checkpoints(faults), 12);
         play(&mut world, [Step::Edit(0, earn(1)), Step::Wait(100), Step::Backup(0), Step::Edit(0, earn(1))]);
         play(&mut world, [Step::Wait(100), Step::Edit(0, earn(1)), Step::Wait(100), Step::Cut(0, 1)]);
         play(&mut world, [Step::Restore(0, Marker::Matches), Step::Edit(0, put(2)), Step::Wait(100)]);
