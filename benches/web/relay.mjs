@@ -7,7 +7,7 @@
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
 // the edits.
 //
-// `cargo xtask bench relay [seconds]`: takes eight minutes.
+// `cargo xtask bench relay [seconds]`: takes ten minutes. With `ROWS`, it runs only the rows whose names contain that word.
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -49,16 +49,26 @@ const contestants = {
   },
   /** The same after a snapshot: from then on the client has to find the places that each edit changes. */
   "ours with a snapshot": (url) => contestants.ours(url, true),
-  /** The same, kept in files: each arrival is on the disk before it is acknowledged. */
-  async "ours in files"(url) {
+  /** The same with a store: each arrival is stored before it is acknowledged. */
+  async "ours in memory"(url, makeStore) {
     const { openDoc, t } = await import(PACKAGE + "index.js");
     const { webSocket } = await import(PACKAGE + "connect.js");
-    const { fileStore } = await import(PACKAGE + "store/file.js");
+    const { memoryStore } = await import(PACKAGE + "store.js");
     const { default: Socket } = await import("ws");
-    const store = fileStore(mkdtempSync(join(tmpdir(), "crdt-bench-")));
-    const link = () => webSocket(url, { open: (url, protocols) => new Socket(url, protocols) });
-    const doc = await openDoc({ schema: { count: t.pnCounter() }, documentId: "bench", store, links: [link()] });
-    return () => ({ count: () => doc.root.count.value, ready: () => doc.status.snapshot().link === "synced" });
+    return async () => {
+      const link = webSocket(url, { open: (url, protocols) => new Socket(url, protocols) });
+      const store = (makeStore ?? memoryStore)();
+      const doc = await openDoc({ schema: { count: t.pnCounter() }, documentId: "bench", store, links: [link] });
+      return {
+        edit: () => doc.root.count.increment(),
+        count: () => doc.root.count.value,
+        ready: () => doc.status.snapshot().link === "synced",
+      };
+    };
+  },
+  async "ours in files"(url) {
+    const { fileStore } = await import(PACKAGE + "store/file.js");
+    return contestants["ours in memory"](url, () => fileStore(mkdtempSync(join(tmpdir(), "crdt-bench-"))));
   },
   async yjs(url) {
     const Y = await import("yjs");
@@ -96,7 +106,7 @@ if (role === "others") {
   // Each provider of yjs listens for the end of the process.
   process.setMaxListeners(0);
   const make = await contestants[name](url);
-  const clients = Array.from({ length: OTHERS + 1 }, (_, at) => make(at));
+  const clients = await Promise.all(Array.from({ length: OTHERS + 1 }, (_, at) => make(at)));
   while (!clients.every((client) => client.ready())) await sleep(10);
   const arrivals = () => clients.reduce((sum, client) => sum + client.count(), 0) - edits;
   let edits = 0;
@@ -118,7 +128,7 @@ if (role === "others") {
   process.exit();
 } else if (role === "client") {
   const [contestant, bare] = name.split(", ");
-  const client = (await contestants[contestant](url))(OTHERS);
+  const client = await (await contestants[contestant](url))(OTHERS);
   while (!client.ready()) await sleep(10);
   await sleep(1_000);
   console.log("ready");
@@ -158,12 +168,14 @@ async function run(name, url) {
   await new Promise((resolve) => client.on("close", resolve));
   others.kill();
 }
-for (const name of ["ours, all", "ours with a snapshot, all", "ours", "ours, bare", "ours in files"]) {
+const isWanted = (name) => name.includes(process.env.ROWS ?? "");
+const together = ["ours", "ours with a snapshot", "ours in memory", "ours in files"].map((name) => `${name}, all`);
+for (const name of [...together, "ours", "ours, bare", "ours in files"].filter(isWanted)) {
   const relay = await startRelay('[log]\nlevel = "error"');
   await run(name, relay.url);
   await relay.stop();
 }
-for (const name of ["yjs, all", "yjs", "yjs, bare"]) {
+for (const name of ["yjs, all", "yjs", "yjs, bare"].filter(isWanted)) {
   const port = 18_000 + Math.floor(Math.random() * 10_000);
   const server = spawn(process.execPath, ["node_modules/y-websocket/bin/server.cjs"], { env: { ...process.env, HOST: "127.0.0.1", PORT: `${port}` }, stdio: "ignore" });
   await sleep(1_500);
