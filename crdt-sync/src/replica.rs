@@ -242,6 +242,8 @@ struct Disk {
     /// What took effect here before this time comes in one batch, unless somebody waits for it.
     rests_until: Steady,
     failed: bool,
+    /// False for a store that keeps the state in its own form.
+    has_rows: bool,
     /// No timestamp above this is issued before a batch says so.
     time_hi: u64,
     /// In lease mode: counters up to this may be used, once the batch of this ticket is durable.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! 'r' · id · first u64 · last u64 (big-endian)  →  the canonical bytes of that record
-//! 'd' · run 8 · ticket u64 (big-endian)         →  1 · bytes (received) · delta       what came by no record
+//! 'd' · run 8 · ticket u64 (big-endian)         →  1 · bytes (received) · delta       what one batch changed
 //! 's' · hash u64                                →  the same: many rows folded into few, none of them long
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
@@ -35,6 +35,9 @@ const PIECE_BYTES: usize = 16 << 10;
 
 /// So many entries are in one: of small ones, that is a piece. More are if they take hardly more.
 const PIECE_ENTRIES: usize = 512;
+
+/// A batch with more records is stored as one delta. Each row costs a store a write, and each record repeats its causes.
+const RECORDS_MAX: usize = 4;
 
 /// What the rows of a store say together.
 pub(crate) struct Stored {
@@ -242,17 +245,20 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
     let batch = &persist.batch;
     let mut recorded = DotSet::new();
     for record in &batch.log_put {
-        let own = record.own;
-        recorded.insert_run(own.replica, own.first, own.last);
-        let mut key = vec![RECORD];
-        key.extend(own.replica.to_bytes());
-        key.extend(own.first.to_be_bytes());
-        key.extend(own.last.to_be_bytes());
-        rows.put(&key, &record.bytes);
+        recorded.insert_run(record.own.replica, record.own.first, record.own.last);
     }
     // Where records account for all that was received, they say all that changed.
     let replaced = batch.received.is_empty() && !(batch.put.is_empty() && batch.remove.is_empty());
-    if !batch.received.is_subset(&recorded) || replaced {
+    if batch.log_put.len() <= RECORDS_MAX && batch.received.is_subset(&recorded) && !replaced {
+        for record in &batch.log_put {
+            let own = record.own;
+            let mut key = vec![RECORD];
+            key.extend(own.replica.to_bytes());
+            key.extend(own.first.to_be_bytes());
+            key.extend(own.last.to_be_bytes());
+            rows.put(&key, &record.bytes);
+        }
+    } else {
         let live = state.live_within(&batch.seen);
         let mut delta = Delta::retiring(batch.seen.difference(&live), DotSet::new());
         // As it is now: of what a later batch took out of it this one already says that it is gone.

@@ -145,8 +145,8 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn log_and_spread(&mut self, record: Arc<Record<S>>, origin: Option<PeerId>, now: Now) {
         let limits = &self.config.limits;
         let own = record.own;
-        // Without a disk and another link there is nobody to keep it for: whoever comes later gets it in a repair.
-        if origin.is_some() && !self.has_disk() && self.peers.len() == 1 {
+        // Without a stored log and another link there is nobody to keep it for. A later peer gets it in a repair.
+        if origin.is_some() && !(self.has_disk() && self.disk.has_rows) && self.peers.len() == 1 {
             self.mended.insert_run(own.replica, own.first, own.last);
             return;
         }

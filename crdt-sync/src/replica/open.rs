@@ -54,7 +54,8 @@ impl<S: DotStore> Replica<S> {
 
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
     /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
-    /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`.
+    /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`. While it has only one link, it does not
+    /// log the records that it receives: a batch names their entries alone.
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
@@ -74,7 +75,6 @@ impl<S: DotStore> Replica<S> {
         Self::open_on((state, false), loaded, config, fresh, (seed, draw, store_seed), now)
     }
 
-    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers have no stores of rows"))]
     fn open_on(
         (state, has_rows): (Causal<S>, bool),
         loaded: Loaded,
@@ -158,6 +158,7 @@ impl<S: DotStore> Replica<S> {
                 on_the_way: VecDeque::new(),
                 received: loaded.received,
                 is_awaited: false,
+                has_rows,
                 rests_until: now.steady,
                 failed: false,
                 time_hi,

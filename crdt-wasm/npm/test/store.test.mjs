@@ -125,6 +125,59 @@ test("nothing is shown to anybody before it is stored", async () => {
   await doc.dispose();
 });
 
+for (const links of [1, 2]) {
+  test(`edits that arrive during a write share one row, and a crash leaves each whole (${links} links)`, async () => {
+    const [ROUNDS, EDITS] = [4, 12];
+    const inner = memoryStore();
+    const writes = [];
+    let [gate, release] = [];
+    const append = (kept, rows) => (writes.push(rows.slice()), Promise.resolve(gate).then(() => kept.append(rows)));
+    const doc = await open({ open: (id) => inner.open(id).then((kept) => ({ ...kept, append: (rows) => append(kept, rows) })) });
+    const peers = Array.from({ length: links }, () => make());
+    for (const peer of peers) {
+      const [left, right] = portPair();
+      connect(doc, left);
+      connect(peer, right);
+    }
+    const [writer] = peers;
+    const isSaved = () => doc.status.snapshot().storage === "saved";
+    await until(() => [doc, ...peers].every((one) => one.status.snapshot().link === "synced") && isSaved());
+
+    for (let round = 0, n = 0; round < ROUNDS; round++) {
+      gate = new Promise((resolve) => (release = resolve));
+      for (let left = EDITS; left > 0; left--) {
+        n++;
+        writer.edit(() => {
+          writer.root.stock.increment();
+          writer.root.title.set(n);
+          writer.root.tags.add(n);
+          writer.root.tags.delete(n - 1);
+        });
+        await until(() => doc.root.stock.value === n);
+        // It is in the same batch as the arrivals.
+        if (left === 3) doc.root.visits.increment();
+      }
+      release();
+      await until(isSaved);
+    }
+    await Promise.all([doc, ...peers].map((one) => one.dispose()));
+    const rows = writes.flatMap((write) => [...splitRows(write)]).filter(([key]) => key[0] !== 0x6d);
+    assert.ok(rows.length <= (ROUNDS * EDITS) / 2, `${rows.length} rows`);
+
+    let last;
+    for (let count = 1; count <= writes.length; count++) {
+      const crashed = memoryStore();
+      const kept = await crashed.open("a document");
+      for (const write of writes.slice(0, count)) await kept.append(write);
+      const again = await open(crashed);
+      last = again.snapshot();
+      await again.dispose();
+      if (last.stock > 0) assert.deepEqual([last.title, last.tags], [last.stock, [last.stock]], `after ${count} writes`);
+    }
+    assert.deepEqual([last.stock, last.visits], [ROUNDS * EDITS, ROUNDS]);
+  });
+}
+
 test("a store that fails stops edits, shows nothing of what it lost, and says so", async () => {
   const inner = memoryStore();
   let full = false;
