@@ -189,9 +189,9 @@ impl Tree {
     }
 }
 
-/// Copies what a build needs: no version control, nothing that was built.
+/// Copies the sources, and leaves out version control and what was built or downloaded.
 fn copy_folder(from: &Path, to: &Path) -> Outcome {
-    const LEFT_OUT: [&str; 4] = [".git", "target", "benches", "fuzz"];
+    const LEFT_OUT: [&str; 4] = [".git", "target", "node_modules", "corpus"];
     std::fs::create_dir_all(to).map_err(|error| Failure::file(to, &error))?;
     let entries = std::fs::read_dir(from).map_err(|error| Failure::file(from, &error))?;
     for entry in entries {
@@ -226,6 +226,19 @@ mod tests {
             }
             assert!(has_function(&tree, &fault.test), "{}: there is no test {}", fault.name, fault.test);
         }
+    }
+
+    /// Cargo builds no test of a package if one of its targets is missing.
+    #[test]
+    fn the_copy_has_all_targets() {
+        let (root, scratch) = (run::root(), run::target_dir().join("mutants-copy"));
+        let tree = Tree::copy(&root, &scratch).unwrap();
+        for package in ["crdt-core", "crdt-sync", "crdt-wasm"] {
+            for folder in ["src", "tests", "benches", "examples"].map(|name| Path::new(package).join(name)) {
+                assert_eq!(tree.folder.join(&folder).exists(), root.join(&folder).exists(), "{}", folder.display());
+            }
+        }
+        std::fs::remove_dir_all(scratch).unwrap();
     }
 
     /// Whether the sources of the test's target have a function of its name, or a macro of the library that writes it.
