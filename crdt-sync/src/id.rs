@@ -83,5 +83,6 @@ pub enum Role {
     /// A full replica. It forwards edits of others, and counts for [`Event::Stable`](crate::Event::Stable).
     Replica,
     /// A short-lived browser tab. It can edit, but never counts for [`Event::Stable`](crate::Event::Stable).
+    /// [`Replica::open`](crate::Replica::open) gives it a fresh id each time.
     Tab,
 }

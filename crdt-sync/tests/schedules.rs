@@ -78,6 +78,15 @@ fn rare_schedules_stay_green() {
     }
 }
 
+/// In each of these a tab was put back, and made another edit under a dot that it had used. Nobody reported that.
+#[test]
+fn rare_schedules_of_tabs_stay_green() {
+    for seed in [500_120, 509_182, 810_757] {
+        let outcome = run::<OrSet<u8>>(&Schedule::draw(OF_SETS | seed, &Plan::from_environment(1)));
+        outcome.unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
+    }
+}
+
 #[test]
 fn rare_schedules_of_roaming_clients_stay_green() {
     let plan = Plan { adjust: roaming, ..Plan::from_environment(1) };

@@ -36,6 +36,7 @@ impl<S: DotStore> Replica<S> {
     /// - the store was copied or restored, so its marker does not match;
     /// - the store [may be an older copy](Loaded::is_newest), as after a restart of the machine. The replica takes its
     ///   former id back once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
+    /// - it is a [tab](Role::Tab);
     /// - the store was not closed cleanly, in [lease](Durability::Lease) mode;
     /// - a peer shows later that the store was put back; see [`Event::Reissued`].
     ///
@@ -47,6 +48,8 @@ impl<S: DotStore> Replica<S> {
         let mut draw = Draw::new(seed);
         let store_seed = draw.next();
         let state = loaded.state::<S>(store_seed)?;
+        // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
+        let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
         let stored = Stored::load(&loaded.rows, &state);
         let replica = Self::open_on((state, true), loaded, config, fresh, (seed, draw, store_seed), now)?;
         Ok(Self { stored, ..replica })

@@ -105,6 +105,22 @@ fn a_tab_that_gave_its_id_back_does_not_write_under_it_when_it_is_opened_again()
 }
 
 #[test]
+fn a_tab_whose_store_was_put_back_uses_no_dot_twice() {
+    let (mut net, lent) = one_that_writes();
+    let backup = net.replicas[1].1.clone();
+    net.edit(1, |shop| shop.note().write("after the backup"));
+    net.pass(100);
+    net.cut(0, 1);
+    net.replicas[1].1 = backup;
+    net.restart(1, 200);
+    net.edit(1, |shop| shop.note().write("after the restore"));
+    assert_eq!(net.replicas[1].0.state().seen().last(lent), 1);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(net.replicas[0].0.state().note().values(), ["after the backup", "after the restore"]);
+}
+
+#[test]
 fn a_home_that_was_restored_lends_nothing_that_was_free_then() {
     let (mut net, lent) = one_that_writes();
     give_back(&mut net, 1);

@@ -139,8 +139,9 @@ impl<S: Enrolled> World<S> {
                 self.until_equal()?;
             }
         }
-        self.tally.untold += u64::from(self.oracle.is_loss_untold());
-        Ok(())
+        self.oracle.blind.holds(Check::Told, !self.oracle.is_loss_untold(), || {
+            format!("two acknowledged edits share a dot of {:?}, and no replica has reported it", self.oracle.reused)
+        })
     }
 
     fn until_equal(&mut self) -> Result<(), Violation> {
