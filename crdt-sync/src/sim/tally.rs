@@ -100,7 +100,7 @@ tally! {
     /// Dots found to name two edits.
     equivocations: "equivocations reported", 2;
     /// Runs in which a dot came to name two edits.
-    tainted: "runs with a dot made twice after an unnoticed rewind", 3;
+    tainted: "runs with a dot made twice after an unnoticed rewind", 2;
     /// Of those, runs that ended with replicas that differed, until they found it out.
     reconciled: "runs in which replicas found out that they differ", 0;
     /// Of the runs with a dot made twice, those in which both edits were acknowledged and on a disk, and nobody reported it.
