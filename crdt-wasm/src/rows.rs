@@ -259,11 +259,11 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
             rows.put(&key, &record.bytes);
         }
     } else {
-        let live = state.live_within(&batch.seen);
-        let mut delta = Delta::retiring(batch.seen.difference(&live), DotSet::new());
-        // As it is now: of what a later batch took out of it this one already says that it is gone.
+        // The state is the present one, so this row already leaves out what a later batch has removed.
         let put = batch.dots();
-        delta.merge(state.restrict(&put));
+        let mut delta = state.restrict(&put);
+        let live = state.live_within(&batch.seen);
+        delta.merge(Delta::retiring(batch.seen.difference(&live), DotSet::new()));
         // An entry whose row is removed may have come to lie in another one.
         let gone = batch.remove.iter().filter(|dot| !put.contains(**dot));
         delta.merge(Delta::retiring(DotSet::new(), gone.copied().collect()));
