@@ -19,6 +19,8 @@ import { startRelay } from "../../crdt-wasm/npm/test/browser/relay.mjs";
 const [OTHERS, EDITS_A_SECOND] = [19, 20];
 const WARM_SECONDS = 40;
 const seconds = WARM_SECONDS + Number(process.argv[2] ?? 10);
+/** `node.js` is what Node gets. Set `ENTRY=index.js` to measure the wasm for pages. */
+const ENTRY = process.env.ENTRY ?? "node.js";
 const PACKAGE = process.env.PACKAGE ?? "../../crdt-wasm/npm/dist/";
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -31,7 +33,7 @@ const opener = (Socket) => {
 /** Each makes clients: `edit` makes one edit, `count` says how many of all edits a client has, `socket` is what brings them. */
 const contestants = {
   async ours(url, reads) {
-    const { connect, createDoc, t } = await import(PACKAGE + "index.js");
+    const { connect, createDoc, t } = await import(PACKAGE + ENTRY);
     const { webSocket } = await import(PACKAGE + "connect.js");
     const { default: Socket } = await import("ws");
     return () => {
@@ -51,7 +53,7 @@ const contestants = {
   "ours with a snapshot": (url) => contestants.ours(url, true),
   /** The same with a store: each arrival is stored before it is acknowledged. */
   async "ours in memory"(url, makeStore) {
-    const { openDoc, t } = await import(PACKAGE + "index.js");
+    const { openDoc, t } = await import(PACKAGE + ENTRY);
     const { webSocket } = await import(PACKAGE + "connect.js");
     const { memoryStore } = await import(PACKAGE + "store.js");
     const { default: Socket } = await import("ws");

@@ -3,6 +3,8 @@
 //! `--fast` leaves out the optimiser and builds Rust without optimising across
 //! crates, so that the tests of the seam can be run after each change.
 //!
+//! The wasm is compiled twice: for size, which pages load, and for speed, which Node loads.
+//!
 //! `--third-party` builds nothing, and writes anew whose code is in it.
 //!
 //! The glue is written by wasm-bindgen as a library, in a workspace of its own
@@ -25,14 +27,20 @@ const PAYLOAD_BYTES_MAX: u64 = 202_000;
 /// The same for the slim entry: the file `crdt.wasm` and the glue.
 const FILE_BYTES_MAX: u64 = 236_000;
 
-/// `crdt-wasm/SIZE.md` says what each of these saves.
-const COMPILER: [&str; 4] = [
+/// What all builds share, so that they behave alike.
+const COMPILER: [&str; 3] = [
     "--cfg=crdt_small",
+    "-Clink-arg=-zstack-size=262144",
+    // For `traps.rs` of `xtask/wasm-tools`.
+    "-Clink-arg=--emit-relocs",
+];
+
+/// What the build for pages adds. `crdt-wasm/SIZE.md` says what each of these saves.
+const FOR_SIZE: [&str; 2] = [
     // Many small functions resemble each other, and compress better than few large ones.
     "-Cllvm-args=-inline-max-stacksize=16",
-    // For `copies.rs` and `traps.rs` of `xtask/wasm-tools`.
+    // For `copies.rs` of `xtask/wasm-tools`.
     "-Cllvm-args=-max-store-memcpy=1",
-    "-Clink-arg=--emit-relocs",
 ];
 
 const OPTIMISER: [&str; 11] = [
@@ -72,10 +80,15 @@ fn dist() -> PathBuf {
     package().join("dist")
 }
 
+/// The wasm that the entry for Node contains.
+pub(crate) fn for_node() -> PathBuf {
+    run::target_dir().join("wasm-glue-node").join("crdt.wasm")
+}
+
 /// Everything but the verdict on its size.
 pub(crate) fn build(fast: bool) -> Outcome {
     tools::ensure_target(TARGET)?;
-    let compiled = compile(fast)?;
+    let compiled = compile(if fast { "wasm-fast" } else { "wasm" }, &FOR_SIZE)?;
     let glue = run::target_dir().join("wasm-glue");
     let imports = run::output(wasm_tools(["bindgen"]).arg(&compiled).arg(&glue))?;
     check_imports(&imports)?;
@@ -88,28 +101,47 @@ pub(crate) fn build(fast: bool) -> Outcome {
     }
     std::fs::create_dir_all(&folder).map_err(|error| Failure::file(&folder, &error))?;
     let optimised = folder.join("crdt.wasm");
-    if fast {
+    let node_wasm = if fast {
         copy(&bytes, &optimised)?;
+        bytes
     } else {
-        optimise(&bytes, &optimised)?;
+        // The optimiser and the compiler each use one core.
+        std::thread::scope(|scope| {
+            let compiler = scope.spawn(|| build_for_node(&glue));
+            optimise(&bytes, &optimised)?;
+            compiler.join().expect("building does not panic")
+        })?;
         check_paths(&optimised)?;
-    }
+        for_node()
+    };
     copy(&glue.join("raw.js"), &folder.join("raw.js"))?;
-    run::run(wasm_tools(["inline"]).arg(compile_unpacker()?).arg(&optimised).arg(folder.join("inline.js")))?;
+    let unpacker = compile_unpacker()?;
+    for (wasm, script) in [(optimised, "inline.js"), (node_wasm, "inline-node.js")] {
+        run::run(wasm_tools(["inline"]).arg(&unpacker).arg(wasm).arg(folder.join(script)))?;
+    }
     let mut compiler = node(&["node_modules/typescript/bin/tsc", "-p", "."]);
     run::run(&mut compiler)
 }
 
-fn compile(fast: bool) -> Result<PathBuf, Failure> {
-    let profile = if fast { "wasm-fast" } else { "wasm" };
+/// Both builds run under the glue in this folder, so this one must not need another.
+fn build_for_node(glue: &Path) -> Outcome {
+    let wasm = for_node();
+    run::output(wasm_tools(["bindgen"]).arg(compile("wasm-node", &[])?).arg(wasm.with_file_name("")))?;
+    if run::read(&wasm.with_file_name("raw.js"))? != run::read(&glue.join("raw.js"))? {
+        return Err(Failure::new("the wasm for Node needs other glue than the wasm for pages"));
+    }
+    check_paths(&wasm)
+}
+
+fn compile(profile: &str, more_flags: &[&str]) -> Result<PathBuf, Failure> {
     let mut command =
         run::cargo(["rustc", "--locked", "--package", "crdt-wasm", "--target", TARGET, "--profile", profile]);
     // Cargo does not optimise across crates if it also builds an rlib.
     command.args(["--crate-type", "cdylib"]);
     // Panics name the file they are in: as it is in the sources, not as it is on this machine.
     let remap = |from: &Path, to: &str| format!("--remap-path-prefix={}={to}", from.display());
-    let mut flags = vec![remap(&run::root(), "."), format!("-Clink-arg=-zstack-size={}", 256 << 10)];
-    flags.extend(COMPILER.map(str::to_owned));
+    let mut flags = vec![remap(&run::root(), ".")];
+    flags.extend(COMPILER.iter().chain(more_flags).map(|flag| (*flag).to_owned()));
     flags.extend(cargo_home().map(|folder| remap(&folder, "cargo")));
     command.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\u{1f}"));
     run::run(&mut command)?;

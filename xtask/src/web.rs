@@ -23,15 +23,17 @@ pub(crate) fn build() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
-/// The seam, driven from Node.
+/// The seam of both builds, driven from Node.
 pub(crate) fn seam(programs: Programs) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
     let tests = ["parity", "hostile", "leak"].map(|name| format!("../tests/node/{name}.test.mjs"));
-    let mut command = wasm::node(&["--test", "--test-reporter=spec"]);
-    command.args(tests).env("TRANSCRIPTS", transcripts(programs)?);
-    run::run(&mut command)?;
+    let transcripts = transcripts(programs)?;
+    for build in [wasm::package().join("dist").join("crdt.wasm"), wasm::for_node()] {
+        let mut command = wasm::node(&["--test", "--test-reporter=spec"]);
+        run::run(command.args(&tests).env("TRANSCRIPTS", &transcripts).env("WASM", build))?;
+    }
     Ok(Verdict::Passed)
 }
 

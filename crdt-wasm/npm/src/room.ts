@@ -1,12 +1,11 @@
 /**
- * Throws a `RangeError` unless the stack has 8 KiB left: a call of the compiled part was measured to take 4, where maps do not lie deeper than
- * four in each other.
+ * Throws a `RangeError` unless the stack has 12 KiB left. Under four maps, a call of the wasm takes up to 4 KiB in the build for
+ * pages, and up to 10 KiB in the build for Node.
  *
- * A program that calls itself without end fails in the deepest call, which is mostly one into the compiled part; and what is cut off in
- * the midst of that has to be given up, with all documents in it. So it has to fail before. No engine says how much is left, but all
- * look, before a function begins, whether there is room for all that it may ever put on the stack: here the arguments of
- * a call that is never made. That costs some 10 ns once the engine has optimised it; calling oneself a hundred times deep, as much as
- * 8 KiB are, would cost 150.
+ * An endless recursion fails in its deepest call, and that is usually a call of the wasm. A failure in there would lose all
+ * documents, so the call has to fail before. No engine says how much stack is left. But each one checks at the start of a function
+ * that all it may push will fit: here, the arguments of a call that is never made. That costs about 10 ns once it is optimised.
+ * A recursion of the same size would cost 200 ns.
  */
 export function room(no?: boolean): void {
   if (no) {
@@ -54,9 +53,30 @@ export function room(no?: boolean): void {
       no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
       no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
       no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
+      no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no, no,
     );
   }
-  // An engine optimises what turns a lot; else each of the first million calls would fill the 8 KiB.
+  // An engine optimises what turns a lot; else each of the first million calls would fill the 12 KiB.
   if (cold > 0) for (let turns = 0; turns < 60; turns++) cold--;
 }
 

@@ -10,16 +10,17 @@ import { brotliCompressSync } from "node:zlib";
 import { build } from "esbuild";
 
 import packed from "../dist/inline.js";
+import forNode from "../dist/inline-node.js";
 import { unpack } from "../dist/unpack.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));
 after(() => rmSync(out, { recursive: true }));
 
-async function bundle(name, contents) {
+async function bundle(name, contents, platform = "browser") {
   const outfile = join(out, `${name}.mjs`);
-  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "node:*"], logLevel: "error" });
-  return { outfile, js: brotliCompressSync(readFileSync(outfile)).length };
+  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, platform, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "node:*"], logLevel: "error" });
+  return { outfile, js: platform === "node" ? undefined : brotliCompressSync(readFileSync(outfile)).length };
 }
 
 const USE = `const doc = createDoc({ schema: { n: t.pnCounter(), m: t.map(t.orSet()) }, documentId: "d" });
@@ -34,6 +35,13 @@ test("the default entry in one file runs as it is, and is a smaller download tha
   const wasm = brotliCompressSync(readFileSync(join(here, "dist/crdt.wasm"))).length;
   console.log(`brotli: inline ${js}, of wasm ${wasm}`);
   assert.ok(js <= 0.87 * wasm + JS_MAX[0], `${js} bytes of ${wasm}`);
+});
+
+test("a bundle for Node has the wasm for Node inside, and runs as it is", async () => {
+  const { outfile } = await bundle("node", `import { createDoc, t } from "crdt-wasm"; ${USE}`, "node");
+  assert.equal(run(outfile), '{"n":2,"m":{"k":["x"]}}');
+  const script = readFileSync(outfile, "utf8");
+  assert.deepEqual([script.includes(forNode[2]), script.includes(packed[2])], [true, false]);
 });
 
 test("the default entry unpacks to the very bytes of the wasm file", () => {

@@ -4,6 +4,9 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
+/** These files start other processes, or test only JavaScript. All others run on both builds of the wasm. */
+const ONCE = /^(bundle|controls|cost|file|frameworks|leak|pack|prosemirror|react|textarea)\./;
+
 const here = new URL(".", import.meta.url);
 const run = (...args) => {
   const { status } = spawnSync(process.execPath, args, { cwd: new URL("..", here), stdio: "inherit" });
@@ -12,8 +15,7 @@ const run = (...args) => {
 const which = process.argv[2];
 const word = [undefined, "node", "browser", "hosts"].includes(which) ? "" : which;
 const testsIn = (folder) => readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs") && name.includes(word));
-const runTests = (folder, ...flags) => {
-  const tests = testsIn(folder);
+const runTests = (folder, flags = [], tests = testsIn(folder)) => {
   if (tests.length === 0) return;
   // One after the other: several measure memory and time.
   run(...flags, "--expose-gc", "--test", "--test-concurrency=1", "--test-timeout=600000", ...tests.map((name) => `test/${folder}${name}`));
@@ -31,6 +33,8 @@ if (which === "hosts") {
 if (which !== "browser") {
   if (!word) for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
   runTests("");
+  // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
+  runTests("", ["--import=./dist/index.js"], testsIn("").filter((name) => !ONCE.test(name)));
 }
 // Node 20 has a WebSocket only with this flag.
-if (which !== "node") runTests("browser/", ...(globalThis.WebSocket ? [] : ["--experimental-websocket"]));
+if (which !== "node") runTests("browser/", globalThis.WebSocket ? [] : ["--experimental-websocket"]);

@@ -1,9 +1,9 @@
-// A fresh instance of what was built.
+// A fresh instance of the wasm for pages, or of the file that `WASM` names.
 import { readFileSync } from "node:fs";
 
 import * as raw from "../../npm/dist/raw.js";
 
-const module = new WebAssembly.Module(readFileSync(new URL("../../npm/dist/crdt.wasm", import.meta.url)));
+const module = new WebAssembly.Module(readFileSync(process.env.WASM ?? new URL("../../npm/dist/crdt.wasm", import.meta.url)));
 const { memory } = raw.initSync({ module });
 export { raw };
 export const memoryBytes = () => memory.buffer.byteLength;

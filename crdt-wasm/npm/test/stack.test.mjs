@@ -1,0 +1,61 @@
+// A call near the end of the stack must fail before it enters the wasm. If it fails inside, all documents are lost.
+// The two builds of the wasm need different amounts of stack.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+
+// The optimising compiler makes the largest stack frames. Normally it only gets code that has run for a while.
+setFlagsFromString("--no-liftoff");
+const { createDoc, t } = await import("crdt-wasm");
+
+/** Fills the stack. Then calls `f` with a little more room each time, until it succeeds. */
+function atTheEnd(f) {
+  try {
+    atTheEnd(f);
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    f();
+  }
+}
+
+/** A document with `inner` under so many maps, and that field. */
+function nested(depth, inner) {
+  for (let level = 0; level < depth; level++) inner = t.map(inner);
+  const doc = createDoc({ schema: { top: inner }, documentId: "d" });
+  let field = doc.root.top;
+  for (let level = 0; level < depth; level++) field = field.get("k");
+  return [doc, field];
+}
+
+const EDITS = [
+  [t.counter(), (counter) => counter.increment()],
+  [t.orSet(), (set) => set.add([1, [2]])],
+  [t.mvRegister(), (register) => register.set({ a: [1] })],
+  [t.text(), (text) => text.insert(0, "some words")],
+  [t.list(t.ewFlag()), (list) => list.insert(0)],
+];
+
+test("edits under four maps need no more stack than is checked for", () => {
+  for (const [inner, edit] of EDITS) {
+    const [doc, field] = nested(4, inner);
+    for (const step of [() => edit(field), () => doc.encode(), () => doc.edit(() => (edit(field), doc.root.top.delete("k")))]) {
+      // The engine compiles a function at its first call, and that takes more stack than the call.
+      step();
+      atTheEnd(step);
+    }
+    doc.dispose();
+  }
+});
+
+test("merging the deepest document needs no more stack than is checked for", () => {
+  for (const [inner, edit] of EDITS) {
+    const [[a, here], [b, there]] = [nested(30, inner), nested(30, inner)];
+    [here, there].forEach(edit);
+    const bytes = b.encode();
+    a.onChange(() => {});
+    atTheEnd(() => a.merge(bytes));
+    b.merge(a.encode());
+    assert.deepEqual(a.encode(), b.encode());
+    [a, b].forEach((doc) => doc.dispose());
+  }
+});
