@@ -58,7 +58,11 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Returns a lent id to the server on this link, after all edits under it are on disk here. From now on the replica
-    /// refuses edits, also after it was closed and opened again.
+    /// refuses edits.
+    ///
+    /// Call this before you close a tab. [`open`](Self::open) gives it a fresh id, so it can't return the lent one later.
+    /// That id then counts against [`lent_ids_max`](crate::Limits::lent_ids_max) until the server retires it, after
+    /// [`dormant_after`](crate::Timing::dormant_after).
     pub fn give_back(&mut self, home: PeerId, now: Now) {
         let (replica, last) = (self.writer.id(), self.writer.last());
         if self.lent.get(&replica) != Some(&None) {

@@ -58,7 +58,8 @@ impl<S: DotStore> Replica<S> {
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
     /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
     /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`. While it has only one link, it does not
-    /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`.
+    /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. A tab keeps its id
+    /// here like any other replica, unless it has given the id back.
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.

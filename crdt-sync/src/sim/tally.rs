@@ -103,7 +103,6 @@ tally! {
     tainted: "runs with a dot made twice after an unnoticed rewind", 2;
     /// Of those, runs that ended with replicas that differed, until they found it out.
     reconciled: "runs in which replicas found out that they differ", 0;
-    /// Of the runs with a dot made twice, those in which both edits were acknowledged and on a disk, and nobody reported it.
     /// Times that a replica issued its edits again. That is rare, so tests of their own make it frequent.
     reissues: "times that edits were issued again", 0;
     /// Runs in which that happened, and all checks held to the end.

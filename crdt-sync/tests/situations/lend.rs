@@ -99,8 +99,10 @@ fn a_tab_that_gave_its_id_back_does_not_write_under_it_when_it_is_opened_again()
     give_back(&mut net, 1);
     let now = net.now();
     assert_eq!(net.replicas[1].0.edit(now, |_| ()).err(), Some(EditError::Frozen));
-    net.restart(1, 200);
-    assert_eq!(net.replicas[1].0.id(), ReplicaId::from_u128(200));
+    // `open` would give any tab a fresh id.
+    let (loaded, config) = (net.replicas[1].1.load().unwrap(), net.replicas[1].0.config().clone());
+    let (state, fresh) = (loaded.state::<Shop>(0).unwrap(), ReplicaId::from_u128(200));
+    assert_eq!(Replica::open_state(state, loaded, config, fresh, [9; 32], now).unwrap().id(), fresh);
     assert_eq!(borrow(&mut net, 2), Some((lent, 2)));
 }
 
