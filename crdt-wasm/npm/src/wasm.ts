@@ -76,8 +76,8 @@ export function answerOf(answer: Bytes): Reader {
 /** What may be handed in at once: a memory of 4 GiB has room for this and for what becomes of it. */
 const BYTES_MAX = 256 << 20;
 
-/** Those that take bytes of any length from outside, and of any depth. All others take what was measured before: a link checks its own frames. */
-const TAKES_ANY: readonly string[] = ["load", "merge", "delta_since", "scope_of", "gossip", "join", "resolve"];
+/** These calls take or make bytes of any length and depth. All others take what was measured before: a link checks its own frames. */
+const TAKES_ANY: readonly string[] = ["encode", "load", "merge", "delta_since", "scope_of", "gossip", "join", "resolve"];
 
 /**
  * Every function of the seam, guarded: before the bytes are there it is `NOT_READY`, and a trap, which is a bug of ours,

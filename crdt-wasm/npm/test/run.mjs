@@ -4,8 +4,8 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-/** These files start other processes, or test only JavaScript. All others run on both builds of the wasm. */
-const ONCE = /^(bundle|controls|cost|file|frameworks|leak|pack|prosemirror|react|textarea)\./;
+/** These files are slow, or test mostly JavaScript. All others run on both builds of the wasm, but for their child processes. */
+const ONCE = /^(bundle|controls|cost|file|frameworks|leak|link|pack|prosemirror|react|textarea)\./;
 
 const here = new URL(".", import.meta.url);
 const run = (...args) => {

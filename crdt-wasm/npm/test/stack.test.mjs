@@ -47,14 +47,15 @@ test("edits under four maps need no more stack than is checked for", () => {
   }
 });
 
-test("merging the deepest document needs no more stack than is checked for", () => {
+test("merging and encoding the deepest document need no more stack than is checked for", () => {
   for (const [inner, edit] of EDITS) {
     const [[a, here], [b, there]] = [nested(30, inner), nested(30, inner)];
     [here, there].forEach(edit);
     const bytes = b.encode();
     a.onChange(() => {});
     atTheEnd(() => a.merge(bytes));
-    b.merge(a.encode());
+    atTheEnd(() => b.merge(a.encode()));
+    atTheEnd(() => a.encode());
     assert.deepEqual(a.encode(), b.encode());
     [a, b].forEach((doc) => doc.dispose());
   }
