@@ -82,7 +82,7 @@ fn dist() -> PathBuf {
 
 /// The wasm that the entry for Node contains.
 pub(crate) fn for_node() -> PathBuf {
-    run::target_dir().join("wasm-glue-node").join("crdt.wasm")
+    run::target_dir().join("wasm-glue").join("node.wasm")
 }
 
 /// Everything but the verdict on its size.
@@ -101,9 +101,9 @@ pub(crate) fn build(fast: bool) -> Outcome {
     }
     std::fs::create_dir_all(&folder).map_err(|error| Failure::file(&folder, &error))?;
     let optimised = folder.join("crdt.wasm");
-    let node_wasm = if fast {
+    if fast {
         copy(&bytes, &optimised)?;
-        bytes
+        copy(&bytes, &for_node())?;
     } else {
         // The optimiser and the compiler each use one core.
         std::thread::scope(|scope| {
@@ -112,11 +112,10 @@ pub(crate) fn build(fast: bool) -> Outcome {
             compiler.join().expect("building does not panic")
         })?;
         check_paths(&optimised)?;
-        for_node()
-    };
+    }
     copy(&glue.join("raw.js"), &folder.join("raw.js"))?;
     let unpacker = compile_unpacker()?;
-    for (wasm, script) in [(optimised, "inline.js"), (node_wasm, "inline-node.js")] {
+    for (wasm, script) in [(optimised, "inline.js"), (for_node(), "inline-node.js")] {
         run::run(wasm_tools(["inline"]).arg(&unpacker).arg(wasm).arg(folder.join(script)))?;
     }
     let mut compiler = node(&["node_modules/typescript/bin/tsc", "-p", "."]);
@@ -125,12 +124,13 @@ pub(crate) fn build(fast: bool) -> Outcome {
 
 /// Both builds run under the glue in this folder, so this one must not need another.
 fn build_for_node(glue: &Path) -> Outcome {
-    let wasm = for_node();
-    run::output(wasm_tools(["bindgen"]).arg(compile("wasm-node", &[])?).arg(wasm.with_file_name("")))?;
-    if run::read(&wasm.with_file_name("raw.js"))? != run::read(&glue.join("raw.js"))? {
+    let folder = glue.join("node");
+    run::output(wasm_tools(["bindgen"]).arg(compile("wasm-node", &[])?).arg(&folder))?;
+    if run::read(&folder.join("raw.js"))? != run::read(&glue.join("raw.js"))? {
         return Err(Failure::new("the wasm for Node needs other glue than the wasm for pages"));
     }
-    check_paths(&wasm)
+    copy(&folder.join("crdt.wasm"), &for_node())?;
+    check_paths(&for_node())
 }
 
 fn compile(profile: &str, more_flags: &[&str]) -> Result<PathBuf, Failure> {
