@@ -1,5 +1,5 @@
-// crdt-wasm by its default entry: what a page gets that imports it and does nothing else.
-import { createDoc, t } from "../../../crdt-wasm/npm/dist/index.js";
+// crdt-wasm as a page gets it. With `ENTRY=node.js`, as Node gets it.
+const { createDoc, t } = await import(`../../../crdt-wasm/npm/dist/${process.env.ENTRY ?? "index.js"}`);
 
 const schema = { likes: t.pnCounter(), tags: t.orSet(), cart: t.map(t.lwwRegister(), { large: true }) };
 const note = { body: t.text() };
