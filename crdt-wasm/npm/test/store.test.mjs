@@ -365,7 +365,16 @@ async function large(tags) {
   return { store, rows: await rows() };
 }
 
-test("a large document is opened in slices, and says how far it is; all of it is there at the end", async () => {
+/** Slices end by the clock. Until the test ends, the clock runs four times as fast, so that a fast machine needs many, too. */
+function hurry(context) {
+  const now = performance.now.bind(performance);
+  const start = now();
+  performance.now = () => start + 4 * (now() - start);
+  context.after(() => delete performance.now);
+}
+
+test("a large document is opened in slices, and says how far it is; all of it is there at the end", async (context) => {
+  hurry(context);
   const tags = 30_000;
   const { store, rows } = await large(tags);
   assert(rows.length > 20 && rows.every(([, length]) => length < 40_000), `no long row: ${rows}`);
@@ -385,7 +394,8 @@ test("a large document is opened in slices, and says how far it is; all of it is
   await doc.dispose();
 });
 
-test("opening is given up between two slices: nothing stays open, and nothing of it is kept in memory", async () => {
+test("opening is given up between two slices: nothing stays open, and nothing of it is kept in memory", async (context) => {
+  hurry(context);
   const { store } = await large(30_000);
   const calls = [];
   const watched = {
@@ -421,7 +431,8 @@ test("opening is given up between two slices: nothing stays open, and nothing of
   await doc.dispose();
 });
 
-test("folding lets others have their turn, keeps what is written meanwhile, and leaves a store alone that another tab folded", async () => {
+test("folding lets others have their turn, keeps what is written meanwhile, and leaves a store alone that another tab folded", async (context) => {
+  hurry(context);
   const tags = 30_000;
   for (const rival of [false, true]) {
     const inner = memoryStore();
