@@ -1,11 +1,11 @@
 /**
- * Throws a `RangeError` unless the stack has 12 KiB left. Under four maps, a call of the wasm takes up to 4 KiB in the build for
- * pages, and up to 10 KiB in the build for Node.
+ * Throws a `RangeError` unless the stack has 12 KiB left. That is enough for an edit in four nested maps, with either build of
+ * the wasm. The build for Node needs more than 8 KiB there.
  *
  * An endless recursion fails in its deepest call, and that is usually a call of the wasm. A failure in there would lose all
  * documents, so the call has to fail before. No engine says how much stack is left. But each one checks at the start of a function
- * that all it may push will fit: here, the arguments of a call that is never made. That costs about 10 ns once it is optimised.
- * A recursion of the same size would cost 200 ns.
+ * that all it may push will fit: here, the arguments of a call that is never made. Once this is optimised, it only makes that check.
+ * A recursion would have to fill the stack at every call.
  */
 export function room(no?: boolean): void {
   if (no) {

@@ -6,7 +6,7 @@ import { setFlagsFromString } from "node:v8";
 
 // The optimising compiler makes the largest stack frames. Normally it only gets code that has run for a while.
 setFlagsFromString("--no-liftoff");
-const { createDoc, t } = await import("crdt-wasm");
+const { connect, createDoc, t } = await import("crdt-wasm");
 
 /** Fills the stack. Then calls `f` with a little more room each time, until it succeeds. */
 function atTheEnd(f) {
@@ -35,11 +35,19 @@ const EDITS = [
   [t.list(t.ewFlag()), (list) => list.insert(0)],
 ];
 
-test("edits under four maps need no more stack than is checked for", () => {
+test("edits in four nested maps need no more stack than is checked for", () => {
   for (const [inner, edit] of EDITS) {
     const [doc, field] = nested(4, inner);
-    for (const step of [() => edit(field), () => doc.encode(), () => doc.edit(() => (edit(field), doc.root.top.delete("k")))]) {
+    // With a link, a long edit also encodes its record. That takes the most stack.
+    connect(doc, { ordered: true, send() {}, open: () => () => {} });
+    const steps = [
+      () => edit(field),
+      () => doc.edit(() => Array.from({ length: 300 }, () => edit(field))),
+      () => doc.edit(() => (edit(field), doc.root.top.delete("k"))),
+    ];
+    for (const step of steps) {
       // The engine compiles a function at its first call, and that takes more stack than the call.
+      step();
       step();
       atTheEnd(step);
     }
