@@ -232,7 +232,7 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    /// Gives up the id if this is an opening of its store that was lost. A tab keeps no id across openings.
+    /// Gives up the id if this is an opening of its store that was lost. A tab has none to lose: it takes a fresh id each time.
     pub(super) fn judge_opening(&mut self, heard: Opening, now: Now) {
         let is_own = self.unshown.is_on && self.config.role == Role::Replica && heard.replica == self.writer.id();
         if is_own && self.openings.is_behind(heard) {

@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-/** These files are slow, or test mostly JavaScript. All others run on both builds of the wasm, but for their child processes. */
+/** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(bundle|controls|cost|file|frameworks|leak|link|pack|prosemirror|react|textarea)\./;
 
 const here = new URL(".", import.meta.url);
