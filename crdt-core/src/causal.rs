@@ -303,11 +303,10 @@ impl<S: DotStore> Causal<S> {
     /// to maintain an index beside the state.
     #[must_use]
     pub fn moves_of(&self, delta: &Delta<S>) -> Moves {
-        let [fresh, known] = delta.entries.by_seen(&self.seen);
         Moves {
-            added: fresh.into_iter().collect(),
+            added: delta.entries.dots().difference(&self.seen),
             removed: self.retired_by(delta).into_iter().collect(),
-            replaced: self.outranked(delta, known).map(|(dot, ..)| dot).collect(),
+            replaced: self.outranked(delta, self.known_in(delta)).map(|(dot, ..)| dot).collect(),
         }
     }
 
@@ -341,6 +340,15 @@ impl<S: DotStore> Causal<S> {
             });
         }
         gone
+    }
+
+    /// The dots that have an entry in a delta and were seen here. Mostly there are none.
+    fn known_in(&self, delta: &Delta<S>) -> SmallVec<[DotRun; 1]> {
+        if self.seen.is_disjoint(&delta.own) {
+            return SmallVec::new();
+        }
+        let [_, known] = delta.entries.by_seen(&self.seen);
+        known
     }
 
     /// Of dots that are known here those whose entry in a delta wins over the one here, with both. What a dot names never
@@ -384,8 +392,7 @@ impl<S: DotStore> Causal<S> {
     /// Where this may have happened, merge `other.to_delta()` instead of `other`: it compares the entries.
     #[must_use]
     pub fn equivocations(&self, delta: &Delta<S>) -> Vec<Dot> {
-        let [_, known] = delta.entries.by_seen(&self.seen);
-        self.differing(delta, known).map(|(dot, ..)| dot).collect()
+        self.differing(delta, self.known_in(delta)).map(|(dot, ..)| dot).collect()
     }
 
     fn merge_entry(&mut self, dot: Dot, entry: S::Entry) -> bool {
@@ -438,12 +445,10 @@ impl<S: DotStore> Causal<S> {
     /// Merges the entries of a delta that has many.
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
-        let [fresh, known] = delta.entries.by_seen(&self.seen);
-        let replaced: Vec<_> = self.outranked(delta, known).collect();
-        let grew = !fresh.is_empty() || !replaced.is_empty();
-        drop(fresh);
-        let held = &mut self.held;
+        let replaced: Vec<_> = self.outranked(delta, self.known_in(delta)).collect();
+        let (before, held) = (self.held.len(), &mut self.held);
         held.copy_unseen(theirs, &self.seen);
+        let grew = held.len() > before || !replaced.is_empty();
         for (dot, _, entry) in replaced {
             held.take_out(dot);
             held.put_in(dot, entry);

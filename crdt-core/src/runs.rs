@@ -256,6 +256,9 @@ impl Runs {
     }
 
     pub(crate) fn is_disjoint(&self, other: &Self) -> bool {
+        if let (Some(mine), Some(theirs)) = (self.only(), other.only()) {
+            return mine.last < theirs.first || theirs.last < mine.first;
+        }
         let (few, many) = if self.count() <= other.count() { (self, other) } else { (other, self) };
         !few.iter().any(|run| many.0.get(many.position(run.first)).is_some_and(|mine| mine.first <= run.last))
     }

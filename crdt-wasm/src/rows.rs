@@ -263,10 +263,9 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
         let put = batch.dots();
         let mut delta = state.restrict(&put);
         let live = state.live_within(&batch.seen);
-        delta.merge(Delta::retiring(batch.seen.difference(&live), DotSet::new()));
         // An entry whose row is removed may have come to lie in another one.
         let gone = batch.remove.iter().filter(|dot| !put.contains(**dot));
-        delta.merge(Delta::retiring(DotSet::new(), gone.copied().collect()));
+        delta.merge(Delta::retiring(batch.seen.difference(&live), gone.copied().collect()));
         let mut key = vec![DELTA];
         key.extend(run.to_be_bytes());
         key.extend(persist.ticket.0.to_be_bytes());

@@ -106,6 +106,7 @@ impl Encoder<'_> {
         if len > 0 && (1..count).all(|at| octets(at).len() == len) {
             self.tag(alike);
             self.varint(len as u64);
+            self.out.reserve(count * len);
             (0..count).for_each(|at| self.raw(octets(at)));
         } else {
             self.tag(each);

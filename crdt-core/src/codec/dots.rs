@@ -147,12 +147,13 @@ impl Decoder<'_> {
     /// # Errors
     /// If the bytes are damaged.
     pub fn dot_set(&mut self) -> Result<DotSet, DecodeError> {
-        let mut set = DotSet::with_seed(self.limits.seed);
         let (mut before, mut runs_left) = (None, self.limits.set_runs_max);
         let rows = self.count(3)?;
         if rows > self.limits.set_replicas_max {
             return Err(self.error(DecodeErrorKind::TooManyReplicas));
         }
+        // Each row names another id of the table.
+        let mut set = DotSet::with_room(rows.min(self.ids().len()), self.limits.seed);
         for _ in 0..rows {
             let replica = self.replica()?;
             if before.replace(replica).is_some_and(|before| before >= replica) {

@@ -69,6 +69,7 @@ impl<S: DotStore> Entries<S> {
             Entries::Few(row) if row.is_empty() => to.byte(0),
             Entries::Few(row) => {
                 let mut store = S::default();
+                store.reserve(row.len());
                 row.iter().for_each(|(dot, entry)| drop(store.graft(*dot, entry.clone())));
                 write_root(&store, to);
             }

@@ -8,7 +8,6 @@
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::DotStore;
@@ -83,7 +82,7 @@ impl<'s> Columns<'s> {
 }
 
 /// Reads one field: its name, its kind, and the places of the structs that have it.
-pub type TakeField<'t, 'b> = dyn FnMut(String, Kind, &[usize], &mut Decoder<'b>) -> Result<(), DecodeError> + 't;
+pub type TakeField<'t, 'b> = dyn FnMut(&str, Kind, &[usize], &mut Decoder<'b>) -> Result<(), DecodeError> + 't;
 
 /// Reads the fields of `count` structs; `take` gets each field's name and kind and the structs that have it, and reads
 /// that many stores.
@@ -91,16 +90,16 @@ pub type TakeField<'t, 'b> = dyn FnMut(String, Kind, &[usize], &mut Decoder<'b>)
 /// # Errors
 /// If they are broken, or `take` says so.
 pub fn read<'b>(count: usize, from: &mut Decoder<'b>, take: &mut TakeField<'_, 'b>) -> Result<(), DecodeError> {
-    let mut last: Option<(String, Kind)> = None;
+    let mut last: Option<(&str, Kind)> = None;
     let fields = from.count(2)?;
     for _ in 0..fields {
         let name = core::str::from_utf8(from.bytes()?).map_err(|_| from.error(DecodeErrorKind::NotText))?;
-        let field = (String::from(name), from.kind()?);
-        if last.as_ref().is_some_and(|last| *last >= field) {
+        let field = (name, from.kind()?);
+        if last.is_some_and(|last| last >= field) {
             return Err(from.error(DecodeErrorKind::KeyTwice));
         }
         let present = if is_sparse(fields, count) { read_listed(count, from)? } else { read_flagged(count, from)? };
-        from.deeper(|from| take(field.0.clone(), field.1, &present, from))?;
+        from.deeper(|from| take(name, field.1, &present, from))?;
         last = Some(field);
     }
     Ok(())

@@ -405,7 +405,7 @@ impl Name for String {
         let (seed, mut documents) = (from.seed(), Vec::new());
         documents.resize_with(count, || Document::with_seed(seed));
         columns::read(count, from, &mut |name, kind, present, from| {
-            Document::read_field(&mut documents, |document| document, &name, kind, present, from)
+            Document::read_field(&mut documents, |document| document, name, kind, present, from)
         })?;
         Ok(documents)
     }

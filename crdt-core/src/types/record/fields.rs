@@ -359,7 +359,7 @@ macro_rules! fields {
                             }
                             return ::core::result::Result::Ok(());
                         })*
-                        $crate::Document::read_field(&mut stores, |store| &mut store.__unknown, &name, kind, present, from)
+                        $crate::Document::read_field(&mut stores, |store| &mut store.__unknown, name, kind, present, from)
                     })?;
                     ::core::result::Result::Ok(stores)
                 }
