@@ -6,6 +6,7 @@ use hashbrown::HashTable;
 
 use crate::ReplicaId;
 use crate::small::SmallVec;
+use crate::small::vec::OneOrMore;
 use crate::sort::Sort as _;
 
 /// Up to this many rows a scan beats a hash table. WebAssembly has no wide multiplication, so the hash costs more there.
@@ -17,7 +18,7 @@ const SCANNED_ROWS_MAX: usize = if cfg!(crdt_small) { 32 } else { 8 };
 /// The rows stand in the order of their arrival, so everything that leaves this crate goes through [`sorted`](Self::sorted).
 #[derive(Clone)]
 pub(crate) struct ById<R> {
-    rows: SmallVec<[(ReplicaId, R); 1]>,
+    rows: OneOrMore<[(ReplicaId, R); 1]>,
     index: Option<Box<Index>>,
     seed: u64,
 }
@@ -47,7 +48,7 @@ impl<R> Default for ById<R> {
 
 impl<R> ById<R> {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { rows: SmallVec::new(), index: None, seed }
+        Self { rows: OneOrMore::new(), index: None, seed }
     }
 
     pub(crate) fn seed(&self) -> u64 {
@@ -67,30 +68,43 @@ impl<R> ById<R> {
         index.table.find(hash(id, index.key), |&at| self.rows[at as usize].0 == id).map(|&at| at as usize)
     }
 
+    /// A shortcut to the only row, which is what most deltas have. It misses a row on the heap. The build for browsers has no shortcut.
+    #[inline(always)]
+    pub(crate) fn only(&self) -> Option<&(ReplicaId, R)> {
+        match &self.rows {
+            OneOrMore::One(only) if cfg!(not(crdt_small)) => Some(only),
+            _ => None,
+        }
+    }
+
+    #[inline(always)]
+    fn is_only(&self, id: ReplicaId) -> bool {
+        self.only().is_some_and(|(only, _)| *only == id)
+    }
+
     #[inline]
     pub(crate) fn get(&self, id: ReplicaId) -> Option<&R> {
-        self.position(id).map(|at| &self.rows[at].1)
+        if self.is_only(id) { Some(&self.rows[0].1) } else { self.position(id).map(|at| &self.rows[at].1) }
     }
 
     #[inline]
     pub(crate) fn get_mut(&mut self, id: ReplicaId) -> Option<&mut R> {
-        self.position(id).map(|at| &mut self.rows[at].1)
+        if self.is_only(id) { Some(&mut self.rows[0].1) } else { self.position(id).map(|at| &mut self.rows[at].1) }
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn entry(&mut self, id: ReplicaId) -> &mut R
     where
         R: Default,
     {
-        let at = match self.position(id) {
-            Some(at) => at,
-            // Each delta begins without rows.
-            None if self.rows.is_empty() && cfg!(not(crdt_small)) => {
-                self.rows = SmallVec::from_buf([(id, R::default())]);
-                0
-            }
-            None => self.push(id, R::default()),
-        };
+        // Each delta begins without rows.
+        if cfg!(not(crdt_small)) && self.rows.capacity() == 0 {
+            self.rows.push((id, R::default()));
+        }
+        if self.is_only(id) {
+            return &mut self.rows[0].1;
+        }
+        let at = self.position(id).unwrap_or_else(|| self.push(id, R::default()));
         &mut self.rows[at].1
     }
 
@@ -138,7 +152,8 @@ impl<R> ById<R> {
 
     /// All rows, by id.
     pub(crate) fn sorted(&self) -> SmallVec<[(ReplicaId, &R); 1]> {
-        let mut rows: SmallVec<_> = self.iter().collect();
+        let mut rows = SmallVec::with_capacity(self.rows.len());
+        self.iter().for_each(|row| rows.push(row));
         rows.order_by_key(|(id, _)| *id);
         rows
     }

@@ -121,7 +121,10 @@ impl DotSet {
     #[inline]
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.rows.iter().all(|(_, runs)| runs.is_empty())
+        match self.rows.only() {
+            Some((_, runs)) => runs.is_empty(),
+            None => self.rows.iter().all(|(_, runs)| runs.is_empty()),
+        }
     }
 
     /// Returns the number of dots, or `u64::MAX` if there are more.
@@ -140,6 +143,13 @@ impl DotSet {
     /// Adds all dots of `other`. Returns true if at least one was missing.
     #[inline]
     pub fn union_with(&mut self, other: &Self) -> bool {
+        match other.rows.only().and_then(|(replica, runs)| Some((*replica, runs.only()?))) {
+            Some((replica, run)) => self.rows.entry(replica).insert(run),
+            None => self.add_rows(other),
+        }
+    }
+
+    fn add_rows(&mut self, other: &Self) -> bool {
         let mut grew = false;
         for (replica, runs) in other.rows() {
             grew |= self.rows.entry(replica).union_with(runs);
@@ -177,7 +187,7 @@ impl DotSet {
                 None => continue,
             };
             if !combined.is_empty() {
-                *result.rows.entry(replica) = combined;
+                result.rows.push(replica, combined);
             }
         }
         result

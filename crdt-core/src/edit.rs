@@ -333,7 +333,9 @@ impl<'a, S: DotStore> Transaction<'a, S> {
         self.delta.entries.copy(dots, &held.store, &place, held.live.seed());
     }
 
-    fn undo(&mut self, taken: Entries<S>) {
+    #[cold]
+    fn undo(&mut self) {
+        let Some(taken) = self.taken.take() else { return };
         for dots in self.delta.entries.among(&self.delta.own) {
             self.state.held.take_back(dots);
         }
@@ -348,13 +350,11 @@ impl<'a, S: DotStore> Transaction<'a, S> {
 
 impl<S: DotStore> Drop for Transaction<'_, S> {
     fn drop(&mut self) {
-        match self.taken.take() {
-            Some(taken) => self.undo(taken),
-            // A panic while only removals were made: they take a dot as ever, or states that saw the same would differ.
-            None if self.lacks_a_dot() => {
-                self.take_a_dot();
-            }
-            None => {}
+        if self.taken.is_some() {
+            self.undo();
+        } else if self.lacks_a_dot() {
+            // The closure panicked after removals only. They still take a dot, or states that saw the same would differ.
+            self.take_a_dot();
         }
         self.state.seen.union_with(&self.delta.own);
         self.state.held.tidy();

@@ -144,21 +144,12 @@ fn mask(runs: &Runs, number: u64) -> Bits {
 
 /// The bits of a page whose counters are in `run`.
 fn mask_of(run: Run, number: u64) -> Bits {
-    let first = number * PAGE;
-    let last = first + (PAGE - 1);
-    let mut bits = [0; WORDS];
-    if run.last < first || last < run.first {
-        return bits;
-    }
-    let (low, high) = (run.first.max(first) - first, run.last.min(last) - first);
-    for (word, bits) in bits.iter_mut().enumerate() {
-        let (start, end) = (word as u64 * 64, word as u64 * 64 + 63);
-        if low <= end && high >= start {
-            let (low, high) = (low.max(start) - start, high.min(end) - start);
-            *bits = (u64::MAX >> (63 - (high - low))) << low;
-        }
-    }
-    bits
+    // The bits of a word whose counters are below `end`.
+    let below = |end: u64, word: usize| {
+        let count = end.saturating_sub(number * PAGE + word as u64 * 64);
+        if count < 64 { (1 << count) - 1 } else { u64::MAX }
+    };
+    core::array::from_fn(|word| below(run.last + 1, word) & !below(run.first, word))
 }
 
 impl<P: Place> Places<P> {
@@ -204,7 +195,9 @@ impl<P: Place> Places<P> {
     fn stretch(&mut self, bits: &Bits, first: usize, last: usize, place: P) {
         let Places::Stretches(stretches) = self else { return };
         let begins_by = |at: usize| stretches.partition_point(|(first, _)| usize::from(*first) < at);
-        let (from, to) = (begins_by(first), begins_by(last + 1));
+        let is_last = stretches.last().is_none_or(|(begin, _)| usize::from(*begin) < first);
+        let (from, to) =
+            if is_last { (stretches.len(), stretches.len()) } else { (begins_by(first), begins_by(last + 1)) };
         let end = stretches.get(to).map_or(PAGE as usize, |(first, _)| usize::from(*first));
         // What follows in the same stretch keeps its place.
         let between = || mask_of(Run { first: last as u64 + 1, last: end as u64 - 1 }, 0);
@@ -213,7 +206,10 @@ impl<P: Place> Places<P> {
         let rest = rest.filter(|rest| *rest != place).map(|rest| ((last + 1) as u8, rest));
         let goes_on = from.checked_sub(1).is_some_and(|before| stretches[before].1 == place);
         let new = (!goes_on).then_some((first as u8, place));
-        stretches.splice(from..to, new.into_iter().chain(rest));
+        stretches.drain(from..to);
+        for stretch in [rest, new].into_iter().flatten() {
+            stretches.insert(from, stretch);
+        }
         if stretches.len() * STRETCH / 2 > count(bits) + last - first + 1 {
             let mut all = *bits;
             (first..=last).for_each(|at| all[at / 64] |= 1 << (at % 64));
@@ -320,21 +316,23 @@ impl<P: Place> Pages<P> {
     #[inline]
     fn insert(&mut self, counter: u64, place: P) -> bool {
         let (number, at) = split(counter);
-        match self.position(number) {
-            Err(position) => {
-                let mut bits = [0; WORDS];
-                bits[at / 64] = 1 << (at % 64);
-                self.0.insert(position, Page { number, bits, places: Places::Line { origin: place, axis: 0 } });
-            }
-            Ok(position) => {
-                let page = self.0.get_mut(position).expect("a page that was found");
-                if page.has(at) {
-                    return false;
+        let page = match self.0.last_mut() {
+            Some(last) if last.number == number => last,
+            _ => match self.position(number) {
+                Ok(position) => self.0.get_mut(position).expect("a page that was found"),
+                Err(position) => {
+                    let mut bits = [0; WORDS];
+                    bits[at / 64] = 1 << (at % 64);
+                    self.0.insert(position, Page { number, bits, places: Places::Line { origin: place, axis: 0 } });
+                    return true;
                 }
-                page.insert(at, place);
-            }
+            },
+        };
+        let is_new = !page.has(at);
+        if is_new {
+            page.insert(at, place);
         }
-        true
+        is_new
     }
 
     /// The same for counters of one place. False if one was there already, and then some may be missing.

@@ -1,6 +1,6 @@
 //! Items in order, for rows that grow with the data.
 
-use crate::small::SmallVec;
+use crate::small::vec::OneOrMore;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::mem::ManuallyDrop;
@@ -23,7 +23,7 @@ pub(crate) struct Ordered<T> {
     last: Chunk<T>,
 }
 
-type Chunk<T> = SmallVec<[T; 1]>;
+type Chunk<T> = OneOrMore<[T; 1]>;
 
 /// Where an item lies, or would be put in. It holds until the next change.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -41,7 +41,7 @@ impl<T> Ordered<T> {
 
     #[inline]
     pub(crate) fn of(item: T) -> Self {
-        Self { before: ManuallyDrop::new(None), last: SmallVec::from_buf([item]) }
+        Self { before: ManuallyDrop::new(None), last: OneOrMore::from_buf([item]) }
     }
 
     // Every step through a set of dots calls this, `last_mut` or `only`, and Node 20 inlines no calls in wasm.
@@ -194,9 +194,11 @@ impl<T> Ordered<T> {
         if number_of(&items[guess]) == number {
             return Ok(At { chunk, item: guess });
         }
-        match items[..=guess].binary_search_by_key(&number, number_of) {
-            Ok(item) => Ok(At { chunk, item }),
-            Err(item) => Err(self.place(chunk, item)),
+        // For the same reason it lies no further back than this.
+        let from = (guess as u64).saturating_sub(number_of(&items[guess]).saturating_sub(number)) as usize;
+        match items[from..=guess].binary_search_by_key(&number, number_of) {
+            Ok(item) => Ok(At { chunk, item: from + item }),
+            Err(item) => Err(self.place(chunk, from + item)),
         }
     }
 
@@ -220,7 +222,7 @@ impl<T> Ordered<T> {
     #[inline]
     pub(crate) fn insert(&mut self, at: At, item: T) {
         if self.is_empty() {
-            self.last = SmallVec::from_buf([item]);
+            self.last = OneOrMore::from_buf([item]);
         } else {
             self.insert_among_others(at, item);
         }
@@ -316,7 +318,7 @@ impl<T> Drop for Ordered<T> {
 
 impl<T> Default for Ordered<T> {
     fn default() -> Self {
-        Self { before: ManuallyDrop::new(None), last: SmallVec::new() }
+        Self { before: ManuallyDrop::new(None), last: OneOrMore::new() }
     }
 }
 

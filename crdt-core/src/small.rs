@@ -2,6 +2,7 @@
 //!
 //! The usual ones are compiled anew for each type of item, and a page has to load them all. With `--cfg crdt_small`,
 //! as `cargo xtask wasm` has it, plainer ones stand in under the same names. They have just the methods that are used.
+//! Sets of dots use the one in `vec.rs` in all builds.
 
 #[cfg(any(crdt_small, test))]
 pub mod map;
@@ -9,7 +10,6 @@ pub mod map;
 pub mod set;
 #[cfg(test)]
 mod tests;
-#[cfg(any(crdt_small, test))]
 pub mod vec;
 
 #[cfg(not(crdt_small))]

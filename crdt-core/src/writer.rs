@@ -104,7 +104,7 @@ impl Writer {
     }
 
     /// What [`issue`](Self::issue) would answer.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn next_dot(&self, seen: &DotSet) -> Option<Dot> {
         let mut next = self.last.saturating_add(1);
         if let Some(runs) = seen.row(self.id).filter(|runs| runs.last() >= Some(next)) {

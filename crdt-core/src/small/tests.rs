@@ -72,5 +72,8 @@ fn one_or_more_items_answer_as_a_vector_does() {
             }
             assert!(*row == plain && row.clone().into_iter().eq(plain.clone()));
         }
+        assert_eq!(row.clone().spilled(), plain.len() > 1);
+        row.shrink_to_fit();
+        assert_eq!(row.spilled(), plain.len() > 1);
     }
 }

@@ -1,4 +1,4 @@
-//! Stands in for `SmallVec`.
+//! Stands in for `SmallVec`. Sets of dots use it in all builds: with one item, it is faster to make, read and drop.
 
 use alloc::vec::{self, Vec};
 use core::ops::{Deref, DerefMut, RangeBounds};
@@ -13,6 +13,9 @@ pub enum OneOrMore<A: Array> {
 }
 
 use OneOrMore::{More, One};
+
+/// Whether a last item leaves the heap when the row shrinks or is cloned. The build for browsers saves that code.
+const GOES_BACK: bool = cfg!(not(crdt_small));
 
 impl<T> OneOrMore<[T; 1]> {
     pub fn from_buf([item]: [T; 1]) -> Self {
@@ -69,11 +72,14 @@ impl<A: Array> OneOrMore<A> {
     }
 
     pub fn shrink_to_fit(&mut self) {
-        if let More(items) = self {
-            items.shrink_to_fit();
+        match self {
+            More(items) if items.len() == 1 && GOES_BACK => *self = One(items.remove(0)),
+            More(items) => items.shrink_to_fit(),
+            One(_) => {}
         }
     }
 
+    #[cfg_attr(not(crdt_small), inline)]
     pub fn push(&mut self, item: A::Item) {
         if self.capacity() == 0 {
             // It owns nothing, and not dropping it saves a call.
@@ -125,6 +131,7 @@ impl<A: Array<Item: Clone>> Clone for OneOrMore<A> {
     fn clone(&self) -> Self {
         match self {
             One(item) => One(item.clone()),
+            More(items) if items.len() == 1 && GOES_BACK => One(items[0].clone()),
             More(items) => More(items.clone()),
         }
     }
