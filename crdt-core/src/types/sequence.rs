@@ -15,18 +15,21 @@
 //! anchor.rs   positions that stay
 //! columns.rs  the bytes
 //! load.rs     puts what was read in order
+//! grouped.rs  sorts by branch
 //! ```
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use crate::change::Extent;
-use crate::small::SmallVec;
+use crate::small::{SmallVec, Sort as _};
 use crate::{Dot, DotRun};
 
 mod anchor;
 mod branch;
 pub(crate) mod columns;
 mod copy;
+mod grouped;
 mod load;
 mod order;
 mod place;
@@ -124,6 +127,7 @@ impl Sequence {
         self.order.known(slot)
     }
 
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn span(&self, dots: DotRun, slot: u32) -> Span {
         let index = self.branch(slot).index_of(dots.first()).expect("a place names the branch of its dots");
         self.placed(Span::new(Point { branch: slot, index }, dots.len() as u32))
@@ -139,7 +143,7 @@ impl Sequence {
         self.put(self.span(dots, slot), text);
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn put(&mut self, span: Span, text: &str) {
         self.order.hold(span.owner(), span.len);
         if !self.rope.type_on(span, text) {
@@ -172,8 +176,15 @@ impl Sequence {
     }
 
     /// Looks what the rope has at the first places of a span.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn meet(&self, span: &Span) -> Meeting {
+        match self.rope.at_finger(span.first()) {
+            Some((gap, known)) => Meeting { gap, len: known.len.min(span.len), known: Some(known), is_last: false },
+            None => self.search(span),
+        }
+    }
+
+    fn search(&self, span: &Span) -> Meeting {
         let gap = self.rope.seek(&self.order, span.first());
         match self.rope.after(gap).filter(|(_, next)| self.order.is_within(next.branch, span.branch)) {
             None => Meeting { gap, len: span.len, known: None, is_last: true },
@@ -263,8 +274,8 @@ impl Sequence {
                 self.rope.point_at(gap);
             }
             // These go first, or they would come to light in between.
-            for (_, dot) in self.covered_at(span) {
-                dots.push(dot.into());
+            if self.has_restored {
+                self.covered_at(span).for_each(|(_, dot)| dots.push(dot.into()));
             }
             dots.push(self.dots(&span));
         });
@@ -370,9 +381,17 @@ impl Sequence {
         self.rope.texts()
     }
 
-    /// Visits all elements: first those that a reader sees, in order.
+    /// Visits all elements, in no promised order.
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        self.visit_owned(&mut |span| visit(DotRun::known(self.dot(span.first()), span.len.into()), span.branch));
+        let spans = self.by_branch();
+        let runs = spans.iter().map(|span| (DotRun::known(self.dot(span.first()), span.len.into()), span.branch));
+        if cfg!(crdt_small) || spans.len() < 2 {
+            return runs.for_each(|(dots, slot)| visit(dots, slot));
+        }
+        // The index of dots is built fastest in this order.
+        let mut runs: Vec<_> = runs.collect();
+        runs.order_by_key(|(dots, _)| dots.first());
+        runs.into_iter().for_each(|(dots, slot)| visit(dots, slot));
     }
 
     /// How many runs the elements form.
@@ -381,7 +400,7 @@ impl Sequence {
     }
 
     fn live(&self) -> impl Iterator<Item = Span> {
-        self.rope.spans_after(Gap::default()).map(|(_, span)| span).filter(|span| !span.is_dead())
+        self.rope.spans().filter(|span| !span.is_dead())
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {

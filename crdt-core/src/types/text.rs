@@ -239,6 +239,7 @@ impl Edit<'_, Text> {
     }
 
     /// Returns the number of characters.
+    #[inline]
     #[must_use]
     pub fn len(&self) -> usize {
         self.view().map_or(0, Text::len)
@@ -270,6 +271,7 @@ impl Edit<'_, Text> {
     }
 
     /// Puts in text, together with what is on the wrong side of its branch and stays.
+    #[cold]
     fn put_anew(&mut self, branch: &Branch, misplaced: Range<usize>, old: Range<usize>, text: &str) {
         let Some(view) = self.view() else { return };
         let end = misplaced.end.max(old.end);
@@ -284,6 +286,7 @@ impl Edit<'_, Text> {
 
 impl Piece {
     /// It must not be empty.
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn of(text: &str) -> Self {
         match text.chars().next() {
             Some(only) if only.len_utf8() == text.len() => Self::One(only),
@@ -325,7 +328,7 @@ impl DotStore for Text {
         u64::from(entry.text.len())
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn graft(&mut self, dot: Dot, entry: TextEntry) -> u32 {
         let dots = DotRun::known(dot, Self::span(&entry));
         let sequence = self.sequence_mut();

@@ -35,7 +35,7 @@ struct Listed<'s> {
     /// The number of each slot's branch; 0 for the root, and for those that only removed elements need.
     numbers: Vec<u32>,
     /// By number and index.
-    spans: Vec<(u32, Span)>,
+    spans: Vec<Span>,
 }
 
 impl<'s> Listed<'s> {
@@ -43,9 +43,8 @@ impl<'s> Listed<'s> {
         let order = &sequence.order;
         let (mut slots, mut numbers) = (Vec::with_capacity(order.len()), Vec::new());
         numbers.resize(order.slots(), 0);
-        let mut spans: Vec<(u32, Span)> = Vec::new();
-        sequence.visit_owned(&mut |span| spans.push((0, span)));
-        for (_, span) in &spans {
+        let mut spans = sequence.by_branch();
+        for span in &spans {
             let mut slot = span.branch;
             while slot != ROOT && numbers[slot as usize] == 0 {
                 numbers[slot as usize] = 1;
@@ -59,16 +58,7 @@ impl<'s> Listed<'s> {
         let head = |slot: &u32| order.known(*slot).head();
         slots.order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
         slots.iter().zip(1..).for_each(|(slot, number)| numbers[*slot as usize] = number);
-        spans.iter_mut().for_each(|(number, span)| *number = numbers[span.branch as usize]);
-        spans.order_by_key(|(number, span)| u64::from(*number) << 32 | u64::from(span.index));
-        // What others typed in between splits a span in the text, but not here.
-        spans.dedup_by(|(_, next), (_, span)| {
-            let joins = span.goes_on_in(next);
-            if joins {
-                span.len += next.len;
-            }
-            joins
-        });
+        spans.order_by_key(|span| u64::from(numbers[span.branch as usize]) << 32 | u64::from(span.index));
         Self { sequence, slots, numbers, spans }
     }
 
@@ -94,15 +84,15 @@ impl<'s> Listed<'s> {
             let (above, hook) = self.sequence.order.hook(*slot);
             to.zigzag(i64::from(number) - i64::from(self.numbers[above as usize]));
             write_hook(hook, to);
-            let (here, rest) = spans.split_at(spans.iter().take_while(|(other, _)| *other == number).count());
+            let (here, rest) = spans.split_at(spans.iter().take_while(|span| span.branch == *slot).count());
             spans = rest;
-            if let [(_, Span { index: 0, len, .. })] = here {
+            if let [Span { index: 0, len, .. }] = here {
                 to.varint(u64::from(*len) << 1);
                 continue;
             }
             to.varint((here.len() as u64) << 1 | 1);
             let mut end = 0;
-            for (_, span) in here {
+            for span in here {
                 to.varint(u64::from(span.index - end));
                 to.varint(u64::from(span.len - 1));
                 end = span.index + span.len;
@@ -173,13 +163,13 @@ pub(crate) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Sequence>
 }
 
 fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>, DecodeError> {
-    let mut heads = Vec::new();
     let (mut replica, mut counter) = (0u64, 0u64);
     let count = from.count(BRANCH_BYTES_MIN)?;
     // An empty sequence is never written, and would take a hundred times as much memory as bytes.
     if count == 0 {
         return Err(from.error(DecodeErrorKind::NotCanonical));
     }
+    let mut heads = Vec::with_capacity(count);
     for _ in 0..count {
         let head = from.varint()?;
         if head & 1 == 0 {

@@ -3,8 +3,9 @@
 use alloc::vec::Vec;
 
 use super::Sequence;
+use super::grouped::Grouped;
 use super::order::ROOT;
-use super::rope::Span;
+use super::rope::{Rope, Span};
 use crate::sort::Sort as _;
 
 impl Sequence {
@@ -22,34 +23,39 @@ impl Sequence {
     fn walk(&mut self, mut spans: Vec<Span>) {
         spans.iter().for_each(|span| self.order.hold(span.branch, span.len));
         let order = &self.order;
-        let mut children: Vec<(u32, u32, u32)> = (1..order.slots() as u32)
+        // Each child with how many elements of the branch above stand before it.
+        let children: Vec<(u32, u32)> = (1..order.slots() as u32)
             .filter(|slot| !order.known(*slot).is_restored())
-            .map(|slot| (order.hook(slot).0, order.hook(slot).1.after(), slot))
+            .map(|slot| (order.hook(slot).1.after(), slot))
             .collect();
+        let mut ordered = Vec::with_capacity(spans.len() + children.len());
+        let mut children = Grouped::new(&children, order.slots(), |(_, slot)| order.above(*slot));
         let place = |slot| (order.hook(slot).1, order.known(slot).head());
-        children.order_by(|one, other| {
-            (one.0, one.1).cmp(&(other.0, other.1)).then_with(|| place(one.2).cmp(&place(other.2)))
-        });
-        // For each branch, where its next child and its next span stand in those lists.
-        let mut next = alloc::vec![(usize::MAX, usize::MAX); order.slots()];
-        children.iter().enumerate().rev().for_each(|(at, (above, ..))| next[*above as usize].0 = at);
+        for slot in 0..order.slots() as u32 {
+            children
+                .of(slot)
+                .order_by(|one, other| one.0.cmp(&other.0).then_with(|| place(one.1).cmp(&place(other.1))));
+        }
+        // For each branch, which of its children is next, and which of all spans.
+        let mut next = alloc::vec![(0, usize::MAX); order.slots()];
         spans.iter().enumerate().rev().for_each(|(at, span)| next[span.branch as usize].1 = at);
         let mut branch = ROOT;
         loop {
             let (next_child, next_span) = &mut next[branch as usize];
-            let child = children.get(*next_child).filter(|(above, ..)| *above == branch);
-            let end = child.map_or(u32::MAX, |(_, after, _)| *after);
+            let child = children.of(branch).get(*next_child);
+            let end = child.map_or(u32::MAX, |(after, _)| *after);
             while let Some(span) = spans.get_mut(*next_span).filter(|span| span.branch == branch && span.index < end) {
                 let len = span.len.min(end - span.index);
-                self.rope.push(span.take(len));
+                ordered.push(span.take(len));
                 *span = span.skip(len);
                 *next_span += usize::from(span.len == 0);
             }
             match child {
                 Some((.., child)) => (*next_child, branch) = (*next_child + 1, *child),
-                None if branch == ROOT => return,
-                None => branch = order.hook(branch).0,
+                None if branch == ROOT => break,
+                None => branch = order.above(branch),
             }
         }
+        self.rope = Rope::of(&mut ordered);
     }
 }

@@ -86,7 +86,7 @@ impl Order {
     }
 
     #[cfg_attr(crdt_small, inline(always))]
-    fn above(&self, slot: u32) -> u32 {
+    pub(crate) fn above(&self, slot: u32) -> u32 {
         self.node(slot).above
     }
 
@@ -272,8 +272,15 @@ impl Order {
     }
 
     /// The opposite of [`hold`](Self::hold). A branch that nobody needs is forgotten, and so is what only it needed.
-    pub(crate) fn release(&mut self, mut slot: u32, elements: u32) {
+    #[inline]
+    pub(crate) fn release(&mut self, slot: u32, elements: u32) {
         self.nodes[slot as usize].uses -= elements;
+        if self.node(slot).uses == 0 {
+            self.forget(slot);
+        }
+    }
+
+    fn forget(&mut self, mut slot: u32) {
         while slot != ROOT && self.node(slot).uses == 0 {
             let above = self.above(slot);
             if slot != above + 1 {

@@ -35,20 +35,22 @@ impl Sequence {
     ///
     /// Also answers which elements are on the wrong side of it. Mostly there are none. But where branches are as deep as is
     /// allowed, there is only room further up. Then the writer has to insert these elements anew, together with the others.
+    #[inline]
     pub(crate) fn branch_at(&self, elements: usize, next: Dot) -> (Branch, Range<usize>) {
-        let Self { order, rope, .. } = self;
-        let may_go_on = |branch: &&Branch| {
-            branch.depth() < VERY_DEEP && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
-        };
-        if let Some(branch) = rope.open_branch(elements).and_then(|slot| order.branch(slot)).filter(may_go_on) {
-            return (branch.clone(), elements..elements);
+        match self.rope.open_branch(elements).and_then(|slot| self.order.branch(slot)) {
+            Some(open) if may_go_on(open, next) => (open.clone(), elements..elements),
+            _ => self.search_branch(elements, next),
         }
+    }
+
+    fn search_branch(&self, elements: usize, next: Dot) -> (Branch, Range<usize>) {
+        let Self { order, rope, .. } = self;
         let gap = rope.gap(elements);
         rope.point_at(gap);
         let before = if elements > 0 { rope.before(gap) } else { Point { branch: ROOT, index: 0 } };
         // A peer can claim to restore text that was not typed yet.
         let is_behind = |branch: &&Branch| branch.index_of(next) > Some(before.index);
-        if let Some(branch) = order.branch(before.branch).filter(may_go_on).filter(is_behind) {
+        if let Some(branch) = order.branch(before.branch).filter(|branch| may_go_on(branch, next)).filter(is_behind) {
             let taken_back = |dot: Dot| dot.counter() + TAKEN_BACK > next.counter();
             let own = |branch: u32, index| branch == before.branch && taken_back(order.known(branch).dot(index));
             let follows = rope
@@ -79,6 +81,12 @@ impl Sequence {
         let is_room_below = branch.depth() + elements < DEPTH_MAX;
         elements > 1 && elements <= APART_MAX && branch.depth() >= VERY_DEEP && is_room_below
     }
+}
+
+/// Whether a branch has room for the element of this dot.
+#[inline]
+fn may_go_on(branch: &Branch, next: Dot) -> bool {
+    branch.depth() < VERY_DEEP && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
 }
 
 /// Right behind the passage that holds a very deep branch, half way up to the root. So names have room to grow again.

@@ -11,9 +11,10 @@ use alloc::vec::Vec;
 
 use super::Sequence;
 use super::branch::{Branch, Hook, Name, Side};
+use super::grouped::Grouped;
 use super::order::Point;
 use super::rope::Span;
-use crate::small::BTreeMap;
+use crate::small::{BTreeMap, Nested as _, Sort as _};
 use crate::{Dot, DotRun, DotSet, ReplicaId};
 
 /// For each covered element: its place and dot, the branch in [`Span::restored`], and its character.
@@ -58,12 +59,21 @@ impl Sequence {
         Span::new(Point { branch: span.owner(), index: span.index - shift }, span.len)
     }
 
-    /// Visits all elements as their branches number them: first those that a reader sees, in order.
-    pub(super) fn visit_owned(&self, visit: &mut dyn FnMut(Span)) {
-        self.live().for_each(|span| visit(self.owned(&span)));
+    /// All elements as their branches number them, in the longest runs, ascending by slot and number.
+    pub(super) fn by_branch(&self) -> Vec<Span> {
+        let mut spans = self.live().map(|span| self.owned(&span)).into_vec();
         for ((place, _), &(restored, _)) in self.covered.iter() {
-            visit(self.owned(&Span { restored, ..Span::new(*place, 1) }));
+            spans.push(self.owned(&Span { restored, ..Span::new(*place, 1) }));
         }
+        // The rope has those of one branch in order. Covered ones come after them.
+        if cfg!(not(crdt_small)) && self.covered.is_empty() && spans.len() > self.order.slots() / 8 + 1 {
+            spans = Grouped::new(&spans, self.order.slots(), |span| span.branch).into_items();
+        } else {
+            spans.order_by_key(|span| u64::from(span.branch) << 32 | u64::from(span.index));
+        }
+        // What others typed in between splits a span in the text, but not here.
+        spans.dedup_by(|next, span| span.goes_on_in(next).then(|| span.len += next.len).is_some());
+        spans
     }
 
     /// Whether elements in the rope stay there when others come to their places.

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::order::{Order, Point, ROOT};
 use crate::change::Extent;
+use crate::nested::Nested as _;
 
 /// A leaf is halved when it has more spans or more elements than this. Both are searched or moved one by one.
 const SPANS_MAX: usize = 32;
@@ -15,7 +16,7 @@ const ELEMENTS_MAX: usize = 512;
 /// Leaves that are a quarter full together become one.
 const FEW: usize = 4;
 /// A leaf of a sequence that is loaded is left a quarter empty.
-const PUSHED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
+const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 /// A block is halved when it has more leaves than this.
 const LEAVES_MAX: usize = 64;
 /// The build for browsers does without the shortcuts for typing and the backspace key, to keep the download small.
@@ -58,6 +59,7 @@ impl Span {
         if self.is_dead() { 0 } else { self.len as usize }
     }
 
+    #[inline]
     pub(crate) fn goes_on_in(&self, after: &Self) -> bool {
         (self.branch, self.age, self.restored) == (after.branch, after.age, after.restored)
             && self.index + self.len == after.index
@@ -174,6 +176,21 @@ pub(crate) fn extent(len: usize, text: &str) -> Extent {
 }
 
 impl Leaf {
+    /// Makes a leaf without text of the first of these spans, and leaves the rest.
+    fn take_from(rest: &mut &mut [Span]) -> Self {
+        let (mut count, mut len) = (0, 0);
+        while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
+            len += rest[count].shown();
+            count += 1;
+        }
+        let (mut spans, last) = (rest[..count].to_vec(), count - 1);
+        let over = len.saturating_sub(LOADED_MAX);
+        spans[last].len -= over as u32;
+        rest[last] = rest[last].skip(spans[last].len);
+        *rest = &mut core::mem::take(rest)[if over > 0 { last } else { count }..];
+        Self { spans, text: String::new(), len: Extent { len: len - over, utf16: len - over } }
+    }
+
     /// How many elements a reader sees before a gap.
     fn shown_before(&self, gap: Gap) -> usize {
         let before: usize = self.spans[..gap.span].iter().map(Span::shown).sum();
@@ -255,6 +272,16 @@ impl Rope {
         self.seek_near(order, to).unwrap_or_else(|| self.seek_far(order, to))
     }
 
+    /// If an element is in the span at the finger: the gap before it, and the span from there on.
+    #[inline]
+    pub(crate) fn at_finger(&self, element: Point) -> Option<(Gap, Span)> {
+        let near = self.finger.get();
+        let span =
+            self.leaf(near)?.spans.get(near.span).filter(|span| HAS_SHORTCUTS && span.branch == element.branch)?;
+        let offset = element.index.checked_sub(span.index).filter(|offset| *offset < span.len)?;
+        Some((Gap { offset, ..near }, span.skip(offset)))
+    }
+
     /// Tells the next search by name where to begin.
     pub(crate) fn point_at(&self, gap: Gap) {
         self.finger.set(gap);
@@ -327,6 +354,7 @@ impl Rope {
     }
 
     /// The gap right after so many elements that a reader sees; there must be that many.
+    #[cfg_attr(not(crdt_small), inline)]
     pub(crate) fn gap(&self, mut elements: usize) -> Gap {
         let mut gap = Gap::default();
         if elements == 0 {
@@ -432,12 +460,18 @@ impl Rope {
         &rest[..byte_at(rest, leaf.len.len - first, elements as usize)]
     }
 
+    /// All spans, in order.
+    pub(crate) fn spans(&self) -> impl Iterator<Item = Span> {
+        self.blocks.iter().through(|block| &block.leaves).through(|leaf| &leaf.spans).copied()
+    }
+
     /// All texts, in order.
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> + Clone {
         self.blocks.iter().flat_map(|block| block.leaves.iter().map(|leaf| leaf.text.as_str()))
     }
 
     /// Notes that a change is about to be made at a gap. Returns how many elements a reader sees before it in its leaf.
+    #[cfg_attr(not(crdt_small), inline(always))]
     fn approach(&mut self, gap: Gap) -> usize {
         self.finger.set(gap);
         let (recent, leaves) = (&mut self.recent, &self.blocks[gap.block].leaves);
@@ -461,26 +495,20 @@ impl Rope {
         recent.before_span + between + spans[gap.span].take(gap.offset).shown()
     }
 
-    /// Puts a span without text behind all others.
-    pub(crate) fn push(&mut self, mut span: Span) {
-        while span.len > 0 {
-            let is_full = |leaf: &Leaf| leaf.spans.len() >= SPANS_MAX - SPANS_MAX / FEW || leaf.len.len >= PUSHED_MAX;
-            if self.blocks.last().and_then(|block| block.leaves.last()).is_none_or(is_full) {
-                if self.blocks.last().is_none_or(|block| block.leaves.len() >= LEAVES_MAX / 2) {
-                    self.blocks.push(Block::default());
-                }
-                self.blocks.last_mut().into_iter().for_each(|block| block.leaves.push(Leaf::default()));
+    /// Makes a rope of these spans, without text.
+    pub(crate) fn of(mut spans: &mut [Span]) -> Self {
+        let mut rope = Self::default();
+        while !spans.is_empty() {
+            let mut block = Block::default();
+            while !spans.is_empty() && block.leaves.len() < LEAVES_MAX / 2 {
+                let leaf = Leaf::take_from(&mut spans);
+                block.len += leaf.len;
+                block.leaves.push(leaf);
             }
-            let Some(block) = self.blocks.last_mut() else { return };
-            let Some(leaf) = block.leaves.last_mut() else { return };
-            let part = span.take(span.len.min((PUSHED_MAX - leaf.len.len) as u32));
-            let len = Extent { len: part.shown(), utf16: part.shown() };
-            leaf.spans.push(part);
-            leaf.len += len;
-            block.len += len;
-            self.len += len;
-            span = span.skip(part.len);
+            rope.len += block.len;
+            rope.blocks.push(block);
         }
+        rope
     }
 
     /// The branch that the last insert went into, if that ended after so many elements and nothing of the branch follows.
@@ -490,7 +518,7 @@ impl Rope {
     }
 
     /// Appends a span to the last insert. Returns false if it does not go on there, or if the leaf has no room.
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn type_on(&mut self, span: Span, text: &str) -> bool {
         let (true, Recent { block, leaf, tail: Some(tail), .. }) = (HAS_SHORTCUTS, &mut self.recent) else {
             return false;
@@ -653,12 +681,13 @@ impl Rope {
             for leaf in leaves.iter_mut() {
                 for at in (0..leaf.spans.len()).rev() {
                     let span = &mut leaf.spans[at];
-                    if span.age > oldest {
-                        forget(&leaf.spans.remove(at));
-                    } else if span.is_dead() {
-                        span.age += 1;
-                    } else {
-                        leaf.join(at);
+                    if span.age <= oldest {
+                        span.age += u8::from(span.is_dead());
+                        continue;
+                    }
+                    forget(&leaf.spans.remove(at));
+                    if at > 0 && !leaf.spans[at - 1].is_dead() {
+                        leaf.join(at - 1);
                     }
                 }
             }

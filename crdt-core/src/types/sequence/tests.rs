@@ -78,6 +78,13 @@ pub(crate) fn written_out(branch: &Branch, index: u32) -> Vec<Step> {
     steps
 }
 
+impl Sequence {
+    /// The elements that a reader sees, in order, with the slots of their branches.
+    pub(crate) fn shown(&self) -> impl Iterator<Item = (DotRun, u32)> {
+        self.live().map(|span| (self.dots(&span), span.owner()))
+    }
+}
+
 /// A sequence, and who writes to it.
 struct Author {
     sequence: Sequence,

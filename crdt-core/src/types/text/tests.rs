@@ -53,11 +53,7 @@ impl Replica {
     fn check(&mut self) {
         self.state.validate().unwrap();
         let (mut dots, mut before) = (Vec::with_capacity(self.state.len()), Vec::new());
-        self.state.visit(&mut |run, slot| {
-            // Covered characters come last.
-            if dots.len() == self.state.len() {
-                return;
-            }
+        for (run, slot) in self.state.sequence.iter().flat_map(|sequence| sequence.shown()) {
             let branch = self.state.known().branch(slot);
             let mut name = place_of(branch, run.first());
             assert!(before < name);
@@ -69,7 +65,7 @@ impl Replica {
             dots.extend(
                 DotRun::known(Dot::known(head.replica(), head.counter() << 20 | u64::from(first)), run.len()).iter(),
             );
-        });
+        }
         // Pairs before and behind the change were noted at an earlier check.
         let (now, then) = (dots.windows(2), self.dots.windows(2));
         let start = now.clone().zip(then.clone()).take_while(|(now, then)| now == then).count();
