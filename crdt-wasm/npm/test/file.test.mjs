@@ -1,13 +1,14 @@
 // Documents in files: one writer at a time, whoever dies or stands still, and no more on the disk than is in them.
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { constants, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { open as openFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
 import { openDoc, t } from "crdt-wasm";
+import { packRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { sleep, until } from "./help.mjs";
 
@@ -154,4 +155,35 @@ test("a write that fails names the folder", async (context) => {
   for (const name of ["write", "writev", "writeFile", "appendFile"]) context.mock.method(Object.getPrototypeOf(handle), name, full);
   await assert.rejects(doc.edit(() => doc.root.tags.add("x")).stored, ({ message }) => message.includes(join(folder, "full")) && message.includes("ENOSPC"));
   await doc.dispose().catch(() => {});
+});
+
+test("each write waits for the disk, also during and after folding", { skip: process.platform !== "linux" }, async (context) => {
+  const kept = await fileStore(join(folder, "synced")).open("d");
+  const handle = await openFile(import.meta.filename);
+  await handle.close();
+  const { write } = handle;
+  const waits = [];
+  context.mock.method(Object.getPrototypeOf(handle), "write", function (...given) {
+    const flags = parseInt(readFileSync(`/proc/self/fdinfo/${this.fd}`, "utf8").match(/flags:\s*(\d+)/)[1], 8);
+    waits.push((flags & constants.O_DSYNC) !== 0);
+    return write.apply(this, given);
+  });
+  const rows = packRows([[Uint8Array.of(1), Uint8Array.of(2)]]);
+  await kept.append(rows);
+  await kept.compact((all) => all);
+  await kept.append(rows);
+  await kept.close();
+  assert.deepEqual(waits, [true, true, true, true, true]);
+});
+
+test("folding ignores the file that a crash has left of an earlier try", async () => {
+  const kept = await fileStore(join(folder, "stale")).open("d");
+  const rows = packRows([[Uint8Array.of(1), Uint8Array.of(2)]]);
+  await kept.load();
+  await kept.append(rows);
+  const data = join(folder, "stale", "d");
+  writeFileSync(join(data, readdirSync(data)[0], "rows.new"), "half of a piece");
+  await kept.compact((all) => all);
+  assert.deepEqual(await kept.load(), [rows]);
+  await kept.close();
 });

@@ -1,12 +1,12 @@
 /// <reference types="node" />
-import { mkdir, open, rename } from "node:fs/promises";
+import { mkdir, rename, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 import { unhex } from "../bytes.js";
 import { CrdtError } from "../errors.js";
 import { type Hold, hold } from "./hold.js";
 import { claimId, syncFolder, writeId } from "./id.js";
-import { readPieces, seal, takeBack, writePiece } from "./pieces.js";
+import { openPieces, readPieces, seal, takeBack, writePiece } from "./pieces.js";
 import { countRows, joinRows, type Kept, type Store } from "./store.js";
 
 /** One for each folder, so that who opens a document again waits for those who are closing it. */
@@ -57,10 +57,11 @@ async function openKept(root: string, documentId: string, needs: (id: string) =>
 
 async function keep(held: Hold, folder: string, needs: (id: string) => boolean): Promise<Kept> {
   const path = join(held.path, "rows");
-  let file = await open(path, "a+");
+  let file = await openPieces(path);
   let writes = 0;
   const replace = async (rows: Uint8Array) => {
-    const fresh = await open(`${path}.new`, "w");
+    await rm(`${path}.new`, { force: true });
+    const fresh = await openPieces(`${path}.new`);
     await writePiece(fresh, rows);
     await seal(fresh, writes);
     await fresh.close();
@@ -68,7 +69,7 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
     await rename(`${path}.new`, path);
     await syncFolder(held.path);
     await file.close();
-    file = await open(path, "a+");
+    file = await openPieces(path);
   };
   try {
     const content = await readPieces(file, folder);
@@ -84,7 +85,8 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
       id: unhex(identity.id),
       sole: true,
       async load() {
-        const rows = first ?? (await readPieces(file, folder)).pieces;
+        // They are joined because each piece costs a call of the wasm.
+        const rows = [joinRows(first ?? (await readPieces(file, folder)).pieces)];
         first = undefined;
         return rows;
       },

@@ -1,6 +1,7 @@
 /// <reference types="node" />
 import { createHash, randomUUID } from "node:crypto";
-import { mkdir, open, readdir, readFile, readlink, rename, rm, utimes, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, open, readdir, readFile, readlink, rename, rm, statfs, utimes, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 
@@ -64,12 +65,12 @@ export async function hold(folder: string): Promise<Hold> {
     const sign = join(path, name);
     await writeFile(sign, "");
     if (takenOver) await rm(join(path, found), { force: true });
-    return held(folder, path, sign, takenOver);
+    return held(folder, path, sign, takenOver, await isLocal(path));
   }
   throw new CrdtError("STORAGE", `${folder} does not contain a document`);
 }
 
-function held(folder: string, path: string, sign: string, takenOver: boolean): Hold {
+function held(folder: string, path: string, sign: string, takenOver: boolean, local: boolean): Hold {
   /** Fails where the sign is gone, also on a network file system, which has to ask its server for this. */
   const show = () => {
     const now = new Date();
@@ -81,6 +82,8 @@ function held(folder: string, path: string, sign: string, takenOver: boolean): H
     path,
     takenOver,
     async check() {
+      // The kernel answers this from memory, and knows of every rename on its own disks.
+      if (local && existsSync(sign)) return;
       try {
         await show();
       } catch (cause) {
@@ -94,6 +97,14 @@ function held(folder: string, path: string, sign: string, takenOver: boolean): H
       await rename(path, join(folder, CLOSED)).catch(orNothing(undefined));
     },
   };
+}
+
+/** The numbers by which Linux names ext4, XFS, Btrfs, ZFS and tmpfs. */
+const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0x01021994];
+
+/** Whether all changes to a folder are known to go through this machine's kernel. */
+async function isLocal(path: string): Promise<boolean> {
+  return process.platform === "linux" && statfs(path).then(({ type }) => LOCAL_FILE_SYSTEMS.includes(type), () => false);
 }
 
 /** The name of the data in a folder. @throws `STORAGE` if there are two: the copy of an open one was put back beside the present one. */

@@ -1,5 +1,6 @@
 /// <reference types="node" />
-import type { FileHandle } from "node:fs/promises";
+import { constants } from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
 import { CrdtError } from "../errors.js";
@@ -13,6 +14,14 @@ const HEAD = 12;
 
 /** The length of a seal: it says that it has no rows, and how many writes the store has had. */
 const SEAL = 12;
+
+/** On Linux, a write can wait for the disk by itself, which saves a call. On macOS that would not flush the cache of the drive. */
+const SYNCED = process.platform === "linux" ? constants.O_DSYNC : 0;
+
+/** Opens a file of rows to read and append, and creates it if there is none. */
+export function openPieces(path: string): Promise<FileHandle> {
+  return open(path, constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | SYNCED);
+}
 
 /** What a file of rows holds. */
 export interface Content {
@@ -47,7 +56,7 @@ export async function readPieces(file: FileHandle, folder: string): Promise<Cont
       throw new CrdtError("STORAGE", `the file rows in ${folder} is damaged at byte ${at}: ${way}`);
     }
     if (countRows(piece) > 0) {
-      pieces.push(new Uint8Array(piece));
+      pieces.push(piece);
       writes++;
     } else if (length === SEAL) writes = piece.readDoubleLE(4);
     at = end;
@@ -55,16 +64,16 @@ export async function readPieces(file: FileHandle, folder: string): Promise<Cont
   return { pieces, isCut: at < size, writes };
 }
 
-/** Adds a piece at the end of the file, and resolves when it is on the disk. */
+/** Adds a piece at the end of a file from {@link openPieces}, and resolves when it is on the disk. */
 export async function writePiece(file: FileHandle, rows: Uint8Array): Promise<void> {
-  const head = Buffer.alloc(HEAD);
-  head.writeUInt32LE(rows.length, 0);
-  head.writeUInt32LE(~rows.length >>> 0, 4);
-  head.writeUInt32LE(crc32(rows), 8);
+  const piece = Buffer.allocUnsafe(HEAD + rows.length);
+  piece.writeUInt32LE(rows.length, 0);
+  piece.writeUInt32LE(~rows.length >>> 0, 4);
+  piece.writeUInt32LE(crc32(rows), 8);
+  piece.set(rows, HEAD);
   // One write, mostly: a piece is there whole, or is the cut end of the file.
-  const piece = Buffer.concat([head, rows]);
   for (let at = 0; at < piece.length; ) at += (await file.write(piece, at)).bytesWritten;
-  await file.datasync();
+  if (!SYNCED) await file.datasync();
 }
 
 /** Removes the last piece, which has these rows. */

@@ -1,4 +1,5 @@
 /// <reference types="node" />
+import { renameSync } from "node:fs";
 import { lstat, mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir, uptime } from "node:os";
 import { join } from "node:path";
@@ -31,7 +32,8 @@ export class Witness {
     const { path, writes: before } = this;
     if (path === undefined || writes === before) return true;
     try {
-      await rename(join(path, `${before}`), join(path, `${writes}`));
+      // In memory, renaming takes less time than handing it to another thread.
+      await (path.startsWith(MEMORY) ? renameSync : rename)(`${path}/${before}`, `${path}/${writes}`);
     } catch {
       if (((await read(path)) ?? before) !== before) return false;
       // It is new, or somebody has cleaned up. A witness that lags would vouch for an old image, but a missing one is safe.
