@@ -105,26 +105,29 @@ export class Writer {
   }
 }
 
+/** Numbers are copied here to be read. A view of a short array would make the engine move that array out of its heap, which is slow. */
+const NUMBER_BYTES = new Uint8Array(16);
+const NUMBER = new DataView(NUMBER_BYTES.buffer);
+
 /** Takes bytes apart. Whatever the bytes, it ends with an answer or a `BAD_BYTES`. */
 export class Reader {
   readonly #bytes: Uint8Array;
-  // Made once, where numbers are read: one for each would cost more than the reading.
-  #view: DataView | undefined;
-  #at = 0;
+  #at: number;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, at = 0) {
     this.#bytes = bytes;
+    this.#at = at;
   }
 
-  /** Where a number of so many bytes begins, which is read now. */
-  #take(length: number): number {
+  /** Skips bytes, and returns where they begin. */
+  skip(length: number): number {
     if (length > this.left) throw this.broken();
     return (this.#at += length) - length;
   }
 
-  get #numbers(): DataView {
-    const { buffer, byteOffset, length } = this.#bytes;
-    return (this.#view ??= new DataView(buffer, byteOffset, length));
+  #number(length: number): DataView {
+    for (let at = this.skip(length), to = 0; to < length; ) NUMBER_BYTES[to++] = this.#bytes[at++] as number;
+    return NUMBER;
   }
 
   get done(): boolean {
@@ -156,27 +159,25 @@ export class Reader {
 
   /** A view of the next bytes. */
   raw(length: number): Uint8Array {
-    if (length > this.left) throw this.broken();
-    return this.#bytes.subarray(this.#at, (this.#at += length));
+    return this.#bytes.subarray(this.skip(length), this.#at);
   }
 
   float(): number {
-    return this.#numbers.getFloat64(this.#take(8), true);
+    return this.#number(8).getFloat64(0, true);
   }
 
   u32(): number {
-    return this.#numbers.getUint32(this.#take(4), true);
+    return this.#number(4).getUint32(0, true);
   }
 
   u64(): number | bigint {
-    return narrow(this.#numbers.getBigUint64(this.#take(8), true));
+    return narrow(this.#number(8).getBigUint64(0, true));
   }
 
   /** An integer of 16 bytes; a `bigint` only if it is no safe number. */
   i128(): number | bigint {
-    const at = this.#take(16);
-    const numbers = this.#numbers;
-    return narrow((numbers.getBigInt64(at + 8, true) << 64n) | numbers.getBigUint64(at, true));
+    const number = this.#number(16);
+    return narrow((number.getBigInt64(8, true) << 64n) | number.getBigUint64(0, true));
   }
 
   /** Bytes with their length as a `u32`. */

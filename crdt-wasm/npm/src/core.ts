@@ -285,7 +285,7 @@ export class Core {
   #finish(origin: unknown): boolean {
     const from = answerOf(seam.commit(this.doc, this.eager ? 1 : 0));
     const ticket = from.float();
-    from.raw(16);
+    from.skip(16);
     const [first, last] = [from.float(), from.float()];
     if (first <= last) this.committed({ last, edits: last - first + 1, ticket }, origin);
     return this.#telltale && this.#take(from, origin, true);

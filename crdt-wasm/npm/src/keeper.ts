@@ -114,17 +114,18 @@ export class Keeper {
     while (this.#waiting.length > 0 && !this.#failure) {
       const batch = this.#waiting;
       this.#waiting = [];
-      const ticket = (batch.at(-1) as (typeof batch)[number]).ticket;
-      const rows = joinRows(batch.map((item) => item.rows));
+      const { ticket, rows: last } = batch.at(-1) as (typeof batch)[number];
+      const rows = batch.length > 1 ? joinRows(batch.map((item) => item.rows)) : last;
+      const count = countRows(rows);
       try {
         this.#current = rows;
-        if (countRows(rows) > 0) await this.stall.during(this.kept.append(rows));
+        if (count > 0) await this.stall.during(this.kept.append(rows));
       } catch (cause) {
         return this.#fail(cause);
       } finally {
         this.#current = undefined;
       }
-      this.#fresh.rows += countRows(rows);
+      this.#fresh.rows += count;
       this.#fresh.bytes += rows.length;
       this.#written = ticket;
       const { machine } = this;

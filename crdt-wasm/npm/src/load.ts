@@ -137,7 +137,7 @@ function* slices(piece: Uint8Array, fresh: Amount, folded: (bytes: number) => vo
   for (; left > 0; left--) {
     const before = from.at;
     const isFolded = from.block()[0] === FOLDED;
-    from.block();
+    from.skip(from.u32());
     const length = from.at - before;
     if (isFolded) folded(length);
     else [fresh.rows, fresh.bytes] = [fresh.rows + 1, fresh.bytes + length];

@@ -273,7 +273,7 @@ export class Machine {
     if (deadline < 0 || this.#disposed) return;
     [this.#wakes, this.#running] = [deadline, running];
     // The timer holds the document while a call or an unsaved edit waits. Otherwise the collector could take it with its caller.
-    const [machine, held] = [weak(this), running ? this : undefined];
+    const [machine, held] = [this.#rest.self, running ? this : undefined];
     // A timer that is set for longer fires at once. An undecided commit waits without an end.
     const ms = Math.min(Math.max(0, Math.ceil(deadline - steady())), 2 ** 31 - 1);
     this.#cancel = later(() => (held ?? machine.deref())?.onTime(), ms, running);
@@ -309,8 +309,8 @@ export class Machine {
 function readRows(from: Reader): Bytes {
   const start = from.at;
   for (let left = from.u32(); left > 0; left--) {
-    from.block();
-    from.block();
+    from.skip(from.u32());
+    from.skip(from.u32());
   }
   return from.since(start);
 }

@@ -70,7 +70,8 @@ export function bytesOf(answer: Bytes): Bytes {
 
 /** Bytes that Rust answered, to be read. */
 export function answerOf(answer: Bytes): Reader {
-  return new Reader(bytesOf(answer));
+  if (answer[0] !== 0) throw refused(answer[0] ?? 0);
+  return new Reader(answer, 1);
 }
 
 /** What may be handed in at once: a memory of 4 GiB has room for this and for what becomes of it. */
