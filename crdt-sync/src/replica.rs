@@ -5,7 +5,7 @@
 //!                                       │ durable
 //!                                       ▼
 //!                       pushes, announcements ──► peers       (spread.rs, ways.rs)
-//!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs)
+//!   peers ──► frame ──► inbox ──► merge ──► batch ──► …       (receive.rs, pace.rs)
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
 //!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs, screen.rs, reissue.rs)
@@ -43,6 +43,7 @@ mod open;
 #[cfg(not(crdt_small))]
 mod openings;
 mod order;
+mod pace;
 mod pass;
 mod reading;
 mod receive;
@@ -233,6 +234,8 @@ struct Moved {
 struct Disk {
     persists: VecDeque<Persist>,
     last: Ticket,
+    /// When that batch was made.
+    last_at: Steady,
     durable: Ticket,
     /// What each batch adds to what is received; taken over as the batches become durable.
     on_the_way: VecDeque<(Ticket, DotSet)>,

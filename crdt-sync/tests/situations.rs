@@ -26,6 +26,8 @@ mod feed;
 mod graves;
 #[path = "situations/identity.rs"]
 mod identity;
+#[path = "situations/leaf.rs"]
+mod leaf;
 #[path = "situations/lend.rs"]
 mod lend;
 #[path = "situations/limits.rs"]

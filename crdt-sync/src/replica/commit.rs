@@ -201,7 +201,7 @@ impl<S: DotStore> Replica<S> {
         } else if meta {
             batch.meta = Some(self.meta());
         }
-        self.disk.last = self.next_ticket();
+        (self.disk.last, self.disk.last_at) = (self.next_ticket(), now.steady);
         self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));
         self.disk.persists.push_back(Persist { ticket: self.disk.last, batch });
         self.spread(now);

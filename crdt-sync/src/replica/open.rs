@@ -58,8 +58,11 @@ impl<S: DotStore> Replica<S> {
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
     /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
     /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`. While it has only one link, it does not
-    /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. A tab keeps its id
-    /// here like any other replica, unless it has given the id back.
+    /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. If that link leads to
+    /// its [home](Self::set_home), it stores them within 200 ms, and acknowledges them within another 400 ms. These times
+    /// replace `batch_every` and `announce_after` of [`Timing`](crate::Timing). Own edits, calls and repairs do not wait.
+    ///
+    /// A tab keeps its id here like any other replica, unless it has given the id back.
     ///
     /// # Errors
     /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
@@ -161,6 +164,7 @@ impl<S: DotStore> Replica<S> {
                 durable: Ticket(0),
                 on_the_way: VecDeque::new(),
                 received: loaded.received,
+                last_at: now.steady,
                 is_awaited: false,
                 has_rows,
                 rests_until: now.steady,

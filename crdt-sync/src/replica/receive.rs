@@ -12,17 +12,12 @@ use super::{Replica, Wanted};
 use crate::frame::pieces::PIECE;
 use crate::inbox::missing_cause;
 use crate::prefix::without_gap;
-use crate::{
-    Event, Fetch, FrameError, LinkKind, LogRecord, Message, Now, Open, Payload, PeerId, Record, RefuseReason, Steady,
-};
+use crate::{Event, Fetch, FrameError, LinkKind, LogRecord, Message, Now, Open, Payload, PeerId, Record, RefuseReason};
 
 /// How often the application hears of one clock that is ahead.
 const SKEWED_EVERY: Duration = Duration::from_secs(60);
 /// Of so many clocks it hears in that time.
 const SKEWED_MAX: usize = 64;
-
-/// Bytes of frames after which what they brought waits no longer for the disk to be free.
-const GATHERED_BYTES_MAX: usize = 1 << 20;
 
 /// What one frame brought, told to the application at once.
 #[derive(Default)]
@@ -538,51 +533,6 @@ impl<S: DotStore> Replica<S> {
             }
             None => {}
         }
-    }
-
-    /// What came in with this input goes to the disk in one batch. While the disk is at an earlier one, or the last one was
-    /// only just made, it waits for what comes next: a batch costs more than a record, here and at each peer that is told of
-    /// it.
-    pub(super) fn commit_received(&mut self, now: Now) {
-        let pending = &self.pending;
-        let batch = &pending.batch;
-        let told = !self.outbox.is_empty() || !self.mended.is_empty();
-        let came = told || pending.meta || batch.stage.is_some() || !batch.retired.is_empty();
-        let replaced = self.open.is_none() && self.has_pending();
-        if came || replaced {
-            let is_busy = self.disk.durable < self.disk.last || now.steady < self.rests_until();
-            self.disk.is_awaited = is_busy && self.pending.bytes < GATHERED_BYTES_MAX;
-            if !self.disk.is_awaited {
-                self.commit_and_rest(now);
-            }
-        }
-    }
-
-    /// When the next batch of what came in may be made: at once if somebody waits for an answer, or if there is no disk,
-    /// whose end of work would let go what waits.
-    fn rests_until(&self) -> Steady {
-        let is_asked = self.calls.asked.len() + self.calls.waiting.len() > 0;
-        if is_asked || !self.has_disk() { Steady(0) } else { self.disk.rests_until }
-    }
-
-    /// Makes the batch that was put off, once nothing speaks against it any more.
-    pub(super) fn commit_awaited(&mut self, now: Now) {
-        if self.batch_due().is_some_and(|due| due <= now.steady) {
-            self.commit_and_rest(now);
-        }
-    }
-
-    fn commit_and_rest(&mut self, now: Now) {
-        if !self.outbox.is_empty() || !self.mended.is_empty() {
-            self.disk.rests_until = now.steady + self.config.timing.batch_every;
-        }
-        self.commit(now);
-    }
-
-    /// When the next batch is due, if something waits for that and not for the disk.
-    pub(super) fn batch_due(&self) -> Option<Steady> {
-        let is_idle = self.disk.durable == self.disk.last;
-        (self.disk.is_awaited && is_idle).then(|| self.rests_until())
     }
 }
 

@@ -6,6 +6,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use super::Replica;
+use super::pace::LEAF_DELAY;
 use crate::prefix::from_the_first;
 use crate::repair::LogIndex;
 use crate::{LinkKind, Message, Now, PeerId, Record, Role};
@@ -23,6 +24,7 @@ impl<S: DotStore> Replica<S> {
             return;
         }
         let open: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| peer.is_open()).map(|(id, _)| *id).into_vec();
+        let is_leaf = self.is_leaf();
         for to in open {
             let pushed = self.push_new(to, &records);
             let Some(peer) = self.peers.get_mut(&to) else { continue };
@@ -35,8 +37,10 @@ impl<S: DotStore> Replica<S> {
                 told = told.difference(&peer.acked);
             }
             peer.announce.union_with(&told);
-            if !peer.announce.is_empty() && self.due.announce.is_none() {
-                self.due.announce = Some(now.steady + self.config.timing.announce_after);
+            if !peer.announce.is_empty() {
+                let can_wait = is_leaf && told.is_subset(&peer.acked);
+                let due = now.steady + if can_wait { LEAF_DELAY } else { self.config.timing.announce_after };
+                self.due.announce = Some(self.due.announce.map_or(due, |earlier| earlier.min(due)));
             }
         }
     }

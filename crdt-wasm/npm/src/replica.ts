@@ -289,7 +289,7 @@ export class Inside implements Outputs {
   readonly #leave = (): void => {
     const { keeper } = this;
     if (!keeper || keeper.failure || !this.machine.usable) return;
-    if (this.unsaved) this.flush();
+    this.flush();
     keeper.leave();
   };
 
@@ -343,9 +343,12 @@ export class Inside implements Outputs {
     return this.unsaved || this.asks.waiting;
   }
 
-  /** Resolves when all edits made so far are stored, which begins at once. */
-  stored(): Promise<void> {
-    return this.reach(this.#pending.at(-1)?.ticket ?? 0);
+  /** Resolves when all edits made or received so far are stored, which begins at once. */
+  async stored(): Promise<void> {
+    const { keeper } = this;
+    if (!keeper || keeper.failure || this.core.isEditing) return this.reach(this.#pending.at(-1)?.ticket ?? 0);
+    // An edit may have changed nothing because of one that has arrived, and is not stored yet.
+    return this.reach(ok(seam.flush(this.machine.doc, steady(), Date.now())));
   }
 
   /** Resolves when all up to this ticket is stored, which begins at once. Rejects if the store hangs. */
@@ -465,7 +468,7 @@ export class Inside implements Outputs {
         break;
       }
       case Happened.PeerHas:
-        from.raw(16);
+        from.skip(16);
         this.#acked = Math.max(this.#acked, from.float());
         break;
       case Happened.Stable:
@@ -495,7 +498,7 @@ export class Inside implements Outputs {
         break;
       case Happened.Dormant:
       case Happened.Retired:
-        from.raw(16);
+        from.skip(16);
         break;
       case Happened.NotLent:
         from.u32();

@@ -6,7 +6,7 @@ import { Listeners } from "./listeners.js";
 export interface Status {
   /** The best state of all links. `synced`: both ends had the same data, and new edits are sent at once. */
   readonly link: "offline" | "connecting" | "syncing" | "synced";
-  /** `memory`: the document has no store. */
+  /** `memory`: the document has no store. `saved`: all own edits are stored. The last ones from a server may not be yet. */
   readonly storage: "memory" | "saving" | "saved" | "failed";
   /**
    * Where the id of this replica comes from.

@@ -1,0 +1,141 @@
+//! A client with a store, whose only link leads to its home, puts off storing what arrives. Nobody may have to wait for that.
+
+use std::time::Duration;
+
+use crdt_core::ReplicaId;
+use crdt_sync::{Ack, Event, Loaded, Outcome, Replica, Storage as _, Tier};
+
+use super::net::{Net, Shop};
+
+const HOME: usize = 0;
+const LEAF: usize = 1;
+
+/// Opens the leaf from what its disk holds, as the JavaScript package does, and links it.
+fn open_leaf(net: &mut Net, fresh: u8) {
+    net.cut(HOME, LEAF);
+    let loaded = Loaded { is_newest: true, ..net.replicas[LEAF].1.load().unwrap() };
+    let (state, config) = (loaded.state::<Shop>(0).unwrap(), net.replicas[LEAF].0.config().clone());
+    let id = ReplicaId::from_u128(1_000 + u128::from(fresh));
+    net.replicas[LEAF].0 = Replica::open_state(state, loaded, config, id, [fresh; 32], net.now()).unwrap();
+    net.link(HOME, LEAF);
+    let link = net.link_to(LEAF, HOME);
+    net.replicas[LEAF].0.set_home(link);
+}
+
+fn linked(replicas: usize) -> Net {
+    let mut net = Net::new(replicas);
+    open_leaf(&mut net, 0);
+    net.pass(500);
+    net
+}
+
+/// An edit that is sent at once.
+fn count(net: &mut Net, at: usize) {
+    net.edit(at, |shop| shop.items().entry("milk").add(1));
+    let now = net.now();
+    net.replicas[at].0.flush(now);
+    net.drain();
+}
+
+fn has_stored_all(net: &Net) -> bool {
+    net.replicas[LEAF].0.durably_received() == net.replicas[HOME].0.received()
+}
+
+/// The leaf shows an edit that it has not stored.
+fn putting_off(replicas: usize) -> Net {
+    let mut net = linked(replicas);
+    count(&mut net, HOME);
+    count(&mut net, HOME);
+    assert!(net.replicas[LEAF].0.state() == net.replicas[HOME].0.state() && !has_stored_all(&net));
+    net
+}
+
+#[test]
+fn a_leaf_stores_and_acknowledges_five_times_a_second() {
+    let mut net = linked(2);
+    let costs = |net: &Net| [net.written[LEAF].1 as u64, net.replicas[LEAF].0.stats().sent_by(Tier::Push).messages];
+    let before = costs(&net);
+    for _ in 0..100 {
+        count(&mut net, HOME);
+        net.pass(20);
+    }
+    net.pass(200);
+    assert!(has_stored_all(&net));
+    net.pass(200);
+    assert_eq!(net.replicas[HOME].0.stable(), net.replicas[HOME].0.received());
+    let [writes, acknowledgements] = [0, 1].map(|at| costs(&net)[at] - before[at]);
+    assert!(writes <= 15 && acknowledgements <= 12, "{writes} writes, {acknowledgements} acknowledgements");
+}
+
+#[test]
+fn an_own_edit_does_not_wait_and_takes_its_causes_to_the_disk() {
+    let mut net = putting_off(2);
+    net.edit(LEAF, |shop| shop.note().write("seen"));
+    net.pass(5);
+    net.assert_equal();
+    assert!(has_stored_all(&net));
+}
+
+#[test]
+fn a_question_does_not_wait() {
+    let mut net = putting_off(2);
+    let (now, home) = (net.now(), &mut net.replicas[HOME].0);
+    let newest = home.newest();
+    home.acknowledge(&newest, Ack::Peers(1), now.steady + Duration::from_secs(1), now).unwrap();
+    net.drain();
+    assert!(net.events[HOME].iter().any(|event| matches!(event, Event::Answered { outcome: Outcome::Acked(_), .. })));
+    assert!(has_stored_all(&net));
+}
+
+#[test]
+fn a_repair_does_not_wait() {
+    let mut net = putting_off(2);
+    net.events[HOME].clear();
+    let (link, now) = (net.link_to(HOME, LEAF), net.now());
+    net.replicas[HOME].0.repair_with(link, now);
+    net.drain();
+    assert!(net.events[HOME].iter().any(|event| matches!(event, Event::Repaired { .. })));
+}
+
+#[test]
+fn a_leaf_stores_at_once_when_it_loses_its_link_or_gets_another() {
+    let mut net = putting_off(2);
+    net.cut(HOME, LEAF);
+    net.pass(0);
+    assert!(has_stored_all(&net));
+
+    let mut net = putting_off(3);
+    net.link(LEAF, 2);
+    net.pass(0);
+    count(&mut net, HOME);
+    net.assert_equal();
+}
+
+#[test]
+fn a_leaf_that_crashes_at_any_time_has_acknowledged_only_what_it_has() {
+    let mut unstored = 0;
+    for seed in 1..=40u64 {
+        let (mut net, mut chance, mut edits) = (linked(2), seed, 0);
+        for step in 1..=100 {
+            chance = chance.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            match chance >> 60 {
+                0 => {
+                    unstored += usize::from(!has_stored_all(&net));
+                    net.silence(HOME, LEAF);
+                    open_leaf(&mut net, step);
+                }
+                1..=6 => net.pass(chance >> 32 & 127),
+                choice => {
+                    count(&mut net, if choice == 7 { LEAF } else { HOME });
+                    edits += 1;
+                }
+            }
+            let stored = net.replicas[LEAF].1.load().unwrap().received;
+            assert!(net.replicas[HOME].0.active().all(|(_, has)| has.is_subset(&stored)), "seed {seed}, step {step}");
+        }
+        net.pass(1_000);
+        net.assert_equal();
+        assert_eq!(net.replicas[LEAF].0.state().items().get("milk").unwrap().value(), edits, "seed {seed}");
+    }
+    assert!(unstored > 50, "only {unstored} crashes came while something was put off");
+}
