@@ -3,11 +3,12 @@
 // the same messages and looks at none.
 //
 // Then all twenty clients edit in one process, and its whole time is divided by the arrivals. There the code stays in the caches.
+// The rows "receivers" have twenty clients in one process that make no edits, so they show what arrivals alone cost.
 //
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
 // the edits.
 //
-// `cargo xtask bench relay [seconds]`: takes ten minutes. With `ROWS`, it runs only the rows whose names contain that word.
+// `cargo xtask bench relay [seconds]`: takes fifteen minutes. With `ROWS`, it runs only the rows whose names contain that word.
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,6 +19,8 @@ import { startRelay } from "../../crdt-wasm/npm/test/browser/relay.mjs";
 
 const [OTHERS, EDITS_A_SECOND] = [19, 20];
 const WARM_SECONDS = 40;
+/** Each store folds its rows once in about this time. A shorter measurement would miss that cost, or count it several times over. */
+const FOLD_SECONDS = 55;
 const seconds = WARM_SECONDS + Number(process.argv[2] ?? 10);
 /** `node.js` is what Node gets. Set `ENTRY=index.js` to measure the wasm for pages. */
 const ENTRY = process.env.ENTRY ?? "node.js";
@@ -91,6 +94,8 @@ const contestants = {
   },
 };
 
+// Each provider of yjs listens for the end of the process.
+process.setMaxListeners(0);
 const [, , role, name, url, length] = process.argv;
 if (role === "others") {
   const make = await contestants[name](url);
@@ -105,8 +110,6 @@ if (role === "others") {
   }
   await sleep(60_000);
 } else if (role === "all") {
-  // Each provider of yjs listens for the end of the process.
-  process.setMaxListeners(0);
   const make = await contestants[name](url);
   const clients = await Promise.all(Array.from({ length: OTHERS + 1 }, (_, at) => make(at)));
   while (!clients.every((client) => client.ready())) await sleep(10);
@@ -125,13 +128,16 @@ if (role === "others") {
     const { user, system } = process.cpuUsage(start);
     return ((user + system) / (arrivals() - before)).toFixed(1);
   };
-  const [cold, warm] = [await costFor(WARM_SECONDS), await costFor(15)];
+  const [cold, warm] = [await costFor(WARM_SECONDS), await costFor(FOLD_SECONDS)];
   console.log(`${name}, 20 clients in one process: ${warm} µs of processor for each arrival, their edits included; ${cold} µs in the first ${WARM_SECONDS} s`);
   process.exit();
 } else if (role === "client") {
-  const [contestant, bare] = name.split(", ");
-  const client = await (await contestants[contestant](url))(OTHERS);
-  while (!client.ready()) await sleep(10);
+  const [contestant, way] = name.split(", ");
+  const bare = way === "bare";
+  const make = await contestants[contestant](url);
+  const clients = await Promise.all(Array.from({ length: way === "receivers" ? OTHERS + 1 : 1 }, () => make(OTHERS)));
+  const [client] = clients;
+  while (!clients.every((client) => client.ready())) await sleep(10);
   await sleep(1_000);
   console.log("ready");
   const upTo = (seconds) => Math.floor(seconds * EDITS_A_SECOND * OTHERS);
@@ -146,7 +152,7 @@ if (role === "others") {
   // It sleeps meanwhile: to look at the count again and again would be measured, too.
   await sleep((length - WARM_SECONDS) * 1_000);
   const { user, system } = process.cpuUsage(start);
-  const edits = (bare ? upTo(length) : client.count()) - before;
+  const edits = ((bare ? upTo(length) : client.count()) - before) * clients.length;
   const among = bare ? `, in ${messages} messages` : "";
   console.log(`${name}: ${((user + system) / edits).toFixed(1)} µs of processor for each of ${edits} edits that arrived${among}`);
   process.exit();
@@ -172,12 +178,12 @@ async function run(name, url) {
 }
 const isWanted = (name) => name.includes(process.env.ROWS ?? "");
 const together = ["ours", "ours with a snapshot", "ours in memory", "ours in files"].map((name) => `${name}, all`);
-for (const name of [...together, "ours", "ours, bare", "ours in files"].filter(isWanted)) {
+for (const name of [...together, "ours in files, receivers", "ours", "ours, bare", "ours in files"].filter(isWanted)) {
   const relay = await startRelay('[log]\nlevel = "error"');
   await run(name, relay.url);
   await relay.stop();
 }
-for (const name of ["yjs, all", "yjs", "yjs, bare"].filter(isWanted)) {
+for (const name of ["yjs, all", "yjs, receivers", "yjs", "yjs, bare"].filter(isWanted)) {
   const port = 18_000 + Math.floor(Math.random() * 10_000);
   const server = spawn(process.execPath, ["node_modules/y-websocket/bin/server.cjs"], { env: { ...process.env, HOST: "127.0.0.1", PORT: `${port}` }, stdio: "ignore" });
   await sleep(1_500);
