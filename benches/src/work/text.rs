@@ -35,6 +35,8 @@ struct Session {
     receive: Row,
     sent: Row,
     frame: Row,
+    typed_on: Row,
+    logged: Row,
     repair: Row,
     saved: Row,
     deflated: Row,
@@ -69,7 +71,9 @@ impl Session {
             receive: row("receive", "merge it from bytes, first 10³ edits", Unit::Time, Open),
             sent: row("sent", "bytes of a typed letter alone", Unit::Bytes, AtMost(88.0)),
             frame: row("frame", "its whole frame on a stream", Unit::Bytes, AtMost(20.0)),
-            repair: row("repair", "repair of 10³ removed characters, no log", Unit::Bytes, AtMost(300.0)),
+            typed_on: row("frame-typed-on", "the same, right behind the letter before", Unit::Bytes, AtMost(20.0)),
+            logged: row("repair-logged", "repair of 10³ removed characters", Unit::Bytes, AtMost(300.0)),
+            repair: row("repair", "the same without a log", Unit::Bytes, AtMost(300.0)),
             saved: row("saved", "saved bytes, over the text", Unit::Ratio, AtMost(size)),
             deflated: row("deflated", "saved bytes after deflate", Unit::Bytes, deflated),
             load: row("load", "load, and edit once", Unit::Time, AtMost(len as f64 / 1e5 * MILLISECOND)),
@@ -166,8 +170,10 @@ impl Session {
             self.cola().into(),
             vec![merging(&self.merge, self.patches.len(), move || (self.deltas(1).0, Causal::new()))],
             self.edits::<Ours>().into(),
-            vec![Job::count(&self.frame, Who::Ours, move || linked::frame_bytes(&self.patches))],
-            vec![Job::count(&self.repair, Who::Ours, move || linked::repair_bytes(&self.patches, removal()))],
+            vec![Job::count(&self.frame, Who::Ours, move || linked::frame_bytes(&self.patches, false))],
+            vec![Job::count(&self.typed_on, Who::Ours, move || linked::frame_bytes(&self.patches, true))],
+            vec![Job::count(&self.logged, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), true))],
+            vec![Job::count(&self.repair, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), false))],
             self.states::<Ours>().into(),
             self.both::<Diamond>(),
             self.both::<Yrs>(),
@@ -236,6 +242,6 @@ pub fn jobs() -> Vec<Job> {
         jobs.push(merging(&DELTAS, 1, || (shorter.deltas(2).0, longer.deltas(1).1)));
     }
     jobs.extend([paste::<Ours>(), paste::<Diamond>(), paste::<Yrs>(), paste::<Loro>(), paste::<Automerge>()]);
-    jobs.push(Job::count(&PASTE_SENT, Who::Ours, || linked::repair_bytes(&[], pasted()) / SIZE as f64));
+    jobs.push(Job::count(&PASTE_SENT, Who::Ours, || linked::repair_bytes(&[], pasted(), false) / SIZE as f64));
     jobs
 }

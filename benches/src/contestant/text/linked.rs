@@ -63,19 +63,21 @@ fn now(ms: u64) -> Now {
     Now { steady: Steady(ms), wall: Wall(wall_ms(0) + ms) }
 }
 
-/// The bytes of the frame of an edit that inserts one letter, on average.
-pub fn frame_bytes(patches: &[Patch]) -> f64 {
+/// The bytes of the frame of an edit that inserts one letter, on average. With `only_typed_on`, a letter counts only if it stands
+/// right behind the one of the edit before. Then the stream knows its branch.
+pub fn frame_bytes(patches: &[Patch], only_typed_on: bool) -> f64 {
     let (mut two, mut random, mut bytes) = (Linked::new(true), Random::new(1), 0);
     two.meet_after(&[]);
-    let mut counted = 0;
+    let (mut counted, mut cursor) = (0, None);
     for patch in patches {
         two.ms += 60 + random.below(200) as u64;
         two.edit(patch);
         let frame = two.run();
-        if is_letter(patch) {
+        if is_letter(patch) && (!only_typed_on || cursor == Some(patch.0)) {
             bytes += frame;
             counted += 1;
         }
+        cursor = is_letter(patch).then_some(patch.0 + 1);
         // A long paste is announced after a moment, and a repair brings it.
         for _ in 0..if frame == 0 { 3 } else { 0 } {
             two.ms += 100;
@@ -87,9 +89,9 @@ pub fn frame_bytes(patches: &[Patch]) -> f64 {
     bytes as f64 / f64::from(counted)
 }
 
-/// What a repair takes for one more edit after these, beyond a repair that finds nothing. No log has the edit.
-pub fn repair_bytes(patches: &[Patch], more: Patch) -> f64 {
-    let mut two = Linked::new(false);
+/// What a repair takes for one more edit after these, beyond a repair that finds nothing.
+pub fn repair_bytes(patches: &[Patch], more: Patch, has_log: bool) -> f64 {
+    let mut two = Linked::new(has_log);
     two.meet_after(patches);
     let idle = two.meet_after(&[]);
     two.meet_after(&[more]) as f64 - idle as f64
