@@ -94,10 +94,11 @@ fn a_decoder_in_another_language_reads_the_same_text() {
     assert_eq!(body(6)[0]["time"][0], MS + 750);
     assert_eq!(body(7)["plan"], "Edges");
     // The letters stand in order in the bytes. Their dots show whether the decoder has ordered the branches.
-    let (state, mut dots) = (typed().1, Vec::new());
-    crdt_core::DotStore::visit(&*state, &mut |run, _| dots.extend(run.iter()));
+    let state = typed().1;
     let entries = body(8)["entries"].as_array().expect("entries");
-    for (at, (dot, letter)) in dots.into_iter().zip(state.chars()).enumerate() {
+    for (at, letter) in state.chars().enumerate() {
+        let (removal, ()) = state.clone().edit(&mut Writer::new(A), |body| body.remove(at..=at));
+        let dot = removal.retired().iter().next().expect("the dot of that letter");
         let entry = serde_json::json!([hex(&dot.replica().to_bytes()), dot.counter(), at, letter]);
         assert!(entries.contains(&entry), "{entry}");
     }
