@@ -120,18 +120,16 @@ fn shrink<T: Subject>(seed: u64, mut history: History<OpOf<T>>, mut broken: Brok
 pub fn check_subject<T: Subject>() -> Tally {
     let plan = Plan::from_environment();
     let name = std::any::type_name::<T>();
-    match search::<T>(&plan) {
-        Ok(tally) => {
-            // Few histories, as in the replay of a single seed, need not meet everything.
-            if tally.histories >= 1_000 {
-                let floors = tally.check_floors(OpOf::<T>::can_remove(), OpOf::<T>::can_remove_nested());
-                floors.unwrap_or_else(|broken| panic!("{name}: {broken}"));
-            }
-            std::eprintln!("{name}: {tally}; seed {}", plan.seed);
-            tally
-        }
-        Err(counterexample) => panic!("{name}: {counterexample}"),
+    let search = |plan| search::<T>(&plan).unwrap_or_else(|counterexample| panic!("{name}: {counterexample}"));
+    let mut tally = search(Plan { fresh: 0, ..plan });
+    // Fresh histories would miss a floor now and then by chance. So would a few, as in the replay of a single seed.
+    if tally.histories >= 1_000 {
+        let floors = tally.check_floors(OpOf::<T>::can_remove(), OpOf::<T>::can_remove_nested());
+        floors.unwrap_or_else(|broken| panic!("{name}: {broken}"));
     }
+    tally.add(&search(Plan { histories: 0, ..plan }));
+    std::eprintln!("{name}: {tally}; seed {}", plan.seed);
+    tally
 }
 
 /// How many configurations a short search may have before it is as deep as it needs to be.
