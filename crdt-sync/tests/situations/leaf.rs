@@ -88,6 +88,15 @@ fn a_question_does_not_wait() {
 }
 
 #[test]
+fn a_request_to_the_home_does_not_wait() {
+    let mut net = putting_off(2);
+    let (link, sent) = (net.link_to(LEAF, HOME), net.heard[LEAF].len());
+    net.replicas[LEAF].0.borrow_id(link);
+    net.pass(0);
+    assert!(net.heard[LEAF].len() > sent);
+}
+
+#[test]
 fn a_repair_does_not_wait() {
     let mut net = putting_off(2);
     net.events[HOME].clear();
