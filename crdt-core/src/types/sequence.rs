@@ -383,13 +383,14 @@ impl Sequence {
 
     /// Visits all elements, in no promised order.
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        let spans = self.by_branch();
-        let runs = spans.iter().map(|span| (DotRun::known(self.dot(span.first()), span.len.into()), span.branch));
+        let spans = self.all_owned();
+        let dots = |span: &Span| DotRun::known(self.dot(span.first()), span.len.into());
         if cfg!(crdt_small) || spans.len() < 2 {
-            return runs.for_each(|(dots, slot)| visit(dots, slot));
+            return spans.iter().for_each(|span| visit(dots(span), span.branch));
         }
         // The index of dots is built fastest in this order.
-        let mut runs: Vec<_> = runs.collect();
+        let mut runs: Vec<_> =
+            self.by_branch(spans, |slot| slot).iter().map(|span| (dots(span), span.branch)).collect();
         runs.order_by_key(|(dots, _)| dots.first());
         runs.into_iter().for_each(|(dots, slot)| visit(dots, slot));
     }

@@ -43,7 +43,7 @@ impl<'s> Listed<'s> {
         let order = &sequence.order;
         let (mut slots, mut numbers) = (Vec::with_capacity(order.len()), Vec::new());
         numbers.resize(order.slots(), 0);
-        let mut spans = sequence.by_branch();
+        let spans = sequence.all_owned();
         for span in &spans {
             let mut slot = span.branch;
             while slot != ROOT && numbers[slot as usize] == 0 {
@@ -58,7 +58,7 @@ impl<'s> Listed<'s> {
         let head = |slot: &u32| order.known(*slot).head();
         slots.order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
         slots.iter().zip(1..).for_each(|(slot, number)| numbers[*slot as usize] = number);
-        spans.order_by_key(|span| u64::from(numbers[span.branch as usize]) << 32 | u64::from(span.index));
+        let spans = sequence.by_branch(spans, |slot| numbers[slot as usize]);
         Self { sequence, slots, numbers, spans }
     }
 

@@ -176,7 +176,7 @@ pub(crate) fn extent(len: usize, text: &str) -> Extent {
 }
 
 impl Leaf {
-    /// Makes a leaf without text of the first of these spans, and leaves the rest.
+    /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
     fn take_from(rest: &mut &mut [Span]) -> Self {
         let (mut count, mut len) = (0, 0);
         while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
