@@ -19,7 +19,7 @@ import { startRelay } from "../../crdt-wasm/npm/test/browser/relay.mjs";
 
 const [OTHERS, EDITS_A_SECOND] = [19, 20];
 const WARM_SECONDS = 40;
-/** Each store folds its rows once in about this time. A shorter measurement would miss that cost, or count it several times over. */
+/** A busy store folds its rows after at most 1,024 writes, so at least once in this time. A shorter measurement could miss that cost. */
 const FOLD_SECONDS = 55;
 const seconds = WARM_SECONDS + Number(process.argv[2] ?? 10);
 /** `node.js` is what Node gets. Set `ENTRY=index.js` to measure the wasm for pages. */

@@ -33,7 +33,7 @@ export interface Receipt<R> {
    */
   readonly dots: readonly string[];
   /**
-   * Resolves when all edits made so far are stored and would survive a crash. No other replica gets them before that. Without a
+   * Resolves when all edits made or received so far would survive a crash. No other replica gets own edits before that. Without a
    * store it resolves at once. Rejects with `STORAGE` if the store fails, and with `POISONED` if the package crashes first.
    *
    * Rejects with `STORE_STALLED` if the store is silent for ten seconds. The edits stand then, and are stored when it answers. To
