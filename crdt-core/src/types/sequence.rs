@@ -389,8 +389,7 @@ impl Sequence {
             return spans.iter().for_each(|span| visit(dots(span), span.branch));
         }
         // The index of dots is built fastest in this order.
-        let mut runs: Vec<_> =
-            self.by_branch(spans, |slot| slot).iter().map(|span| (dots(span), span.branch)).collect();
+        let mut runs: Vec<_> = self.by_branch(spans).iter().map(|span| (dots(span), span.branch)).collect();
         runs.order_by_key(|(dots, _)| dots.first());
         runs.into_iter().for_each(|(dots, slot)| visit(dots, slot));
     }

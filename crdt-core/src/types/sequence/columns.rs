@@ -34,7 +34,7 @@ struct Listed<'s> {
     slots: Vec<u32>,
     /// The number of each slot's branch; 0 for the root, and for those that only removed elements need.
     numbers: Vec<u32>,
-    /// By number and index.
+    /// By number and index. Each names its branch by number, not by slot.
     spans: Vec<Span>,
 }
 
@@ -43,7 +43,7 @@ impl<'s> Listed<'s> {
         let order = &sequence.order;
         let (mut slots, mut numbers) = (Vec::with_capacity(order.len()), Vec::new());
         numbers.resize(order.slots(), 0);
-        let spans = sequence.all_owned();
+        let mut spans = sequence.all_owned();
         for span in &spans {
             let mut slot = span.branch;
             while slot != ROOT && numbers[slot as usize] == 0 {
@@ -58,7 +58,8 @@ impl<'s> Listed<'s> {
         let head = |slot: &u32| order.known(*slot).head();
         slots.order_by(|one, other| head(one).cmp(&head(other)).then_with(|| order.compare(first(one), first(other))));
         slots.iter().zip(1..).for_each(|(slot, number)| numbers[*slot as usize] = number);
-        let spans = sequence.by_branch(spans, |slot| numbers[slot as usize]);
+        spans.iter_mut().for_each(|span| span.branch = numbers[span.branch as usize]);
+        let spans = sequence.by_branch(spans);
         Self { sequence, slots, numbers, spans }
     }
 
@@ -84,7 +85,7 @@ impl<'s> Listed<'s> {
             let (above, hook) = self.sequence.order.hook(*slot);
             to.zigzag(i64::from(number) - i64::from(self.numbers[above as usize]));
             write_hook(hook, to);
-            let (here, rest) = spans.split_at(spans.iter().take_while(|span| span.branch == *slot).count());
+            let (here, rest) = spans.split_at(spans.iter().take_while(|span| span.branch == number).count());
             spans = rest;
             if let [Span { index: 0, len, .. }] = here {
                 to.varint(u64::from(*len) << 1);

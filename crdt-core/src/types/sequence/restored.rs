@@ -68,14 +68,14 @@ impl Sequence {
         spans
     }
 
-    /// Sorts the result of [`all_owned`](Self::all_owned) by branch and index, and joins it into the longest runs. `number` gives each
-    /// slot a number of its own, below the count of slots.
-    pub(super) fn by_branch(&self, mut spans: Vec<Span>, number: impl Fn(u32) -> u32) -> Vec<Span> {
+    /// Sorts the result of [`all_owned`](Self::all_owned) by branch and index, and joins it into the longest runs. The caller may
+    /// renumber the branches first, within the count of slots.
+    pub(super) fn by_branch(&self, mut spans: Vec<Span>) -> Vec<Span> {
         // Grouping is enough if each branch is in order already. It costs a step for each slot, so it needs many spans to pay.
         if cfg!(not(crdt_small)) && self.covered.is_empty() && spans.len() > self.order.slots() / 8 + 1 {
-            spans = Grouped::new(&spans, self.order.slots(), |span| number(span.branch)).into_items();
+            spans = Grouped::new(&spans, self.order.slots(), |span| span.branch).into_items();
         } else {
-            spans.order_by_key(|span| u64::from(number(span.branch)) << 32 | u64::from(span.index));
+            spans.order_by_key(|span| u64::from(span.branch) << 32 | u64::from(span.index));
         }
         // What others typed in between splits a span in the text, but not here.
         spans.dedup_by(|next, span| span.goes_on_in(next).then(|| span.len += next.len).is_some());
