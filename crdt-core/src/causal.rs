@@ -7,19 +7,15 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::Deref;
 
-use crate::codec::DEPTH_MAX;
-use crate::delta::{Delta, Effect, outranks};
+use crate::delta::{Delta, Effect};
 use crate::edit::Transaction;
 use crate::entries::Entries;
+use crate::equivocation::{self, Clash, outranks};
 use crate::indexed::Indexed;
 use crate::nested::Nested as _;
 use crate::small::SmallVec;
 use crate::sort::Sort as _;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Merge, Writer};
-
-/// To compare two entries copies their keys. A delta of 200 kB can have 65,536 entries under one key of 150 kB.
-const COMPARED_BYTES_FREE: usize = 1 << 10;
-const COMPARED_BYTES_MAX: usize = 64 << 20;
 
 /// The state of one replica: a data type together with all dots that the replica has seen. This is what is edited and
 /// merged.
@@ -306,7 +302,7 @@ impl<S: DotStore> Causal<S> {
         Moves {
             added: delta.entries.dots().difference(&self.seen),
             removed: self.retired_by(delta).into_iter().collect(),
-            replaced: self.outranked(delta, self.known_in(delta)).map(|(dot, ..)| dot).collect(),
+            replaced: self.outranked(delta, &self.known_in(delta)).into_iter().map(|(dot, ..)| dot).collect(),
         }
     }
 
@@ -317,7 +313,7 @@ impl<S: DotStore> Causal<S> {
         for dot in fresh.into_iter().through(DotRun::iter) {
             effect.added.push((dot, delta.entries.get(dot).expect("it has an entry")));
         }
-        for (dot, mine, theirs) in self.outranked(delta, known) {
+        for (dot, mine, theirs) in self.outranked(delta, &known) {
             effect.removed.push((dot, mine));
             effect.added.push((dot, theirs));
         }
@@ -351,31 +347,9 @@ impl<S: DotStore> Causal<S> {
         known
     }
 
-    /// Of dots that are known here those whose entry in a delta wins over the one here, with both. What a dot names never
-    /// changes, unless two memories write under one id.
-    fn outranked(
-        &self,
-        delta: &Delta<S>,
-        known: SmallVec<[DotRun; 1]>,
-    ) -> impl Iterator<Item = (Dot, S::Entry, S::Entry)> {
-        self.differing(delta, known).filter(|(dot, mine, theirs)| outranks::<S>(*dot, theirs, mine))
-    }
-
-    /// Of dots that are known here those that have one entry here and another one in a delta.
-    fn differing(
-        &self,
-        delta: &Delta<S>,
-        known: SmallVec<[DotRun; 1]>,
-    ) -> impl Iterator<Item = (Dot, S::Entry, S::Entry)> {
-        let mut room = COMPARED_BYTES_MAX;
-        let both = |dot| Some((dot, self.held.entry(dot)?, delta.entries.get(dot)?));
-        let affordable = move |(_, mine, theirs): &(Dot, S::Entry, S::Entry)| {
-            let weight = S::weigh(mine, DEPTH_MAX).max(S::weigh(theirs, DEPTH_MAX)).unwrap_or(0);
-            room = room.saturating_sub(weight.saturating_sub(COMPARED_BYTES_FREE));
-            room > 0
-        };
-        let pairs = known.into_iter().through(DotRun::iter).filter_map(both).take_while(affordable);
-        pairs.filter(|(_, mine, theirs)| mine != theirs)
+    /// The entries of a delta that win over other ones here, among dots that are known here.
+    fn outranked(&self, delta: &Delta<S>, known: &[DotRun]) -> Vec<Clash<S>> {
+        equivocation::outranked(known, &|dot| self.held.entry(dot), &delta.entries)
     }
 
     /// Returns the dots for which this delta has a different entry than the state. This means that two replicas wrote
@@ -392,7 +366,8 @@ impl<S: DotStore> Causal<S> {
     /// Where this may have happened, merge `other.to_delta()` instead of `other`: it compares the entries.
     #[must_use]
     pub fn equivocations(&self, delta: &Delta<S>) -> Vec<Dot> {
-        self.differing(delta, self.known_in(delta)).map(|(dot, ..)| dot).collect()
+        let clashes = equivocation::differing(&self.known_in(delta), &|dot| self.held.entry(dot), &delta.entries);
+        clashes.into_iter().map(|(dot, ..)| dot).collect()
     }
 
     fn merge_entry(&mut self, dot: Dot, entry: S::Entry) -> bool {
@@ -445,7 +420,7 @@ impl<S: DotStore> Causal<S> {
     /// Merges the entries of a delta that has many.
     #[inline(never)]
     fn merge_many(&mut self, delta: &Delta<S>, theirs: &Indexed<S>) -> bool {
-        let replaced: Vec<_> = self.outranked(delta, self.known_in(delta)).collect();
+        let replaced = self.outranked(delta, &self.known_in(delta));
         let (before, held) = (self.held.len(), &mut self.held);
         held.copy_unseen(theirs, &self.seen);
         let grew = held.len() > before || !replaced.is_empty();

@@ -5,6 +5,7 @@ use core::fmt;
 
 use crate::codec::DEPTH_MAX;
 use crate::entries::Entries;
+use crate::equivocation::outranked;
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, DotSet, DotStore, Merge};
 
@@ -180,22 +181,20 @@ impl<S: DotStore> Delta<S> {
     /// under the same dot.
     fn take_in(&mut self, other: &Self) -> bool {
         let seed = self.own.seed();
-        let unknown = self.own.is_disjoint(&other.own) && self.retired.is_disjoint(&other.own);
-        if let (true, Entries::Many(theirs)) = (unknown, &other.entries) {
-            theirs.live.unseen_by(&DotSet::new(), |dots, place| self.entries.copy(dots, &theirs.store, place, seed));
+        if self.own.is_disjoint(&other.own) && self.retired.is_disjoint(&other.own) {
+            self.entries.copy_unseen(&other.entries, &DotSet::new(), seed);
             return false;
         }
-        let mut replaced = false;
-        for (dot, entry) in other.entries.iter() {
-            if unknown || !(self.own.contains(dot) || self.retired.contains(dot)) {
-                self.entries.put(dot, entry, seed);
-            } else if self.entries.get(dot).is_some_and(|mine| outranks::<S>(dot, &entry, &mine)) {
-                self.entries.take_out(&[dot.into()]);
-                self.entries.put(dot, entry, seed);
-                replaced = true;
-            }
+        let mut known = other.own.intersection(&self.own);
+        known.union_with(&other.own.intersection(&self.retired));
+        let replaced = outranked(&other.entries.among(&known), &|dot| self.entries.get(dot), &other.entries);
+        let is_replaced = !replaced.is_empty();
+        self.entries.copy_unseen(&other.entries, &known, seed);
+        for (dot, _, entry) in replaced {
+            self.entries.take_out(&[dot.into()]);
+            self.entries.put(dot, entry, seed);
         }
-        replaced
+        is_replaced
     }
 
     /// The entry of a delta that puts in just one and says nothing else. Most deltas are such.
@@ -221,17 +220,6 @@ impl<S: DotStore> Delta<S> {
 /// What each further entry takes of those that follow each other at one place, such as the letters of a word.
 const RUN_WEIGHT: usize = 4;
 
-/// Whether of two entries that somebody gave to one dot `theirs` is the one that stays. All replicas must decide alike, so
-/// the greater one by canonical bytes does.
-pub(crate) fn outranks<S: DotStore>(dot: Dot, theirs: &S::Entry, mine: &S::Entry) -> bool {
-    mine != theirs && entry_bytes::<S>(dot, mine) < entry_bytes::<S>(dot, theirs)
-}
-
-/// The canonical bytes of one entry with its path.
-fn entry_bytes<S: DotStore>(dot: Dot, entry: &S::Entry) -> Vec<u8> {
-    Delta::<S>::of_entry(dot, entry.clone()).encode()
-}
-
 impl<S: DotStore> Default for Delta<S> {
     fn default() -> Self {
         Self::new()
@@ -255,6 +243,8 @@ impl<S: DotStore> fmt::Debug for Delta<S> {
 }
 
 /// Merges two deltas into one, a delta group. Merging the group has the same effect as merging both deltas.
+///
+/// Entries under dots that both have are compared, up to the limit of [`Causal::equivocations`](crate::Causal::equivocations).
 impl<S: DotStore> Merge for Delta<S> {
     fn merge(&mut self, rhs: Self) -> bool {
         if self.is_empty() {

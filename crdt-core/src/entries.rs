@@ -106,6 +106,19 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
+    /// Copies the entries of another delta whose dots are not among `seen`. None of these may have an entry here.
+    #[inline]
+    pub(crate) fn copy_unseen(&mut self, from: &Self, seen: &DotSet, seed: u64) {
+        match from {
+            Entries::Few(row) => {
+                for (dot, entry) in row.iter().filter(|(dot, _)| !seen.contains(*dot)) {
+                    self.put(*dot, entry.clone(), seed);
+                }
+            }
+            Entries::Many(held) => held.live.unseen_by(seen, |dots, place| self.copy(dots, &held.store, place, seed)),
+        }
+    }
+
     /// The store that they lie in from now on.
     fn many(&mut self, seed: u64) -> &mut Indexed<S> {
         if let Entries::Few(row) = self {

@@ -74,6 +74,7 @@ mod dot;
 mod dot_set;
 mod edit;
 mod entries;
+mod equivocation;
 mod error;
 pub mod estimate;
 mod hash;

@@ -396,6 +396,14 @@ fn long_key<S: DotStore>(edit: fn(&mut S::Cursor<'_>)) {
         assert!(grew == [true, false] && other.encode() == state.encode());
         took
     });
+    // A repair groups the frames that it receives, and a peer can repeat them.
+    is_even("grouping deltas that overlap", 4_000, |count| {
+        let all = made(count).to_delta();
+        let mut group = all.clone().split_off(count as usize / 2);
+        let (grew, took) = timed(|| [group.merge(&all), group.merge(&all)]);
+        assert!(grew == [true, false] && group.encode() == all.encode());
+        took
+    });
 }
 
 #[test]

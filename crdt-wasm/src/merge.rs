@@ -90,7 +90,11 @@ impl Doc {
             if self.waiting.len() == WAITING_MAX {
                 return Err(Code::TooLarge);
             }
-            if !self.waiting.contains(&(delta.clone(), seen.clone())) {
+            // The dots tell deltas apart. Comparing the entries would copy a long key for each of them.
+            let is_same = |(other, its_seen): &(Delta<Document>, DotSet)| {
+                other.own() == delta.own() && *its_seen == seen && other.retired() == delta.retired()
+            };
+            if !self.waiting.iter().any(is_same) {
                 self.waiting.push((delta, seen));
             }
         }

@@ -168,7 +168,7 @@ impl<S: DotStore> Causal<S> {
         for dots in fresh {
             touch(Turn::Comes(dots), &delta.entries.get(dots.first()).expect("it has an entry"));
         }
-        for (dot, mine, theirs) in self.outranked(delta, known) {
+        for (dot, mine, theirs) in self.outranked(delta, &known) {
             touch(Turn::Goes(dot.into()), &mine);
             touch(Turn::Comes(dot.into()), &theirs);
         }
