@@ -388,10 +388,11 @@ impl Sequence {
         if cfg!(crdt_small) || spans.len() < 2 {
             return spans.iter().for_each(|span| visit(dots(span), span.branch));
         }
-        // The index of dots is built fastest in this order.
-        let mut runs: Vec<_> = self.by_branch(spans).iter().map(|span| (dots(span), span.branch)).collect();
-        runs.order_by_key(|(dots, _)| dots.first());
-        runs.into_iter().for_each(|(dots, slot)| visit(dots, slot));
+        // The index of dots is built fastest if the counters ascend.
+        let spans = self.by_branch(spans);
+        let mut turns: Vec<(u64, usize)> = spans.iter().map(|span| dots(span).first().counter()).zip(0..).collect();
+        turns.order_by_key(|(counter, _)| *counter);
+        turns.into_iter().for_each(|(_, at)| visit(dots(&spans[at]), spans[at].branch));
     }
 
     /// How many runs the elements form.

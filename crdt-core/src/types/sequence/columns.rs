@@ -188,7 +188,7 @@ fn read_heads(replicas: &[ReplicaId], from: &mut Decoder<'_>) -> Result<Vec<Dot>
 
 fn read_one(heads: &[Dot], elements: &mut u64, from: &mut Decoder<'_>) -> Result<Sequence, DecodeError> {
     let mut rows = Vec::with_capacity(heads.len());
-    let mut spans = Vec::new();
+    let mut spans = Vec::with_capacity(heads.len());
     for (number, head) in (1..).zip(heads) {
         let above = i64::checked_sub(number, from.zigzag()?).and_then(|above| usize::try_from(above).ok());
         let above = above.filter(|above| *above <= heads.len());
