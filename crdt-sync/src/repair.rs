@@ -62,9 +62,9 @@ pub trait LogIndex {
 pub struct View<'a, S: DotStore> {
     /// Its state.
     pub state: &'a Causal<S>,
-    /// Dots of records whose own effect took place.
+    /// The dots of the records that were applied.
     pub received: &'a DotSet,
-    /// The maximal ones.
+    /// The newest of those dots in causal order.
     pub frontier: &'a DotSet,
     /// The sketch of what is live.
     pub sketch: &'a LiveSketch,
@@ -72,11 +72,11 @@ pub struct View<'a, S: DotStore> {
     pub log: &'a dyn LogIndex,
     /// How many replicas are retired, and a hash of that table.
     pub retired: (u64, u64),
-    /// All dots of those: summaries leave them out.
+    /// All dots of the retired replicas. Summaries leave them out.
     pub retired_dots: &'a Arc<DotSet>,
-    /// The largest frame that the peer at hand takes.
+    /// The largest frame that the current peer accepts.
     pub frame_bytes_max: usize,
-    /// How long the peer at hand may stay silent: not long where frames may be lost.
+    /// How long the current peer may stay silent. It is short on links that lose frames.
     pub idle_max: Duration,
     /// Whether frames to a peer still wait to be sent.
     pub is_sending: &'a dyn Fn(PeerId) -> bool,
@@ -86,69 +86,69 @@ pub struct View<'a, S: DotStore> {
     pub now: Now,
 }
 
-/// What a repair wants done, in this order.
+/// An action that a repair asks its replica for. Carry actions out in order.
 #[derive(Debug)]
 pub enum RepairAction<S: DotStore> {
-    /// Send this, once all that it may speak of is durable.
+    /// Send this message once everything that it mentions is durable.
     Send(PeerId, Message<S>),
     /// Push the records that these dots lie in, out of the log, and then send the message.
     PushFromLog {
-        /// To whom.
+        /// The link to push on.
         peer: PeerId,
-        /// Which records.
+        /// The dots of the records.
         dots: DotSet,
-        /// What to send when all are on their way.
+        /// The message to send after the records.
         then: Message<S>,
     },
     /// In one step and one batch: merge, unite `received`, [join the frontiers](join_frontiers), drop what waits in the
     /// inbox and is received now. When that is durable, call [`Repairs::committed`].
     Commit {
-        /// With whom.
+        /// The link to the peer.
         peer: PeerId,
-        /// Which repair.
+        /// The repair that is committed.
         repair: RepairId,
-        /// What is new here.
+        /// The entries and removals that this replica lacks.
         delta: Delta<S>,
-        /// What the other has received.
+        /// The dots that the peer has received.
         received: DotSet,
-        /// The maximal dots of that.
+        /// The newest of those dots in causal order.
         frontier: DotSet,
-        /// How it was told.
+        /// The method that found the difference.
         tier: RepairTier,
     },
-    /// Keep these entries: they need not travel again.
+    /// Store these entries of an unfinished repair, so that they need not be sent again.
     Stage(Vec<(Dot, Vec<u8>)>),
-    /// Drop all entries that were kept so.
+    /// Delete all entries of unfinished repairs.
     ClearStage,
-    /// A peer has received these durably.
+    /// A peer has stored these records.
     Has {
-        /// Who.
+        /// The link to the peer.
         peer: PeerId,
-        /// What.
+        /// The dots of its records.
         received: DotSet,
     },
-    /// A peer's table of retired replicas is the one with this hash, which it was told of.
+    /// A peer has the table of retired replicas with this hash.
     SameTable {
-        /// Who.
+        /// The link to the peer.
         peer: PeerId,
-        /// That hash.
+        /// The hash of the table.
         retired: u64,
     },
     /// The repair is over.
     Ended {
-        /// With whom.
+        /// The link to the peer.
         peer: PeerId,
-        /// How both became equal; none if it was given up.
+        /// The method that made both equal, or `None` if the repair was given up.
         tier: Option<RepairTier>,
     },
-    /// What a repair with this peer would have to hold here, or there, is above the limits. None is tried for a while.
+    /// A repair with this peer exceeds the limits of one side. No repair is tried for a while.
     TooLarge {
-        /// With whom.
+        /// The link to the peer.
         peer: PeerId,
     },
-    /// The same dots and different state, or a sum that is wrong: somebody's memory, disk or code is at fault.
+    /// Both sides have the same dots and different data, or a checksum is wrong. The cause is faulty memory, disk or code.
     Diverged {
-        /// With whom.
+        /// The link to the peer.
         peer: PeerId,
     },
 }
@@ -164,14 +164,17 @@ const BRINGS_BYTES: usize = 4_096;
 ///
 /// At most `repairs_max` run at once, because each may hold many entries. A repair takes one of these slots when the
 /// peer answers, so a peer that never does costs only a Hello. A peer that finds all slots taken waits, and hears a
-/// Hello as soon as one is free.
+/// Hello when its turn comes. Every second slot goes to the newest link, so that a crowd of idle peers does not delay a newcomer
+/// for long. The others go to the peer that has waited longest, so that a steady flow of new links shuts nobody out.
 #[derive(Clone, Debug)]
 pub struct Repairs<S: DotStore> {
     open: Few<PeerId, Exchange<S>>,
-    /// Peers that asked or answered while all slots were taken.
+    /// Peers that asked or answered while all slots were taken, in the order in which they came.
     waiting: Vec<PeerId>,
     /// The one of them that has the next slot.
     turn: Option<PeerId>,
+    /// Whether the next slot goes to the peer that has waited longest.
+    favours_oldest: bool,
     /// When to look whether one of the slots can be had, if somebody waits.
     look_at: Option<Steady>,
     links: Few<PeerId, Link>,
@@ -193,13 +196,14 @@ struct Content {
 const CONTENT_EVERY: Duration = Duration::from_secs(10);
 
 impl<S: DotStore> Repairs<S> {
-    /// None yet. The seed makes names of repairs differ from a peer's, and keys hash tables.
+    /// Starts without repairs. The seed makes names of repairs differ from a peer's, and keys hash tables.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
             open: Few::new(),
             waiting: Vec::new(),
             turn: None,
+            favours_oldest: false,
             look_at: None,
             links: Few::new(),
             staged: Staged::new(seed),
@@ -314,13 +318,23 @@ impl<S: DotStore> Repairs<S> {
 
     /// Whether this peer has a slot now. If not, it waits for one.
     fn takes_slot(&mut self, peer: PeerId, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> bool {
-        let has_slot = self.has_room(self.is_newcomer(peer), view, out);
-        self.waiting.retain(|other| *other != peer);
-        if !has_slot {
+        let is_promised = self.favours_oldest && self.waiting.first().is_some_and(|oldest| *oldest != peer);
+        if !is_promised && self.has_room(self.is_newcomer(peer), view, out) {
+            self.take_turn(peer);
+            return true;
+        }
+        // A reader cannot be greeted when its turn comes. It asks again.
+        if !self.waiting.contains(&peer) && !self.links.get(&peer).is_some_and(|link| link.one_way) {
             self.waiting.push(peer);
             self.look_at.get_or_insert(view.now.steady + ANSWERS_WITHIN);
         }
-        has_slot
+        false
+    }
+
+    /// This peer gets a slot. While peers wait, the two rules for the next one alternate.
+    fn take_turn(&mut self, peer: PeerId) {
+        self.favours_oldest = !self.favours_oldest && !self.waiting.is_empty();
+        self.waiting.retain(|other| *other != peer);
     }
 
     /// Whether somebody waits for a slot.
@@ -328,8 +342,8 @@ impl<S: DotStore> Repairs<S> {
         !self.waiting.is_empty()
     }
 
-    /// Returns a peer that waits for a slot and can have one now: [`open`](Self::open) a repair with it next. The newest link comes first,
-    /// as it has nothing yet; those that let a slot lie idle come last.
+    /// Returns a peer that waits for a slot and can have one now: [`open`](Self::open) a repair with it next. Among the newest links, those
+    /// that let a slot lie idle come last.
     pub fn next_in_turn(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) -> Option<PeerId> {
         let for_newcomer = self.waiting.iter().any(|peer| self.is_newcomer(*peer));
         if self.waiting.is_empty() || !self.has_room(for_newcomer, view, out) {
@@ -339,8 +353,9 @@ impl<S: DotStore> Repairs<S> {
             let link = self.links.get(peer);
             (link.map_or(0, |link| link.wasted), core::cmp::Reverse((link.map(|link| link.since), *peer)))
         };
-        self.turn = self.waiting.iter().copied().min_by_key(rank);
-        self.waiting.retain(|other| Some(*other) != self.turn);
+        let next = if self.favours_oldest { self.waiting[0] } else { self.waiting.iter().copied().min_by_key(rank)? };
+        self.take_turn(next);
+        self.turn = Some(next);
         self.turn
     }
 

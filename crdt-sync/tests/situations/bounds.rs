@@ -1,6 +1,7 @@
 //! Peers that take more than their share: each is held to it, and the others are served.
 
 use core::time::Duration;
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::net::{Net, Stranger};
@@ -161,6 +162,71 @@ fn a_newcomer_is_answered_within_four_seconds_beside_links_that_say_a_word_now_a
         let beside = newcomer_waits(Rude::Drips, 200, newcomer);
         assert!(beside <= 4_000, "{beside} ms");
     }
+}
+
+/// Each new link overtook it, so it never had its turn.
+#[test]
+fn a_newcomer_is_answered_while_rude_links_keep_coming_after_it() {
+    for (stay_max, has_lost_a_slot) in [(12, false), (200, false), (200, true)] {
+        let mut net = with_limits(Limits::default());
+        let early = has_lost_a_slot.then(|| {
+            let mut early = net.stranger(0, 900);
+            net.say(&mut early, Message::Hello(hello(4)));
+            net.pass(1_000);
+            early
+        });
+        let mut rude = VecDeque::new();
+        let mut come = |net: &mut Net, id: u128| {
+            let mut stranger = net.stranger(0, id);
+            net.say(&mut stranger, Message::Hello(hello(5)));
+            rude.push_back(stranger.link);
+            if rude.len() > stay_max {
+                let now = net.now();
+                net.replicas[0].0.peer_down(rude.pop_front().unwrap(), now);
+            }
+            net.pass(10);
+        };
+        (0..10).for_each(|number| come(&mut net, 1_000 + number));
+        let mut newcomer = early.unwrap_or_else(|| net.stranger(0, 900));
+        net.say(&mut newcomer, Message::Hello(hello(6)));
+        assert!(was_cancelled(&newcomer, CancelReason::Busy));
+        let had_turn = (0..200).any(|number| {
+            come(&mut net, 2_000 + number);
+            net.say(&mut newcomer, Message::Prune(Vec::new()));
+            was_greeted(&newcomer) && keeps_slot(&mut net, &mut newcomer)
+        });
+        assert!(had_turn, "not within two seconds, while up to {stay_max} stay");
+    }
+}
+
+#[test]
+fn readers_that_were_refused_together_take_the_slots_that_become_free() {
+    let mut net = with_limits(Limits::default());
+    let mut readers: Vec<Stranger> = (0..100).map(|number| net.stranger(0, 1_000 + number)).collect();
+    for reader in &mut readers {
+        let now = net.now();
+        net.replicas[0].0.limit_to_reading(reader.link, now);
+        net.say(reader, Message::Hello(hello(5)));
+    }
+    assert_eq!(readers.iter().filter(|reader| was_answered(reader)).count(), 8);
+    for served in readers.drain(..8) {
+        let now = net.now();
+        net.replicas[0].0.peer_down(served.link, now);
+    }
+    for reader in readers.iter_mut().rev().take(8) {
+        net.say(reader, Message::Hello(hello(6)));
+        assert!(was_answered(reader), "{:?}", reader.told);
+    }
+}
+
+/// Whether a stranger that was just greeted may go on with that repair.
+fn keeps_slot(net: &mut Net, stranger: &mut Stranger) -> bool {
+    let Some(Message::Hello(greeting)) = stranger.told.iter().find(|told| matches!(told, Message::Hello(_))) else {
+        return false;
+    };
+    let repair = greeting.repair;
+    net.say(stranger, Message::LiveSet { repair, live: DotSet::new() });
+    !was_cancelled(stranger, CancelReason::Busy)
 }
 
 #[test]
