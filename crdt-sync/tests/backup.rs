@@ -381,6 +381,31 @@ fn an_empty_or_missing_file_beside_a_marker_is_an_error_that_says_what_to_do() {
     assert!(names(&open(&path)).is_empty());
 }
 
+/// It passed for another kind of file, which `rescue` refuses.
+#[test]
+fn a_store_whose_first_page_is_damaged_can_be_rescued() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("store");
+    let node = open(&path);
+    add(&node, "before");
+    node.close().wait().unwrap();
+    let mut bytes = std::fs::read(&path).unwrap();
+    // The first nine bytes name the kind of file. Two others name its version.
+    let flip = |at: usize| [&bytes[..at], &[bytes[at] ^ 1 << (at % 8)], &bytes[at + 1..]].concat();
+    let mut damaged: Vec<_> = (0..9).chain([64, 192]).map(flip).collect();
+    bytes.copy_within(4_096..8_192, 0);
+    damaged.push(bytes);
+    for (number, bytes) in damaged.iter().enumerate() {
+        std::fs::write(&path, bytes).unwrap();
+        if let Err(refused) = RedbStorage::check(&path) {
+            assert!(refused.to_string().contains("rescue"), "{number}: {refused}");
+        }
+    }
+    assert!(matches!(RedbStorage::open(&path).unwrap_err().fault(), StorageFault::Damaged(_)));
+    assert!(RedbStorage::rescue(&path).unwrap().is_some());
+    assert!(names(&open(&path)).is_empty());
+}
+
 #[test]
 fn a_store_of_another_scope_is_named() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,10 +1,12 @@
 //! What [`redb`] reports, in the words of a store: its errors, and its panics.
 
+use std::io::{Error, ErrorKind};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use redb::{CommitError, DatabaseError, TableError, TransactionError};
 
+use super::marker::Marker;
 use crate::StorageError;
 use crate::storage::StorageFault;
 
@@ -16,7 +18,18 @@ pub(super) fn in_store<R>(path: &Path, f: impl FnOnce() -> Result<R, StorageFaul
         let words = words.or_else(|| panic.downcast_ref::<&str>().copied());
         Err(StorageFault::Damaged(words.unwrap_or("its pages contradict each other").to_owned()))
     });
-    outcome.map_err(|fault| StorageError::from(advised(fault)).at(path))
+    outcome.map_err(|fault| StorageError::from(advised(recognised(fault, path))).at(path))
+}
+
+/// A file that does not begin like a database is another file, unless its marker shows that it was a store.
+fn recognised(fault: StorageFault, path: &Path) -> StorageFault {
+    match fault {
+        StorageFault::Io(error) if error.kind() == ErrorKind::InvalidData => {
+            let was_store = Marker::look(Marker::path_of(path)).is_ok_and(|marker| marker.commits() > 0);
+            if was_store { StorageFault::Damaged(error.to_string()) } else { StorageFault::Foreign(error.to_string()) }
+        }
+        other => other,
+    }
 }
 
 /// Says how to go on with a damaged store.
@@ -35,6 +48,8 @@ impl From<DatabaseError> for StorageFault {
         match error {
             DatabaseError::DatabaseAlreadyOpen => Self::InUse,
             DatabaseError::Storage(error) => error.into(),
+            // No store was ever written in these formats, so this is like a wrong first byte.
+            DatabaseError::UpgradeRequired(..3) => Self::Io(Error::new(ErrorKind::InvalidData, error)),
             DatabaseError::UpgradeRequired(_) => Self::Foreign(error.to_string()),
             other => Self::Damaged(other.to_string()),
         }
@@ -44,10 +59,7 @@ impl From<DatabaseError> for StorageFault {
 impl From<redb::StorageError> for StorageFault {
     fn from(error: redb::StorageError) -> Self {
         match error {
-            redb::StorageError::Io(error) if error.kind() == std::io::ErrorKind::InvalidData => {
-                Self::Foreign(error.to_string())
-            }
-            redb::StorageError::Io(error) if error.kind() == std::io::ErrorKind::UnexpectedEof => {
+            redb::StorageError::Io(error) if error.kind() == ErrorKind::UnexpectedEof => {
                 Self::Damaged("the file ends too soon".to_owned())
             }
             redb::StorageError::Io(error) => Self::Io(error),

@@ -42,7 +42,7 @@ impl RedbStorage {
     /// nothing if the store is not damaged.
     ///
     /// The replica takes a fresh id, and its peers send it the data. Nothing counts as removed. Afterwards,
-    /// [`salvage`](Self::salvage) adds the entries that no peer had.
+    /// [`salvage`](Self::salvage) adds the entries that no peer had. It finds none if the header of the file is damaged.
     ///
     /// # Errors
     /// If the store is open, the file is not a store, or the new store can't be written. The damaged file keeps its
