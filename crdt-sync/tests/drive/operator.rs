@@ -20,7 +20,7 @@ pub(super) struct Program {
     pub(super) address: String,
     /// Where its status is.
     pub(super) status: String,
-    out: BufReader<std::process::ChildStdout>,
+    out: Option<BufReader<std::process::ChildStdout>>,
 }
 
 impl Program {
@@ -41,7 +41,7 @@ impl Program {
         };
         let (listening, status) = (said("listening on "), said("status on http://"));
         let (_, address) = listening.split_once("://").unwrap();
-        Self { child, address: address.to_owned(), status, out }
+        Self { child, address: address.to_owned(), status, out: Some(out) }
     }
 
     /// A number that Linux states of the process, such as `VmRSS` in KiB. Zero on other systems.
@@ -59,7 +59,7 @@ impl Program {
     /// Waits for its end; answers with the exit code, the rest of what it said, and its log.
     fn end(mut self) -> (Option<i32>, String, String) {
         let (mut out, mut log) = (String::new(), String::new());
-        self.out.read_to_string(&mut out).unwrap();
+        self.out.take().unwrap().read_to_string(&mut out).unwrap();
         self.child.stderr.take().unwrap().read_to_string(&mut log).unwrap();
         (self.child.wait().unwrap().code(), out, log)
     }
@@ -231,6 +231,26 @@ async fn the_level_of_the_log_decides_whether_visits_are_in_it() {
         let (_, _, log) = program.end();
         assert_eq!(log.contains("client entered"), is_logged, "{level}: {log}");
     }
+}
+
+/// As after `crdt-relay 2>&1 | head -2`, or when the collector of logs has ended.
+#[tokio::test]
+async fn the_program_goes_on_and_ends_well_if_nobody_reads_its_output() {
+    let folder = tempfile::tempdir().unwrap();
+    let config = configure(folder.path(), "");
+    let unread = || std::io::pipe().unwrap().1;
+    let mut program = Program::start_with(&config, |command| _ = command.stderr(unread()));
+    program.out = None;
+    let writer = board("board");
+    writer.edit(|board| board.notes().entry("note".to_owned()).write("kept")).await.unwrap();
+    let link = websocket::connect(&writer, program.address.clone());
+    assert!(writer.spread(1, Duration::from_secs(60)).await);
+    drop(link);
+    program.signal("TERM");
+    assert_eq!(program.child.wait().unwrap().code(), Some(0));
+
+    let mut list = Command::new(env!("CARGO_BIN_EXE_crdt-relay"));
+    assert!(list.args(["documents", "list", "--config"]).arg(config).stdout(unread()).status().unwrap().success());
 }
 
 /// The log, `check`, `rescue` and `salvage` lead from a damaged document to one that is whole again.

@@ -9,6 +9,8 @@ use crdt_sync::drive::NodeError;
 use crdt_sync::drive::relay::{KeptDocument, RelayConfig};
 use crdt_sync::{Rescued, StorageError, StorageFault};
 
+use crate::output::say;
+
 pub(crate) type Outcome = Result<(), Box<dyn Error>>;
 
 const IN_USE: &str = "a relay has this document open; by default it closes it a minute after the last client has left";
@@ -16,7 +18,7 @@ const IN_USE: &str = "a relay has this document open; by default it closes it a 
 /// Prints one line for each document: id, bytes, how long ago it was changed, name.
 pub(crate) fn list(config: &RelayConfig) -> Outcome {
     for KeptDocument { id, bytes, changed, name, .. } in kept(config)? {
-        println!("{id} {bytes:>12} {:>5}  {}", ago(changed), name.unwrap_or_else(|| "-".to_owned()));
+        say!("{id} {bytes:>12} {:>5}  {}", ago(changed), name.unwrap_or_else(|| "-".to_owned()))?;
     }
     Ok(())
 }
@@ -32,14 +34,14 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     }
     let file = std::fs::File::create_new(to);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
-    println!("{} bytes written to {to}", bytes.len());
+    say!("{} bytes written to {to}", bytes.len())?;
     Ok(())
 }
 
 /// Deletes a document.
 pub(crate) fn delete(config: &RelayConfig, called: &str) -> Outcome {
     find(config, called)?.delete().map_err(|error| explained(&error))?;
-    println!("deleted; a client that still has the document can upload it again");
+    say!("deleted; a client that still has the document can upload it again")?;
     Ok(())
 }
 
@@ -51,25 +53,25 @@ pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
     for document in documents {
         match document.check() {
             Ok(()) => good += 1,
-            Err(error) if is_in_use(&error) => println!("{}: not checked: {IN_USE}", document.id),
+            Err(error) if is_in_use(&error) => say!("{}: not checked: {IN_USE}", document.id)?,
             Err(error) => {
                 damaged += 1;
-                println!("{}: {error}", document.id);
+                say!("{}: {error}", document.id)?;
             }
         }
     }
-    println!("{good} good, {damaged} damaged");
+    say!("{good} good, {damaged} damaged")?;
     if damaged == 0 { Ok(()) } else { Err("some documents are damaged".into()) }
 }
 
 /// Sets a damaged document aside.
 pub(crate) fn rescue(config: &RelayConfig, called: &str) -> Outcome {
     match find(config, called)?.rescue().map_err(|error| explained(&error))? {
-        None => println!("the document is not damaged, and was left as it is"),
+        None => say!("the document is not damaged, and was left as it is")?,
         Some(Rescued { entries, set_aside, .. }) => {
             let set_aside = set_aside.display();
-            println!("the document is empty now; {entries} entries are intact in the damaged file");
-            println!("let peers and clients fill it; then `documents salvage {called} {set_aside}` adds the rest");
+            say!("the document is empty now; {entries} entries are intact in the damaged file")?;
+            say!("let peers and clients fill it; then `documents salvage {called} {set_aside}` adds the rest")?;
         }
     }
     Ok(())
@@ -77,7 +79,7 @@ pub(crate) fn rescue(config: &RelayConfig, called: &str) -> Outcome {
 
 /// Adds the intact entries of the damaged file that the document still lacks.
 pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outcome {
-    println!("{} entries added", find(config, called)?.salvage(damaged.as_ref()).map_err(|error| explained(&error))?);
+    say!("{} entries added", find(config, called)?.salvage(damaged.as_ref()).map_err(|error| explained(&error))?)?;
     Ok(())
 }
 

@@ -1,15 +1,16 @@
 //! A server for browsers and other replicas: `crdt-relay [CONFIG.toml]`.
-#![allow(clippy::print_stdout, clippy::print_stderr, reason = "a program that people start by hand")]
 
 mod documents;
 mod log;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod memory;
+mod output;
 mod signals;
 mod status;
 mod systemd;
 
 use std::error::Error;
+use std::io::{Write as _, stderr};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -17,6 +18,7 @@ use crdt_sync::drive::relay::{Relay, RelayConfig, RelayConfigError};
 use tokio::net::TcpListener;
 use tracing::{error, info, warn};
 
+use self::output::say;
 use self::signals::{Signal, Signals};
 
 const USAGE: &str = "\
@@ -50,14 +52,8 @@ async fn command() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let outcome = match words.as_slice() {
-        ["--help" | "-h"] => {
-            println!("{USAGE}");
-            Ok(())
-        }
-        ["--version" | "-V"] => {
-            println!("crdt-relay {}", env!("CARGO_PKG_VERSION"));
-            Ok(())
-        }
+        ["--help" | "-h"] => say!("{USAGE}").map_err(Box::from),
+        ["--version" | "-V"] => say!("crdt-relay {}", env!("CARGO_PKG_VERSION")).map_err(Box::from),
         ["--check", file @ ..] if file.len() < 2 => check(file.first().map(Path::new)),
         ["--id", file @ ..] if file.len() < 2 => id(file.first().map(Path::new)),
         ["documents", command @ ..] => match manage(command) {
@@ -71,14 +67,14 @@ async fn command() -> ExitCode {
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("crdt-relay: {error}");
+            let _ = writeln!(stderr(), "crdt-relay: {error}");
             ExitCode::FAILURE
         }
     }
 }
 
 fn misused() -> ExitCode {
-    eprintln!("{USAGE}");
+    let _ = writeln!(stderr(), "{USAGE}");
     ExitCode::from(2)
 }
 
@@ -109,12 +105,12 @@ fn read(file: Option<&Path>) -> Result<RelayConfig, RelayConfigError> {
 
 fn check(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     Relay::check(read(file)?)?;
-    println!("the configuration is valid");
+    say!("the configuration is valid")?;
     Ok(())
 }
 
 fn id(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
-    println!("{}", read(file)?.id()?);
+    say!("{}", read(file)?.id()?)?;
     Ok(())
 }
 
@@ -133,10 +129,10 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     memory::keep_giving_back();
     let listener = listen(address).await?;
     let scheme = if secure { "wss" } else { "ws" };
-    println!("listening on {scheme}://{}", listener.local_addr()?);
+    say!("listening on {scheme}://{}", listener.local_addr()?)?;
     if let Some(address) = status {
         let listener = listen(address).await?;
-        println!("status on http://{}", listener.local_addr()?);
+        say!("status on http://{}", listener.local_addr()?)?;
         tokio::spawn(status::serve(listener, relay.clone(), metrics));
     }
     let service = relay.serve(listener);
@@ -157,7 +153,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     };
     drop(service);
     closed?;
-    println!("closed");
+    say!("closed")?;
     Ok(())
 }
 
