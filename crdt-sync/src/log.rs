@@ -159,6 +159,17 @@ impl<S: DotStore> Log<S> {
         found
     }
 
+    /// Forgets the oldest records, as long as they lie within these dots. Says which.
+    pub(crate) fn forget_oldest(&mut self, dots: &DotSet) -> Vec<Own> {
+        let mut dropped = Vec::new();
+        while let Some(oldest) = self.order.front().copied().filter(|oldest| oldest.is_within(dots)) {
+            self.order.pop_front();
+            self.drop_item(oldest, &mut dropped);
+            self.dots.subtract(&oldest.to_dot_set());
+        }
+        dropped
+    }
+
     /// Forgets what the budget no longer allows: records that every active replica has go first, then the oldest of other
     /// writers, which those may have as well, and those that were written here last. Says which.
     pub(crate) fn truncate(&mut self, now: Wall, me: ReplicaId, stable: &DotSet, limits: &Limits) -> Vec<Own> {

@@ -180,7 +180,7 @@ impl<S: DotStore> Replica<S> {
         }
         let Pending { put, remove, mut batch, meta, .. } = core::mem::take(&mut self.pending);
         if !self.has_disk() {
-            self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);
+            self.truncate_log(now);
             self.disk.last = self.next_ticket();
             self.disk.durable = self.disk.last;
             self.disk.received.union_with(&batch.received);
@@ -188,7 +188,7 @@ impl<S: DotStore> Replica<S> {
             return self.advance_stable();
         }
         self.stored.write(&self.state, put, remove, &mut batch);
-        let dropped = self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);
+        let dropped = self.truncate_log(now);
         #[cfg(not(crdt_small))]
         let dropped = [batch.log_drop, dropped].concat();
         batch.log_drop = dropped;
@@ -205,6 +205,16 @@ impl<S: DotStore> Replica<S> {
         self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));
         self.disk.persists.push_back(Persist { ticket: self.disk.last, batch });
         self.spread(now);
+    }
+
+    /// Drops the records that are no longer needed or exceed the budget. Returns which.
+    fn truncate_log(&mut self, now: Now) -> Vec<Own> {
+        let mut dropped = self.log.truncate(now.wall, self.writer.id(), self.roster.stable(), &self.config.limits);
+        // Only its home can ask a leaf for a record.
+        if let Some(home) = self.peers.values().next().filter(|_| self.is_leaf()) {
+            dropped.extend(self.log.forget_oldest(&home.acked));
+        }
+        dropped
     }
 
     /// Reports that all batches up to this ticket are on disk. Messages that waited for them can now be sent.

@@ -77,6 +77,29 @@ fn an_own_edit_does_not_wait_and_takes_its_causes_to_the_disk() {
 }
 
 #[test]
+fn a_leaf_logs_its_records_only_until_its_home_has_them() {
+    let mut net = linked(3);
+    let logged = |net: &Net| net.replicas[LEAF].0.stats().log_bytes;
+    count(&mut net, LEAF);
+    let one = logged(&net);
+    for _ in 0..50 {
+        net.pass(50);
+        count(&mut net, LEAF);
+    }
+    assert!(one > 0 && logged(&net) < 2 * one, "{} bytes, and {one} for one record", logged(&net));
+    assert_eq!(net.replicas[LEAF].1.load().unwrap().log.len(), 1, "the store drops them, too");
+
+    // The home has acknowledged none of these.
+    (0..5).for_each(|_| count(&mut net, LEAF));
+    assert!(logged(&net) > 5 * one);
+
+    // A later peer gets the forgotten ones in a repair.
+    net.link(LEAF, 2);
+    net.pass(1_000);
+    net.assert_equal();
+}
+
+#[test]
 fn a_question_does_not_wait() {
     let mut net = putting_off(2);
     let (now, home) = (net.now(), &mut net.replicas[HOME].0);
