@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore, Moves, ReplicaId};
+use crdt_core::{DotSet, DotStore, Moves, ReplicaId, Timestamp};
 
 use super::{Held, Moved, Pending, Replica};
 use crate::repair::LogIndex;
@@ -11,7 +11,7 @@ use crate::{
     Ticket, Verdict,
 };
 
-/// How far ahead of the clock the stored bound on timestamps is set, so that it is seldom written.
+/// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.
 const TIME_AHEAD_MS: u64 = 10_000;
 
 impl<S: DotStore> Replica<S> {
@@ -194,9 +194,10 @@ impl<S: DotStore> Replica<S> {
         batch.log_drop = dropped;
         // What never reaches the disk need not be dropped there.
         batch.log_put.retain(|record| !batch.log_drop.contains(&record.own));
-        let issued = self.clock.last().ms();
-        if issued > self.disk.time_hi {
-            self.disk.time_hi = issued + TIME_AHEAD_MS;
+        let issued = self.clock.last();
+        if issued > Timestamp::new(self.disk.time_hi, 0) {
+            // The next opening starts at this bound. If each added to a lead, replicas would push each other's clocks ahead.
+            self.disk.time_hi = (issued.ms() + 1).max(now.wall.0.saturating_add(TIME_AHEAD_MS));
             batch.meta = Some(self.meta());
         } else if meta {
             batch.meta = Some(self.meta());

@@ -133,6 +133,31 @@ fn a_clock_that_is_too_far_ahead_is_reported_and_its_data_taken() {
     }
 }
 
+/// Each opening added ten seconds to the lead that the replica had taken over from the other one.
+#[test]
+fn replicas_that_restart_in_turn_do_not_push_their_clocks_ahead() {
+    let mut net = Net::with(2, |_, mut config| {
+        config.limits.skew_ms_max = 60_000;
+        config
+    });
+    for round in 0..10 {
+        let at = round % 2;
+        net.link(0, 1);
+        net.edit(at, |shop| shop.note().write(format!("round {round}")));
+        net.pass(100);
+        net.cut(0, 1);
+        let now = net.now();
+        let before = net.replicas[at].0.stamp(now);
+        net.restart(at, 100 + round as u128);
+        let after = net.replicas[at].0.stamp(now);
+        assert!(
+            before < after && after.ms() <= now.wall.0 + 10_010,
+            "round {round}: {} ms ahead",
+            after.ms() - now.wall.0
+        );
+    }
+}
+
 /// Where a clock is ahead, every record of it is.
 #[test]
 fn a_clock_that_is_ahead_is_reported_once_a_minute_for_each_writer() {
