@@ -183,6 +183,8 @@ impl Documents {
             let Some(store) = shelf.take(document)? else { return Ok(None) };
             let mut config = electorate.config(document);
             config.timing.batch_every = BATCH_EVERY;
+            // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
+            config.timing.announce_after = Duration::ZERO;
             let node = Node::<Document>::open(store, config)?;
             electorate.join(&node)?;
             node.core.pass_on_presence();
