@@ -7,6 +7,8 @@
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
 //! ```
+//! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
+//!
 //! A value is stored as `2 · the value · check`, with the check of frames: a store need not notice a flipped bit by itself.
 //!
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
@@ -20,6 +22,9 @@ use crate::convert::{In, Out};
 
 /// The version of rows that are not records.
 const FORMAT: u8 = 1;
+
+/// The first byte of a row that has only a delta.
+const ONLY_DELTA: u8 = 3;
 
 /// The first byte of a value that ends with a check. Earlier drafts wrote values without, which begin with 1.
 const CHECKED: u8 = 2;
@@ -91,9 +96,16 @@ impl Stored {
     }
 
     fn take_delta(&mut self, row: &[u8]) -> Result<(), Code> {
-        let mut from = format(row)?;
-        self.received.union_with(&dots(from.bytes()?)?);
-        self.state.merge(Delta::decode(from.rest())?);
+        let (received, delta) = match row {
+            [ONLY_DELTA, delta @ ..] => (None, delta),
+            _ => {
+                let mut from = format(row)?;
+                (Some(dots(from.bytes()?)?), from.rest())
+            }
+        };
+        let delta = Delta::decode(delta)?;
+        self.received.union_with(received.as_ref().unwrap_or(delta.own()));
+        self.state.merge(delta);
         Ok(())
     }
 
@@ -262,10 +274,11 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
         // The state is the present one, so this row already leaves out what a later batch has removed.
         let put = batch.dots();
         let mut delta = state.restrict(&put);
-        let live = state.live_within(&batch.seen);
+        let mut gone = batch.seen.difference(&state.live_within(&batch.seen));
         // An entry whose row is removed may have come to lie in another one.
-        let gone = batch.remove.iter().filter(|dot| !put.contains(**dot));
-        delta.merge(Delta::retiring(batch.seen.difference(&live), gone.copied().collect()));
+        gone.extend(batch.remove.iter().copied().filter(|dot| !put.contains(*dot)));
+        // So the delta mostly creates just the dots that were received, and the row need not name them twice.
+        delta.merge(Delta::retiring(batch.received.intersection(&gone), gone));
         let mut key = vec![DELTA];
         key.extend(run.to_be_bytes());
         key.extend(persist.ticket.0.to_be_bytes());
@@ -307,8 +320,12 @@ fn format(row: &[u8]) -> Result<In<'_>, Code> {
 
 fn delta_row(received: &DotSet, delta: &Delta<Document>) -> Vec<u8> {
     let mut row = Out::default();
-    row.u8(FORMAT);
-    row.bytes(&dots_to_bytes(received));
+    if received == delta.own() {
+        row.u8(ONLY_DELTA);
+    } else {
+        row.u8(FORMAT);
+        row.bytes(&dots_to_bytes(received));
+    }
     row.raw(&delta.encode());
     row.into_bytes()
 }

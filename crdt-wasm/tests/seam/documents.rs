@@ -273,13 +273,12 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     ok(crdt_wasm::load_drop(load));
     assert_eq!(crdt_wasm::load_drop(load), -2.0);
     // A row that says that something was received which no row has.
-    let rows = fold(&page.rows);
-    let (key, mut row) = rows.into_iter().find(|(key, _)| key[0] == b's').unwrap();
+    let seen = decode::<Causal<Document>>(&page.state()).unwrap().seen().clone();
+    let received = Delta::<Document>::retiring(seen, Default::default()).encode();
     // Without its check, as earlier drafts wrote it.
-    row.remove(0);
-    let received = u32::from_le_bytes(row[1..5].try_into().unwrap()) as usize;
-    row.truncate(5 + received);
-    row.extend(Delta::<Document>::new().encode());
+    let row =
+        [&[1][..], &(received.len() as u32).to_le_bytes(), &received, &Delta::<Document>::new().encode()].concat();
+    let key = vec![b's'];
     let load = ok(crdt_wasm::load_begin(3.0));
     ok(crdt_wasm::load(load, &pack(&[(key, row)].into())));
     assert_eq!(crdt_wasm::fold(load), [5]);
