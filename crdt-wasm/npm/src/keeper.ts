@@ -1,10 +1,10 @@
-import { type Bytes, hex } from "./bytes.js";
+import { type Bytes, hex, Reader } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { later, steady } from "./host.js";
 import { type Amount, fold, load, type Loaded } from "./load.js";
 import type { Machine } from "./machine.js";
 import { Stall } from "./stall.js";
-import { countRows, joinRows, type Kept, packRows, splitRows } from "./store/store.js";
+import { countRows, joinRows, type Kept, packRows } from "./store/store.js";
 import { ok, seam } from "./wasm.js";
 
 /**
@@ -16,27 +16,30 @@ const [FOLD_BYTES, FOLD_PART, ROW_BYTES, FOLD_AFTER_MS] = [256 * 1024, 4, 1024, 
 /** It is of no use any more to fold. */
 const GIVEN_UP = Symbol("given up");
 
-/** How the keys of those rows begin that are written anew with other content, which says all that they said before. */
+/** How the keys of rows begin that can be written again with other content. The new content includes the old. */
 const META = "6d";
 
-/** What tells a row from others, and from itself with other content. */
-const nameOf = ([key, row]: readonly [Uint8Array, Uint8Array]) => (hex(key).startsWith(META) ? hex(key) + hex(row) : hex(key));
+type Row = [key: Uint8Array, value: Uint8Array];
+
+/** Adds the rows of a piece under names that differ if their contents do. It copies no bytes. */
+function byName(named: Map<string, Row>, piece: Uint8Array): Map<string, Row> {
+  const from = new Reader(piece);
+  for (let left = from.u32(); left > 0; left--) {
+    const row: Row = [from.block(), from.block()];
+    const key = hex(row[0]);
+    named.set(key.startsWith(META) ? key + hex(row[1]) : key, row);
+  }
+  return named;
+}
 
 /**
- * What a store has after folding: the rows that are there without those that were folded, and what that made. The rows themselves
- * if one of them is gone: somebody else was faster.
+ * Returns `rows` with `folded` in place of the rows of `pieces`. Returns `rows` itself if one of those is gone, because somebody else
+ * has folded first.
  */
 function replace(rows: Uint8Array, pieces: readonly Uint8Array[], folded: Uint8Array): Uint8Array {
-  const known = new Set(pieces.flatMap((piece) => Array.from(splitRows(piece), nameOf)));
-  const others: [Uint8Array, Uint8Array][] = [];
-  const found = new Set<string>();
-  for (const row of splitRows(rows)) {
-    const name = nameOf(row);
-    if (known.has(name)) found.add(name);
-    else others.push(row);
-  }
-  for (const name of known) if (!found.has(name) && !name.startsWith(META)) return rows;
-  return joinRows([packRows(others), folded]);
+  const others = byName(new Map(), rows);
+  for (const name of pieces.reduce(byName, new Map()).keys()) if (!others.delete(name) && !name.startsWith(META)) return rows;
+  return joinRows([packRows([...others.values()]), folded]);
 }
 
 /**

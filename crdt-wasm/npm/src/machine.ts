@@ -275,7 +275,8 @@ export class Machine {
     // The timer holds the document while a call or an unsaved edit waits. Otherwise the collector could take it with its caller.
     const [machine, held] = [this.#rest.self, running ? this : undefined];
     // A timer that is set for longer fires at once. An undecided commit waits without an end.
-    const ms = Math.min(Math.max(0, Math.ceil(deadline - steady())), 2 ** 31 - 1);
+    // Node's timers fire up to a millisecond early, and each early one would cost a second timer.
+    const ms = Math.min(Math.max(0, Math.ceil(deadline - steady()) + 1), 2 ** 31 - 1);
     this.#cancel = later(() => (held ?? machine.deref())?.onTime(), ms, running);
   }
 
