@@ -9,7 +9,7 @@ import type { Acked, Answer, Within } from "./level.js";
  * | `DISPOSED` | the document was disposed |
  * | `POISONED` | the package crashed (a bug in it): documents with a store reopen by themselves, others are lost; a notice says so |
  * | `WASM_BLOCKED` | the page's security policy forbids wasm: it needs `script-src 'wasm-unsafe-eval'` |
- * | `BAD_BYTES` | the bytes are damaged, incomplete, or not from this package |
+ * | `BAD_BYTES` | the bytes are incomplete, not from this package, or damaged so that they make no sense |
  * | `UNSUPPORTED_FORMAT` | the bytes have a newer format |
  * | `TOO_LARGE` | a value, a key or bytes above a limit |
  * | `BAD_VALUE` | a value that a document cannot hold |

@@ -34,7 +34,7 @@ export type Notice =
   /**
    * This replica and another one differ by more than one of them accepts at once. This mostly happens with a new replica and a
    * large document. Nothing has changed, you can go on editing, and it is tried again after ten minutes. Start from `initial`, or
-   * raise the limit at the server.
+   * split the data into several documents.
    */
   | { readonly kind: "tooLarge" }
   /**
@@ -47,5 +47,10 @@ export type Notice =
    * stay in this document, and are sent over links that accept them.
    */
   | { readonly kind: "readOnly" }
+  /**
+   * The store lacks edits that it had saved: its end was damaged, or it was put back to an older state. Other replicas send back those
+   * that they have. A `fileStore` can only know this until its machine restarts.
+   */
+  | { readonly kind: "rolledBack" }
   /** The store failed. This document accepts no more edits. */
   | { readonly kind: "storageFailed"; readonly cause: unknown };

@@ -119,6 +119,7 @@ export class Inside implements Outputs {
       this.keeper.loaded(stored.loaded);
     }
     this.status = new StatusField(() => this.#look());
+    if (kept?.rolledBack) this.#notice({ kind: "rolledBack" });
     // A write that was begun when a page goes is still done.
     if (kept) page.addEventListener?.("pagehide", this.#leave);
     this.machine.poll();

@@ -187,3 +187,27 @@ test("folding ignores the file that a crash has left of an earlier try", async (
   assert.deepEqual(await kept.load(), [rows]);
   await kept.close();
 });
+
+test("a store that has lost saved edits at its end says so, and takes a new id", async () => {
+  const damages = {
+    none: (bytes) => bytes,
+    half: (bytes) => bytes.subarray(0, bytes.length >> 1),
+    empty: (bytes) => bytes.subarray(0, 0),
+    zeros: (bytes) => bytes.fill(0),
+  };
+  for (const [name, damage] of Object.entries(damages)) {
+    const doc = await open(`end-${name}`);
+    for (let tag = 0; tag < 5; tag++) await doc.edit(() => doc.root.tags.add(tag)).stored;
+    const id = doc.replicaId;
+    await doc.dispose();
+    const rows = join(folder, `end-${name}`, "d", "closed", "rows");
+    writeFileSync(rows, damage(readFileSync(rows)));
+    const again = await open(`end-${name}`);
+    const notices = [];
+    again.onNotice(({ kind }) => notices.push(kind));
+    await sleep(0);
+    const found = [notices, again.replicaId === id, again.root.tags.size === 5];
+    await again.dispose();
+    assert.deepEqual(found, name === "none" ? [[], true, true] : [["rolledBack"], false, false], name);
+  }
+});

@@ -74,7 +74,7 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
   try {
     const content = await readPieces(file, folder);
     const { pieces, isCut } = content;
-    const [identity, witness] = await claimId(held.path, content, needs);
+    const [identity, witness, rolledBack] = await claimId(held.path, content, needs);
     writes = content.writes;
     // Whoever had the file before may write into it for a while. Nobody reads that any more.
     if (held.takenOver || isCut) await replace(joinRows(pieces));
@@ -84,6 +84,7 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
     return {
       id: unhex(identity.id),
       sole: true,
+      rolledBack,
       async load() {
         // They are joined because each piece costs a call of the wasm.
         const rows = [joinRows(first ?? (await readPieces(file, folder)).pieces)];

@@ -14,29 +14,34 @@ export interface Identity {
   readonly isNeeded: boolean;
 }
 
-/** Chooses the id for the data in a folder, and stores it. It is the one from before, unless the data may lack edits of that one. */
+/**
+ * Chooses the id for the data in a folder, and stores it. It is the one from before, unless the data may lack edits of that one.
+ * Also says whether the data is known to lack writes that were confirmed.
+ */
 export async function claimId(
   folder: string,
   { isCut, writes }: Content,
   needs: (id: string) => boolean,
-): Promise<[Identity, Witness]> {
-  // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
-  const known = isCut ? undefined : await readId(folder);
+): Promise<[Identity, Witness, rolledBack: boolean]> {
+  const known = await readId(folder);
+  let rolledBack = false;
   if (known) {
     const identity = { id: known.id, isNeeded: known.isNeeded || needs(known.id) };
     const witness = await Witness.of(known.id);
+    rolledBack = (witness.writes ?? 0) > writes;
     // Without a witness nobody knows. A new id is safe then, but each restart of the machine would cost the vote and the rights.
-    const stays = witness.writes === undefined ? identity.isNeeded : witness.writes <= writes;
-    if (stays && (await witness.advance(writes))) {
+    const stays = witness.writes === undefined ? identity.isNeeded : !rolledBack;
+    // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
+    if (stays && !isCut && (await witness.advance(writes))) {
       if (identity.isNeeded !== known.isNeeded) await writeId(folder, identity);
-      return [identity, witness];
+      return [identity, witness, false];
     }
   }
   const id = hex(randomBytes(16));
   const [identity, witness] = [{ id, isNeeded: needs(id) }, await Witness.of(id)];
   await writeId(folder, identity);
   await witness.advance(writes);
-  return [identity, witness];
+  return [identity, witness, rolledBack];
 }
 
 /**

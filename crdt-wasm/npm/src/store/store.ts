@@ -26,6 +26,8 @@ export interface Kept {
   confirm?(id: string): void;
   /** Whether only one document can have this data open at a time. Then this replica counts as permanent, like one on a server. */
   readonly sole: boolean;
+  /** Whether the store knows that it lacks writes which it had confirmed. The document reports that as a notice. */
+  readonly rolledBack?: boolean;
   /** Whether other tabs of this origin can open the data, too. Then `openDoc` links them with each other. */
   readonly tabs?: boolean;
   /**
