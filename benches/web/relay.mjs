@@ -8,7 +8,7 @@
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
 // the edits.
 //
-// `cargo xtask bench relay [seconds]`: takes fifteen minutes. With `ROWS`, it runs only the rows whose names contain that word.
+// `cargo xtask bench relay [seconds]`: takes twenty minutes. With `ROWS`, it runs only the rows whose names contain that word.
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,6 +21,8 @@ const [OTHERS, EDITS_A_SECOND] = [19, 20];
 const WARM_SECONDS = 40;
 /** A busy store folds its rows after at most 1,024 writes, so at least once in this time. A shorter measurement could miss that cost. */
 const FOLD_SECONDS = 55;
+/** The same for a client that only receives: it writes five times a second. */
+const QUIET_FOLD_SECONDS = 205;
 const seconds = WARM_SECONDS + Number(process.argv[2] ?? 10);
 /** `node.js` is what Node gets. Set `ENTRY=index.js` to measure the wasm for pages. */
 const ENTRY = process.env.ENTRY ?? "node.js";
@@ -158,17 +160,18 @@ if (role === "others") {
   process.exit();
 }
 
-const start = (role, name, url) =>
+const start = (role, name, url, seconds) =>
   spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), role, name, url, `${seconds}`], { stdio: ["pipe", "pipe", "inherit"] });
 async function run(name, url) {
+  const length = name === "ours in files, receivers" ? WARM_SECONDS + QUIET_FOLD_SECONDS : seconds;
   if (name.endsWith(", all")) {
-    const all = start("all", name.split(",")[0], url);
+    const all = start("all", name.split(",")[0], url, length);
     all.stdout.pipe(process.stdout);
     return new Promise((resolve) => all.on("close", resolve));
   }
-  const others = start("others", name.split(/[ ,]/)[0], url);
+  const others = start("others", name.split(/[ ,]/)[0], url, length);
   await new Promise((resolve) => others.stdout.once("data", resolve));
-  const client = start("client", name, url);
+  const client = start("client", name, url, length);
   client.stdout.once("data", () => {
     others.stdin.write("go\n");
     client.stdout.pipe(process.stdout);

@@ -28,12 +28,12 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if let [first, rest @ ..] = arguments
         && first == "web"
     {
-        return web("bench.mjs", rest);
+        return run::run(&mut web("bench.mjs", rest)?);
     }
     if let [first, rest @ ..] = arguments
         && first == "relay"
     {
-        return web("relay.mjs", rest);
+        return relay(rest);
     }
     if arguments == ["scale"] {
         return scale();
@@ -83,8 +83,17 @@ fn scale() -> Outcome {
     ]))
 }
 
-/// The browser package beside its peers.
-fn web(program: &str, arguments: &[String]) -> Outcome {
+/// What an arrival costs a client. The relay is optimised, as a slow one would gather more edits into each message.
+fn relay(arguments: &[String]) -> Outcome {
+    let mut measure = web("relay.mjs", arguments)?;
+    let mut build = run::cargo(["build", "--locked", "--release", "-p", "crdt-sync"]);
+    run::run(build.args(["--features", "relay", "--bin", "crdt-relay"]))?;
+    let program = format!("crdt-relay{}", std::env::consts::EXE_SUFFIX);
+    run::run(measure.env("RELAY", run::target_dir().join("release").join(program)))
+}
+
+/// The command that measures the browser package beside its peers.
+fn web(program: &str, arguments: &[String]) -> Result<Command, Failure> {
     if let Some(missing) = wasm::missing() {
         return Err(Failure::new(missing));
     }
@@ -95,5 +104,6 @@ fn web(program: &str, arguments: &[String]) -> Outcome {
     let mut install = Command::new("npm");
     run::run(install.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&folder))?;
     let mut measure = Command::new("node");
-    run::run(measure.args(["--expose-gc", program]).args(arguments).current_dir(&folder))
+    measure.args(["--expose-gc", program]).args(arguments).current_dir(&folder);
+    Ok(measure)
 }
