@@ -61,6 +61,10 @@ impl<S: DotStore> DotStore for Counted<S> {
         self.0.graft_from(dots, &from.0, place)
     }
 
+    fn weigh(entry: &S::Entry, levels: usize) -> Option<usize> {
+        S::weigh(entry, levels)
+    }
+
     fn prune(&mut self, dot: Dot, place: &S::Place) {
         touch();
         self.0.prune(dot, place);
@@ -397,13 +401,15 @@ fn long_key<S: DotStore>(edit: fn(&mut S::Cursor<'_>)) {
         took
     });
     // A repair groups the frames that it receives, and a peer can repeat them.
-    is_even("grouping deltas that overlap", 4_000, |count| {
-        let all = made(count).to_delta();
-        let mut group = all.clone().split_off(count as usize / 2);
-        let (grew, took) = timed(|| [group.merge(&all), group.merge(&all)]);
-        assert!(grew == [true, false] && group.encode() == all.encode());
-        took
-    });
+    let all = Causal::<Counted<S>>::decode(&made(4_000).encode()).unwrap().to_delta();
+    let mut group = all.clone().split_off(2_000);
+    // 64 MiB are 264 of these keys, and each comparison copies two entries.
+    let compared = 2 * 264;
+    for (is_news, fresh) in [(true, 2_000), (false, 0)] {
+        let copies = touched(|| assert_eq!(group.merge(&all), is_news));
+        assert!(copies <= fresh + compared, "{copies} entries were copied to group deltas that overlap");
+    }
+    assert!(group.encode() == all.encode());
 }
 
 #[test]
