@@ -1,8 +1,7 @@
 // Documents in files: one writer at a time, whoever dies or stands still, and no more on the disk than is in them.
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
-import { constants, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { open as openFile } from "node:fs/promises";
+import fs, { constants, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -149,24 +148,19 @@ test("sessions too short to fold leave no more than the state and a bound; those
 
 test("a write that fails names the folder", async (context) => {
   const doc = await open("full");
-  const handle = await openFile(import.meta.filename);
-  await handle.close();
-  const full = () => Promise.reject(new Error("ENOSPC: no space left on device, write"));
-  for (const name of ["write", "writev", "writeFile", "appendFile"]) context.mock.method(Object.getPrototypeOf(handle), name, full);
+  context.mock.method(fs, "write", (...given) => given.at(-1)(new Error("ENOSPC: no space left on device, write")));
   await assert.rejects(doc.edit(() => doc.root.tags.add("x")).stored, ({ message }) => message.includes(join(folder, "full")) && message.includes("ENOSPC"));
   await doc.dispose().catch(() => {});
 });
 
 test("each write waits for the disk, also during and after folding", { skip: process.platform !== "linux" }, async (context) => {
   const kept = await fileStore(join(folder, "synced")).open("d");
-  const handle = await openFile(import.meta.filename);
-  await handle.close();
-  const { write } = handle;
+  const { write } = fs;
   const waits = [];
-  context.mock.method(Object.getPrototypeOf(handle), "write", function (...given) {
-    const flags = parseInt(readFileSync(`/proc/self/fdinfo/${this.fd}`, "utf8").match(/flags:\s*(\d+)/)[1], 8);
+  context.mock.method(fs, "write", (fd, ...given) => {
+    const flags = parseInt(readFileSync(`/proc/self/fdinfo/${fd}`, "utf8").match(/flags:\s*(\d+)/)[1], 8);
     waits.push((flags & constants.O_DSYNC) !== 0);
-    return write.apply(this, given);
+    return write(fd, ...given);
   });
   const rows = packRows([[Uint8Array.of(1), Uint8Array.of(2)]]);
   await kept.append(rows);

@@ -1,5 +1,5 @@
 /// <reference types="node" />
-import { constants } from "node:fs";
+import fs, { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
@@ -72,8 +72,15 @@ export async function writePiece(file: FileHandle, rows: Uint8Array): Promise<vo
   piece.writeUInt32LE(crc32(rows), 8);
   piece.set(rows, HEAD);
   // One write, mostly: a piece is there whole, or is the cut end of the file.
-  for (let at = 0; at < piece.length; ) at += (await file.write(piece, at)).bytesWritten;
+  for (let at = 0; at < piece.length; ) at += await writeFrom(file, piece, at);
   if (!SYNCED) await file.datasync();
+}
+
+/** Resolves to the number of bytes written. `FileHandle.write` does the same, and takes more processor time. */
+function writeFrom(file: FileHandle, bytes: Buffer, at: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    fs.write(file.fd, bytes, at, bytes.length - at, null, (error, count) => (error ? reject(error) : resolve(count)));
+  });
 }
 
 /** Removes the last piece, which has these rows. */
