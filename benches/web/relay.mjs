@@ -8,7 +8,7 @@
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
 // the edits.
 //
-// `cargo xtask bench relay [seconds]`: takes twenty minutes. With `ROWS`, it runs only the rows whose names contain that word.
+// `cargo xtask bench relay [seconds]`: takes twenty minutes. With `ROWS`, it runs only the rows whose names match that regular expression.
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -179,7 +179,7 @@ async function run(name, url) {
   await new Promise((resolve) => client.on("close", resolve));
   others.kill();
 }
-const isWanted = (name) => name.includes(process.env.ROWS ?? "");
+const isWanted = (name) => new RegExp(process.env.ROWS ?? "").test(name);
 const together = ["ours", "ours with a snapshot", "ours in memory", "ours in files"].map((name) => `${name}, all`);
 for (const name of [...together, "ours in files, receivers", "ours", "ours, bare", "ours in files"].filter(isWanted)) {
   const relay = await startRelay('[log]\nlevel = "error"');
