@@ -1,79 +1,24 @@
 //! What a sequence holds, in order.
 
+mod leaf;
+mod span;
+
 use core::cmp::Ordering;
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::order::{Order, Point, ROOT};
 use crate::change::Extent;
 use crate::nested::Nested as _;
+use leaf::{ELEMENTS_MAX, Leaf};
+pub(crate) use leaf::{byte_at, extent};
+pub(crate) use span::Span;
 
-/// A leaf is halved when it has more spans or more elements than this. Both are searched or moved one by one.
-const SPANS_MAX: usize = 32;
-const ELEMENTS_MAX: usize = 512;
-/// Leaves that are a quarter full together become one.
-const FEW: usize = 4;
-/// A leaf of a sequence that is loaded is left a quarter empty.
-const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
 /// A block is halved when it has more leaves than this.
 const LEAVES_MAX: usize = 64;
 /// The build for browsers does without the shortcuts for typing and the backspace key, to keep the download small.
 const HAS_SHORTCUTS: bool = cfg!(not(crdt_small));
-
-/// Elements that stand beside each other and have consecutive numbers in one branch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Span {
-    pub(crate) branch: u32,
-    pub(crate) index: u32,
-    pub(crate) len: u32,
-    /// 0 for elements that a reader sees. For removed ones, the generation of their grave, counted from the youngest.
-    pub(crate) age: u8,
-    /// The branch that has their dots, if an undo has put them back. Otherwise the root.
-    pub(crate) restored: u32,
-}
-
-impl Span {
-    /// Elements that a reader sees, from this one on.
-    pub(crate) fn new(Point { branch, index }: Point, len: u32) -> Self {
-        Self { branch, index, len, age: 0, restored: ROOT }
-    }
-
-    /// The branch that has their dots.
-    pub(crate) fn owner(&self) -> u32 {
-        if self.restored == ROOT { self.branch } else { self.restored }
-    }
-
-    /// Whether the elements were removed. Then only their place is left.
-    pub(crate) fn is_dead(&self) -> bool {
-        self.age > 0
-    }
-
-    pub(crate) fn first(&self) -> Point {
-        Point { branch: self.branch, index: self.index }
-    }
-
-    /// How many elements a reader sees.
-    fn shown(&self) -> usize {
-        if self.is_dead() { 0 } else { self.len as usize }
-    }
-
-    #[inline]
-    pub(crate) fn goes_on_in(&self, after: &Self) -> bool {
-        (self.branch, self.age, self.restored) == (after.branch, after.age, after.restored)
-            && self.index + self.len == after.index
-    }
-
-    /// What is left of it without its first elements.
-    pub(crate) fn skip(&self, elements: u32) -> Self {
-        Self { index: self.index + elements, len: self.len - elements, ..*self }
-    }
-
-    pub(crate) fn take(&self, elements: u32) -> Self {
-        Self { len: elements, ..*self }
-    }
-}
 
 /// Spans in order, with their text. The elements of a list have none here.
 ///
@@ -143,14 +88,6 @@ struct Block {
     len: Extent,
 }
 
-/// It has at least one span.
-#[derive(Clone, Default)]
-struct Leaf {
-    spans: Vec<Span>,
-    text: String,
-    len: Extent,
-}
-
 /// A place between two elements: that many elements of a span stand before it.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Gap {
@@ -158,103 +95,6 @@ pub(crate) struct Gap {
     leaf: usize,
     span: usize,
     offset: u32,
-}
-
-/// Where an element begins in the text of `all` elements.
-pub(crate) fn byte_at(text: &str, all: usize, element: usize) -> usize {
-    if text.len() == all {
-        return element;
-    }
-    text.char_indices().nth(element).map_or(text.len(), |(at, _)| at)
-}
-
-/// The length of that many elements with this text.
-pub(crate) fn extent(len: usize, text: &str) -> Extent {
-    // A character takes two units in UTF-16 if it takes four bytes in UTF-8. These begin with 0xf0 or more.
-    let wide = if text.len() == len { 0 } else { text.bytes().filter(|byte| *byte >= 0xf0).count() };
-    Extent { len, utf16: len + wide }
-}
-
-impl Leaf {
-    /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
-    fn take_from(rest: &mut &mut [Span]) -> Self {
-        let (mut count, mut len) = (0, 0);
-        while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
-            len += rest[count].shown();
-            count += 1;
-        }
-        let (mut spans, last) = (rest[..count].to_vec(), count - 1);
-        let over = len.saturating_sub(LOADED_MAX);
-        spans[last].len -= over as u32;
-        rest[last] = rest[last].skip(spans[last].len);
-        *rest = &mut core::mem::take(rest)[if over > 0 { last } else { count }..];
-        Self { spans, text: String::new(), len: Extent { len: len - over, utf16: len - over } }
-    }
-
-    /// How many elements a reader sees before a gap.
-    fn shown_before(&self, gap: Gap) -> usize {
-        let before: usize = self.spans[..gap.span].iter().map(Span::shown).sum();
-        before + self.spans.get(gap.span).map_or(0, |span| span.take(gap.offset).shown())
-    }
-
-    fn byte_at(&self, element: usize) -> usize {
-        byte_at(&self.text, self.len.len, element)
-    }
-
-    /// Makes one of a span and the next one, if they belong together.
-    fn join(&mut self, at: usize) {
-        if let [span, next, ..] = &mut self.spans[at..]
-            && span.goes_on_in(next)
-        {
-            span.len += next.len;
-            self.spans.remove(at + 1);
-        }
-    }
-
-    /// Appends all of the next leaf.
-    fn absorb(&mut self, next: &Self) {
-        let seam = self.spans.len().saturating_sub(1);
-        self.spans.extend_from_slice(&next.spans);
-        self.text.push_str(&next.text);
-        self.len += next.len;
-        self.join(seam);
-    }
-
-    /// Takes out the second half.
-    fn halve(&mut self) -> Self {
-        let at = if self.spans.len() > SPANS_MAX {
-            self.spans.len() / 2
-        } else {
-            let (half, mut before) = (self.len.len / 2, 0);
-            let reaches = |span: &Span| {
-                before += span.shown();
-                before >= half
-            };
-            let at = self.spans.iter().position(reaches).unwrap_or(0);
-            let span = self.spans[at];
-            let first = span.len - (before - half) as u32;
-            if first < span.len {
-                self.spans[at] = span.take(first);
-                self.spans.insert(at + 1, span.skip(first));
-            }
-            at + 1
-        };
-        let stays = self.spans[..at].iter().map(Span::shown).sum();
-        let text = self.text.split_off(self.byte_at(stays));
-        let spans = self.spans.split_off(at);
-        let all = self.len;
-        self.len = extent(stays, &self.text);
-        Self { spans, text, len: all - self.len }
-    }
-
-    fn is_full(&self) -> bool {
-        self.spans.len() > SPANS_MAX || self.len.len > ELEMENTS_MAX
-    }
-
-    /// Whether it is worth joining with another one.
-    fn has_few(&self, other: &Self) -> bool {
-        self.spans.len() + other.spans.len() <= SPANS_MAX / FEW && self.len.len + other.len.len <= ELEMENTS_MAX / FEW
-    }
 }
 
 impl Rope {

@@ -1,0 +1,124 @@
+//! A few spans with their text.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::{Gap, Span};
+use crate::change::Extent;
+
+/// A leaf is halved when it has more spans or more elements than this. Both are searched or moved one by one.
+const SPANS_MAX: usize = 32;
+pub(super) const ELEMENTS_MAX: usize = 512;
+/// Leaves that are a quarter full together become one.
+const FEW: usize = 4;
+/// A leaf of a sequence that is loaded is left a quarter empty.
+const LOADED_MAX: usize = ELEMENTS_MAX - ELEMENTS_MAX / FEW;
+
+/// It has at least one span.
+#[derive(Clone, Default)]
+pub(super) struct Leaf {
+    pub(super) spans: Vec<Span>,
+    pub(super) text: String,
+    pub(super) len: Extent,
+}
+
+impl Leaf {
+    /// Takes spans off the front until a leaf is full enough. The leaf has no text yet.
+    pub(super) fn take_from(rest: &mut &mut [Span]) -> Self {
+        let (mut count, mut len) = (0, 0);
+        while count < rest.len().min(SPANS_MAX - SPANS_MAX / FEW) && len < LOADED_MAX {
+            len += rest[count].shown();
+            count += 1;
+        }
+        let (mut spans, last) = (rest[..count].to_vec(), count - 1);
+        let over = len.saturating_sub(LOADED_MAX);
+        spans[last].len -= over as u32;
+        rest[last] = rest[last].skip(spans[last].len);
+        *rest = &mut core::mem::take(rest)[if over > 0 { last } else { count }..];
+        Self { spans, text: String::new(), len: Extent { len: len - over, utf16: len - over } }
+    }
+
+    /// How many elements a reader sees before a gap.
+    pub(super) fn shown_before(&self, gap: Gap) -> usize {
+        let before: usize = self.spans[..gap.span].iter().map(Span::shown).sum();
+        before + self.spans.get(gap.span).map_or(0, |span| span.take(gap.offset).shown())
+    }
+
+    #[inline]
+    pub(super) fn byte_at(&self, element: usize) -> usize {
+        byte_at(&self.text, self.len.len, element)
+    }
+
+    /// Makes one of a span and the next one, if they belong together.
+    #[inline]
+    pub(super) fn join(&mut self, at: usize) {
+        if let [span, next, ..] = &mut self.spans[at..]
+            && span.goes_on_in(next)
+        {
+            span.len += next.len;
+            self.spans.remove(at + 1);
+        }
+    }
+
+    /// Appends all of the next leaf.
+    pub(super) fn absorb(&mut self, next: &Self) {
+        let seam = self.spans.len().saturating_sub(1);
+        self.spans.extend_from_slice(&next.spans);
+        self.text.push_str(&next.text);
+        self.len += next.len;
+        self.join(seam);
+    }
+
+    /// Takes out the second half.
+    pub(super) fn halve(&mut self) -> Self {
+        let at = if self.spans.len() > SPANS_MAX {
+            self.spans.len() / 2
+        } else {
+            let (half, mut before) = (self.len.len / 2, 0);
+            let reaches = |span: &Span| {
+                before += span.shown();
+                before >= half
+            };
+            let at = self.spans.iter().position(reaches).unwrap_or(0);
+            let span = self.spans[at];
+            let first = span.len - (before - half) as u32;
+            if first < span.len {
+                self.spans[at] = span.take(first);
+                self.spans.insert(at + 1, span.skip(first));
+            }
+            at + 1
+        };
+        let stays = self.spans[..at].iter().map(Span::shown).sum();
+        let text = self.text.split_off(self.byte_at(stays));
+        let spans = self.spans.split_off(at);
+        let all = self.len;
+        self.len = extent(stays, &self.text);
+        Self { spans, text, len: all - self.len }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.spans.len() > SPANS_MAX || self.len.len > ELEMENTS_MAX
+    }
+
+    /// Whether it is worth joining with another one.
+    pub(super) fn has_few(&self, other: &Self) -> bool {
+        self.spans.len() + other.spans.len() <= SPANS_MAX / FEW && self.len.len + other.len.len <= ELEMENTS_MAX / FEW
+    }
+}
+
+/// Where an element begins in the text of `all` elements.
+#[inline]
+pub(crate) fn byte_at(text: &str, all: usize, element: usize) -> usize {
+    if text.len() == all {
+        return element;
+    }
+    text.char_indices().nth(element).map_or(text.len(), |(at, _)| at)
+}
+
+/// The length of that many elements with this text.
+#[inline]
+pub(crate) fn extent(len: usize, text: &str) -> Extent {
+    // A character takes two units in UTF-16 if it takes four bytes in UTF-8. These begin with 0xf0 or more.
+    let wide = if text.len() == len { 0 } else { text.bytes().filter(|byte| *byte >= 0xf0).count() };
+    Extent { len, utf16: len + wide }
+}
