@@ -91,6 +91,12 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         self.table.find(half.hash(), is_it).map(|found| found.slot)
     }
 
+    /// Whether a key is in a slot. Any number may be asked for.
+    #[inline]
+    pub(crate) fn is_at(&self, key: &K, slot: u32) -> bool {
+        self.keys.peek(slot) == Some(key)
+    }
+
     /// The slot of a key; where it is absent, `make` fills a new one.
     #[inline]
     pub(crate) fn slot_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {

@@ -73,6 +73,12 @@ impl<T> Slab<T> {
         }
     }
 
+    /// The item in a slot that may be free or gone.
+    #[inline]
+    pub(crate) fn peek(&self, at: u32) -> Option<&T> {
+        if let Slot::Full(item) = self.slots.get(at as usize)? { Some(item) } else { None }
+    }
+
     /// Full slots, by number.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (u32, &T)> + Clone {
         self.slots.iter().enumerate().filter_map(|(at, slot)| match slot {

@@ -62,6 +62,8 @@ pub type DocumentMap = Nodes<Value>;
 pub struct Nodes<K: Name> {
     nodes: Keyed<(K, Kind), Node>,
     twins: Twins,
+    /// The slot that was written last. One edit looks up its name several times, and the next edit often has the same name.
+    recent: u32,
 }
 
 /// The type of the names in [`Nodes`]: `String` for the fields of a [`Document`], [`Value`] for the keys of a
@@ -94,8 +96,11 @@ pub trait Name: Element {
 
 impl<K: Name> Nodes<K> {
     pub(super) fn node(&self, name: &(K, Kind)) -> Option<&Node> {
-        let Some((record, field)) = name.0.field() else { return self.nodes.get(name) };
-        self.nodes.get(&(record, Kind::Record))?.record()?.node(&(field, name.1))
+        match name.0.field() {
+            Some((record, field)) => self.nodes.get(&(record, Kind::Record))?.record()?.node(&(field, name.1)),
+            None if self.nodes.is_at(name, self.recent) => Some(self.nodes.at(self.recent).1),
+            None => self.nodes.get(name),
+        }
     }
 
     /// The entry that stands for one of what is under a name.
@@ -154,7 +159,10 @@ impl<K: Name> Nodes<K> {
     /// The slot of a node, made if it is not there.
     fn slot(&mut self, name: (K, Kind)) -> u32 {
         let (seed, kind) = (self.nodes.seed(), name.1);
-        self.slot_or(name, || Node::empty(kind, seed))
+        if !self.nodes.is_at(&name, self.recent) {
+            self.recent = self.slot_or(name, || Node::empty(kind, seed));
+        }
+        self.recent
     }
 }
 
@@ -207,7 +215,7 @@ impl<K: Name> DotStore for Nodes<K> {
     const KIND: Kind = <K as Name>::KIND;
 
     fn with_seed(seed: u64) -> Self {
-        Self { nodes: Keyed::with_seed(seed), twins: Twins::default() }
+        Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0 }
     }
 
     fn is_bottom(&self) -> bool {
