@@ -10,10 +10,8 @@ use crate::Own;
 pub(crate) fn from_the_first(dots: &DotSet, all: &DotSet) -> DotSet {
     let mut told = dots.clone();
     for (replica, _, last) in dots.runs() {
-        let mut prefix = DotSet::new();
-        prefix.insert_run(replica, 1, last);
-        if prefix.is_subset(all) {
-            told.union_with(&prefix);
+        if all.contains_run(replica, 1, last) {
+            told.insert_run(replica, 1, last);
         }
     }
     told

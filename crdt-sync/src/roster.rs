@@ -233,7 +233,6 @@ impl Roster {
     ///
     /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
-        let mut common = mine.clone();
         let crowded = self.known_runs > limits.roster_runs_max / 2;
         for member in self.members.values_mut() {
             // Claims about what is not here are believed until there are too many of them to keep.
@@ -244,10 +243,10 @@ impl Roster {
         if crowded {
             self.count_runs();
         }
+        let mut news = mine.difference(&self.stable);
         for member in self.members.values().filter(|member| member.repaired) {
-            common = common.intersection(&member.known);
+            news = news.intersection(&member.known);
         }
-        let news = common.difference(&self.stable);
         if news.is_empty() {
             return false;
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore, Moves, ReplicaId, Timestamp};
+use crdt_core::{COUNTER_MAX, DotSet, DotStore, Moves, ReplicaId, Timestamp};
 
 use super::{Held, Moved, Pending, Replica};
 use crate::repair::LogIndex;
@@ -132,7 +132,7 @@ impl<S: DotStore> Replica<S> {
         #[cfg(not(crdt_small))]
         self.note_unshown(own);
         // Its own previous record goes without saying.
-        let after: DotSet = self.frontier.iter().filter(|dot| dot.replica() != own.replica).collect();
+        let after = self.frontier.difference(&Own { first: 1, last: COUNTER_MAX, ..own }.to_dot_set());
         let time = self.clock.tick(now.wall.0);
         self.frontier = core::iter::once(own.last_dot()).collect();
         self.pending.batch.frontier = Some(self.frontier.clone());
