@@ -223,7 +223,8 @@ fn text(text: &mut Edit<'_, Text>, op: &Op<'_>) -> Done {
     match *op {
         Op::Splice(splices) => {
             for Splice { at, removed, text: new, .. } in splices {
-                let (start, end) = (index_at(text, at.utf16)?, index_at(text, at.utf16.saturating_add(removed.utf16))?);
+                let view = text.view();
+                let (start, end) = (index_at(view, at.utf16)?, index_at(view, at.utf16.saturating_add(removed.utf16))?);
                 text.splice(start..end, new);
             }
         }
@@ -237,8 +238,8 @@ fn text(text: &mut Edit<'_, Text>, op: &Op<'_>) -> Done {
 
 /// The index of the character before which so many UTF-16 code units stand. There is none beyond the end, and in the middle of a
 /// character.
-fn index_at(text: &Edit<'_, Text>, utf16: usize) -> Result<usize, Code> {
-    let (index, found) = text.view().map_or((0, 0), |text| {
+fn index_at(text: Option<&Text>, utf16: usize) -> Result<usize, Code> {
+    let (index, found) = text.map_or((0, 0), |text| {
         let index = text.index_at_utf16(utf16);
         (index, text.utf16_at(index))
     });

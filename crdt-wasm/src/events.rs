@@ -40,7 +40,8 @@ impl Doc {
 
     /// Does what is due, and writes all that has gathered.
     pub(crate) fn poll(&mut self, out: &mut Out) {
-        if self.replica.poll_timeout().is_some_and(|due| due <= self.now.steady) {
+        // A timer could close the record in the middle of a batch of edits.
+        if self.before.is_none() && self.replica.poll_timeout().is_some_and(|due| due <= self.now.steady) {
             self.replica.handle_timeout(self.now);
             self.settle();
         }

@@ -269,7 +269,11 @@ impl Doc {
         }
         let before = self.own_last();
         self.before.get_or_insert(before);
-        let len = if let Op::Splice(_) = op { self.place(handle)?.map_or(0, Place::len) } else { 0 };
+        let len = if let (Op::Splice(_), Some(_)) = (op, &self.touched) {
+            self.place(handle)?.map_or(0, Place::len)
+        } else {
+            0
+        };
         let way: Vec<&Handle> = self.handles.way(handle)?;
         let history = self.histories.get_mut(self.recording);
         let (noted, _) = self.replica.try_edit(self.now, |root| match history {
@@ -332,6 +336,7 @@ impl Doc {
 
     /// Ends a batch: what it changed, and how it is named.
     pub(crate) fn commit(&mut self, flush: bool, out: &mut Out) -> Result<(), Code> {
+        let before = self.before.take();
         let mut touched = self.touched.as_mut().map(core::mem::take).unwrap_or_default();
         let changes = touched.changes(self.replica.state(), &self.handles)?;
         let ticket = self.replica.ticket();
@@ -343,7 +348,7 @@ impl Doc {
         out.count(ticket?.0);
         out.id(self.replica.id());
         let last = self.own_last();
-        out.count(self.before.take().unwrap_or(last) + 1);
+        out.count(before.unwrap_or(last) + 1);
         out.count(last);
         change::write(&changes, &self.handles, out);
         touched.release(&mut self.handles);

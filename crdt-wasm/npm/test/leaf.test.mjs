@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { connect, openDoc } from "crdt-wasm";
+import { connect, openDoc, openPresence } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
-import { make, schema, until } from "./help.mjs";
+import { make, schema, sleep, until } from "./help.mjs";
 
 const WAYS = {
   "an edit that changes nothing": (doc) => doc.edit(() => doc.root.tags.delete("a")).stored,
@@ -32,3 +32,23 @@ for (const [name, wait] of Object.entries(WAYS)) {
     await Promise.all([doc, server, again].map((one) => one.dispose()));
   });
 }
+
+test("a slow edit arrives whole, although it sets the presence between its writes", async () => {
+  const [doc, server, [left, right]] = [await openDoc({ schema, documentId: "a document", store: memoryStore() }), make(), portPair()];
+  connect(doc, Object.assign(left, { server: true }));
+  connect(server, right);
+  await until(() => doc.status.snapshot().link === "synced");
+  const presence = openPresence(doc);
+  await sleep(200);
+  const states = new Set();
+  server.onChange(() => states.add(server.root.tags.size));
+  doc.edit(() => {
+    doc.root.tags.add("first");
+    for (const end = performance.now() + 10; performance.now() < end; );
+    presence.set({ busy: true });
+    doc.root.tags.add("second");
+  });
+  await until(() => server.root.tags.size === 2);
+  assert.deepEqual([...states], [2]);
+  await Promise.all([doc, server].map((one) => one.dispose()));
+});

@@ -9,6 +9,8 @@ import { answerOf, bytesOf, seam } from "../wasm.js";
 
 /** What may be inserted at once. */
 const BYTES_MAX = 128 << 20;
+/** All edits share it. No code of the application runs while it is in use. */
+const writer = new Writer(BYTES_MAX);
 
 /** After more changes than this, it is cheaper to read the text again. */
 const BEHIND_MAX = 8;
@@ -158,7 +160,7 @@ export class TextField extends Base<string> {
   }
 
   #replace(pieces: readonly Piece[], origin: unknown): void {
-    const to = new Writer(BYTES_MAX);
+    const to = writer.clear();
     for (const [at, count, text] of pieces) {
       for (const int of [at, count]) if (!Number.isSafeInteger(int) || int < 0) throw outOfRange(`${int} is no position in a text`);
       to.varint(at);
@@ -166,6 +168,7 @@ export class TextField extends Base<string> {
       writeText(checked(text), to);
     }
     const bytes = to.done();
+    to.clear();
     this.core.step(() => {
       try {
         this.edit((doc, handle) => seam.splice(doc, handle, bytes));
