@@ -199,7 +199,8 @@ struct OpenRecord<S: DotStore> {
     delta: Delta<S>,
     /// About how long its bytes will be.
     len: usize,
-    opened: Steady,
+    /// When it is closed at the latest.
+    due: Steady,
     /// The frontier when it was opened, for a fault.
     #[cfg(any(test, feature = "sim"))]
     frontier: DotSet,

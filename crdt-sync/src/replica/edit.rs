@@ -292,7 +292,7 @@ impl<S: DotStore> Replica<S> {
                     own,
                     delta,
                     len,
-                    opened: now.steady,
+                    due: self.flush_due(now),
                     #[cfg(any(test, feature = "sim"))]
                     frontier: self.frontier.clone(),
                 });

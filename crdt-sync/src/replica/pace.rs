@@ -1,4 +1,4 @@
-//! When a replica stores and acknowledges what it has received.
+//! When a replica stores and acknowledges edits.
 //!
 //! A batch costs more than a record, here and at each peer that hears of it. So records that arrive close together share one.
 
@@ -37,6 +37,13 @@ impl<S: DotStore> Replica<S> {
     /// again what it had not stored.
     pub(super) fn is_leaf(&self) -> bool {
         !self.disk.has_rows && self.peers.len() == 1 && self.peers.values().all(|peer| peer.is_home)
+    }
+
+    /// When a record that is opened now has to be closed. A leaf with a disk counts from its last batch, so the first edit after
+    /// a pause needs no timer.
+    pub(super) fn flush_due(&self, now: Now) -> Steady {
+        let since = if self.is_leaf() && self.has_disk() { self.disk.last_at } else { now.steady };
+        now.steady.max(since + self.config.timing.flush_after)
     }
 
     /// The earliest time for the next batch of received records. There is no wait without a disk, or if a call needs an answer.

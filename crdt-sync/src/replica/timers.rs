@@ -21,7 +21,7 @@ impl<S: DotStore> Replica<S> {
         if self.disk.failed {
             return None;
         }
-        let flush = self.open.as_ref().map(|open| open.opened + self.config.timing.flush_after);
+        let flush = self.open.as_ref().map(|open| open.due);
         let open = self.peers.values().any(Peer::is_open);
         let repair = open.then_some(self.due.repair);
         let known = open.then_some(self.due.known);
@@ -56,7 +56,7 @@ impl<S: DotStore> Replica<S> {
             return;
         }
         self.notice_sleep(now);
-        let flush = self.open.as_ref().map(|open| open.opened + self.config.timing.flush_after);
+        let flush = self.open.as_ref().map(|open| open.due);
         if flush.is_some_and(|due| due <= now.steady) {
             self.commit(now);
         }

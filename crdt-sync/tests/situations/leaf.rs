@@ -77,6 +77,19 @@ fn an_own_edit_does_not_wait_and_takes_its_causes_to_the_disk() {
 }
 
 #[test]
+fn the_first_edit_after_a_pause_goes_at_once_and_the_next_ones_share_a_write() {
+    let mut net = linked(2);
+    let before = net.written[LEAF].1;
+    let mut arrived = Vec::new();
+    for pause_ms in [0, 2, 2, 1] {
+        net.edit(LEAF, |shop| shop.items().entry("milk").add(1));
+        net.pass(pause_ms);
+        arrived.push(net.replicas[HOME].0.state().items().get("milk").map_or(0, |milk| milk.value()));
+    }
+    assert_eq!((arrived, net.written[LEAF].1 - before), (vec![1, 1, 1, 4], 2));
+}
+
+#[test]
 fn a_leaf_logs_its_records_only_until_its_home_has_them() {
     let mut net = linked(3);
     let logged = |net: &Net| net.replicas[LEAF].0.stats().log_bytes;
