@@ -9,10 +9,15 @@ interface Performance {
 interface Global {
   readonly crypto: Crypto;
   readonly performance: Performance;
-  readonly setTimeout: (f: () => void, ms: number) => unknown;
+  readonly setTimeout: (f: () => void, ms: number) => Timer;
   readonly clearTimeout: (timer: unknown) => void;
   readonly queueMicrotask: (f: () => void) => void;
   readonly MessageChannel?: new () => { readonly port1: Port; readonly port2: Port };
+}
+/** In a browser this is a number, which has neither method. */
+export interface Timer {
+  ref?(): void;
+  unref?(): void;
 }
 interface Port {
   onmessage: (() => void) | null;
@@ -20,7 +25,7 @@ interface Port {
   close(): void;
 }
 
-const host = globalThis as unknown as Global;
+export const host = globalThis as unknown as Global;
 
 /** Milliseconds of a clock that never jumps. */
 export function steady(): number {
@@ -35,7 +40,7 @@ export function randomBytes(length: number): Uint8Array<ArrayBuffer> {
 /** Calls once, later. In Node it keeps the program running only if that is said. */
 export function later(f: () => void, ms: number, running = false): () => void {
   const timer = host.setTimeout(f, ms);
-  if (!running) (timer as { unref?(): void }).unref?.();
+  if (!running) timer.unref?.();
   return () => host.clearTimeout(timer);
 }
 

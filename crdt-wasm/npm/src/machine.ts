@@ -1,6 +1,7 @@
+import { Alarm } from "./alarm.js";
 import { type Bytes, hex, Reader } from "./bytes.js";
 import { CrdtError } from "./errors.js";
-import { later, randomBytes, soon, steady, type Weak, weak } from "./host.js";
+import { randomBytes, soon, steady, type Weak, weak } from "./host.js";
 import { begin, type Loaded } from "./load.js";
 import { answerOf, currentInstance, ok, onBroken, seam } from "./wasm.js";
 
@@ -84,12 +85,9 @@ const dropped = typeof FinalizationRegistry === "undefined" ? undefined : new Fi
  */
 export class Machine {
   #outputs: Outputs | undefined;
-  /** Ends the timer that is set, and for when it is set, and whether it keeps the program running. */
-  #cancel: (() => void) | undefined;
-  #wakes = 0;
+  readonly #alarm: Alarm;
   /** When the last poll asked to be woken; -1 for never. */
   #deadline = -1;
-  #running = false;
   #polling = false;
   #again = false;
   #rounds = 0;
@@ -114,6 +112,7 @@ export class Machine {
     };
     const doc = this.#open(opening.loaded);
     this.#rest = { doc, instance: currentInstance(), self: weak(this) };
+    this.#alarm = new Alarm(this.#rest.self);
     living.add(this.#rest.self);
     // A net for documents that nobody disposed of.
     dropped?.register(this, this.#rest, this);
@@ -121,8 +120,7 @@ export class Machine {
 
   /** Begins anew from what is kept, after the instance broke. */
   reopen(loaded: Loaded): void {
-    this.#cancel?.();
-    this.#cancel = undefined;
+    this.#alarm.set(-1);
     this.#replica = undefined;
     this.#untold = undefined;
     this.#rest.doc = this.#open(loaded);
@@ -176,7 +174,7 @@ export class Machine {
 
   /** The instance broke in which this was. */
   broke(cause: unknown): void {
-    this.#cancel?.();
+    this.#alarm.set(-1);
     if (!this.usable) this.#outputs?.broken(cause);
   }
 
@@ -243,7 +241,7 @@ export class Machine {
       if (!this.#disposed) this.#outputs?.polled();
     } finally {
       // Afterwards, so that a call that has just been answered does not keep the program running.
-      this.#sleep(this.#deadline);
+      if (!this.#disposed) this.#alarm.set(this.#deadline, this.#outputs?.busy ? this : undefined);
     }
   }
 
@@ -264,24 +262,7 @@ export class Machine {
     }
   }
 
-  #sleep(deadline: number): void {
-    const running = this.#outputs?.busy ?? false;
-    // One that comes too early asks when to come again, which is cheaper than to move it each time.
-    if (this.#cancel && deadline >= this.#wakes && running === this.#running) return;
-    this.#cancel?.();
-    this.#cancel = undefined;
-    if (deadline < 0 || this.#disposed) return;
-    [this.#wakes, this.#running] = [deadline, running];
-    // The timer holds the document while a call or an unsaved edit waits. Otherwise the collector could take it with its caller.
-    const [machine, held] = [this.#rest.self, running ? this : undefined];
-    // A timer that is set for longer fires at once. An undecided commit waits without an end.
-    // Node's timers fire up to a millisecond early, and each early one would cost a second timer.
-    const ms = Math.min(Math.max(0, Math.ceil(deadline - steady()) + 1), 2 ** 31 - 1);
-    this.#cancel = later(() => (held ?? machine.deref())?.onTime(), ms, running);
-  }
-
   onTime(): void {
-    this.#cancel = undefined;
     this.quietly(() => this.poll());
   }
 
@@ -297,7 +278,7 @@ export class Machine {
 
   dispose(): void {
     if (this.#disposed) return;
-    this.#cancel?.();
+    this.#alarm.set(-1);
     const { usable } = this;
     this.#disposed = true;
     dropped?.unregister(this);
