@@ -51,22 +51,24 @@ interface Slot {
   readonly ids: readonly [string, ...string[]];
   /** When the first of them was made or confirmed. */
   readonly sinceMs: number;
+  /** The run of the browser in which that id was last known to have all its edits here. */
+  readonly run: string | undefined;
 }
 
-/**
- * A page has no memory outside of its profile, so it cannot tell whether the profile was restored from a backup. But a backup is
- * rarely younger than this. An id that was not confirmed for so long may have edits that the rows lack.
- */
+/** An id is trusted for this long, because a virtual machine or a tool can also put back the data of a browser that runs. */
 const TRUSTED_MS = 3_600_000;
 const IDS_MAX = 64;
 
 const freshId = () => hex(randomBytes(16));
 
 /** The slot for a new opening. */
-function reopened(before: Slot | undefined, needs: (id: string) => boolean): Slot {
-  const [term, now] = [freshId(), Date.now()];
-  if (before?.ids && (Math.abs(now - before.sinceMs) < TRUSTED_MS || needs(before.ids[0]))) return { ...before, term };
-  return { term, ids: [freshId(), ...(before?.ids ?? []).slice(0, IDS_MAX)], sinceMs: now };
+function reopened(before: Slot | undefined, runs: readonly (string | undefined)[], needs: (id: string) => boolean): Slot {
+  const [term, now, run] = [freshId(), Date.now(), runs[0]];
+  if (before?.ids) {
+    if (runs.includes(before.run) && Math.abs(now - before.sinceMs) < TRUSTED_MS) return { ...before, term, run };
+    if (needs(before.ids[0])) return { ...before, term };
+  }
+  return { term, ids: [freshId(), ...(before?.ids ?? []).slice(0, IDS_MAX)], sinceMs: now, run };
 }
 
 /**
@@ -74,8 +76,9 @@ function reopened(before: Slot | undefined, needs: (id: string) => boolean): Slo
  * writes under a replica id of its own: it takes one from a pool and locks it. Pages from plain HTTP have no locks. There, a
  * server lends an id, or each page load takes a new one.
  *
- * A browser profile may be restored from a backup, and then lacks edits that others have. So an id is trusted for only an hour.
- * A later opening writes under a new id. It goes back to the old one if it syncs with a server before its first edit.
+ * A browser profile may be restored from a backup, and then lacks edits that others have. So an id is trusted for only an hour,
+ * and only after a reload or while another tab has a document open. Any other opening writes under a new id. It goes back to the
+ * old one if it syncs with a server before its first edit.
  *
  * Without IndexedDB, for example on a server, you can create this store, but opening a document throws `PLATFORM`.
  *
@@ -91,7 +94,7 @@ export function indexedDb(): Store {
       });
       // Tabs without locks share one slot, and take no id from it. It only shows them whether the database is still the same.
       const key = lease?.id ?? "";
-      const take = (stored: Slot | undefined) => (lease || !stored ? reopened(stored, needs) : stored);
+      const take = (stored: Slot | undefined) => (lease || !stored ? reopened(stored, lease?.runs ?? [], needs) : stored);
       let slot!: Slot;
       /** Reads the slot as it is stored now. */
       const look = (pool: ObjectStore, then: (stored: Slot | undefined) => unknown) => {

@@ -1,9 +1,13 @@
+import { runNames } from "./run.js";
+
+interface LockOptions {
+  mode?: "shared";
+  ifAvailable?: boolean;
+  signal?: unknown;
+}
 interface LockManager {
-  request<T>(
-    name: string,
-    options: { ifAvailable?: boolean; signal?: unknown },
-    held: (lock: unknown) => Promise<T>,
-  ): Promise<T>;
+  query(): Promise<{ held: { name: string }[] }>;
+  request<T>(name: string, options: LockOptions, held: (lock: unknown) => Promise<T>): Promise<T>;
 }
 declare const AbortSignal: { timeout(ms: number): unknown };
 
@@ -13,6 +17,11 @@ export interface Lease {
   release(): void;
 }
 
+interface Pool {
+  known(): Promise<string[]>;
+  fresh(): string;
+}
+
 /** The lock of a tab that was closed is still held for a moment; only after this is a new id made. */
 const PATIENCE_MS = 250;
 
@@ -20,15 +29,21 @@ const PATIENCE_MS = 250;
  * Takes an id out of a pool, or makes a new one if all are in use. `undefined` where there are no locks: then two pages could
  * take the same one.
  *
- * Nothing is kept with the page itself: a duplicated tab would have it, too.
+ * The page keeps no id itself, because a duplicated tab would have it, too. The result also has the {@link runNames}.
  */
-export async function lendId(
-  prefix: string,
-  pool: { known(): Promise<string[]>; fresh(): string },
-): Promise<Lease | undefined> {
+export async function lendId(prefix: string, pool: Pool): Promise<(Lease & { runs: readonly string[] }) | undefined> {
   const { navigator } = globalThis as { navigator?: { locks?: LockManager } };
   const locks = navigator?.locks;
   if (!locks) return undefined;
+  const { held } = await locks.query().catch(() => ({ held: [] }));
+  const runs = runNames(held.map(({ name }) => name), pool.fresh());
+  const lease = await takeFree(locks, `${prefix}:`, pool);
+  if (!lease) return undefined;
+  const run = await take(locks, "", runs[0], { mode: "shared" });
+  return { id: lease.id, runs, release: () => [lease, run].forEach((lock) => lock?.release()) };
+}
+
+async function takeFree(locks: LockManager, prefix: string, pool: Pool): Promise<Lease | undefined> {
   const known = await pool.known();
   for (const id of known) {
     const lease = await take(locks, prefix, id, { ifAvailable: true });
@@ -44,15 +59,10 @@ export async function lendId(
   return take(locks, prefix, pool.fresh(), { ifAvailable: true });
 }
 
-function take(
-  locks: LockManager,
-  prefix: string,
-  id: string,
-  options: { ifAvailable?: boolean; signal?: unknown },
-): Promise<Lease | undefined> {
+function take(locks: LockManager, prefix: string, id: string, options: LockOptions): Promise<Lease | undefined> {
   return new Promise((resolve) => {
     locks
-      .request(`${prefix}:${id}`, options, (lock) => {
+      .request(prefix + id, options, (lock) => {
         if (!lock) return Promise.resolve(resolve(undefined));
         // Held for as long as this promise is open; the browser ends it with the page.
         return new Promise<void>((release) => resolve({ id, release }));

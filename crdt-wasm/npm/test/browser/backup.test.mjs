@@ -1,5 +1,8 @@
 // A browser profile that is restored from a backup must not write over edits that the relay has.
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 
 import { until } from "../help.mjs";
@@ -21,8 +24,8 @@ after(async () => {
 afterEach(() => assert.deepEqual(browser.errors, []));
 
 /** One document in one tab. */
-async function device(context, documentId) {
-  const page = await browser.tab(site.url);
+async function device(context, documentId, within = browser) {
+  const page = await within.tab(site.url);
   context.after(() => page.close());
   const status = () => page.evaluate(() => doc.status.snapshot());
   return {
@@ -80,6 +83,44 @@ test("a restored profile that edits offline loses no edit, also if it was opened
   await phone.add("after the restore");
   await phone.sync();
   assert.deepEqual(await phone.page.evaluate(() => doc.root.tags.snapshot()), ["after the backup", "after the restore", "before the backup"]);
+});
+
+test("a profile that is restored seconds after its backup loses no edit", async (context) => {
+  const backup = mkdtempSync(join(tmpdir(), "crdt-backup-"));
+  context.after(() => rmSync(backup, { recursive: true }));
+  const tags = ["1 before the backup", "2 after the backup", "3 after the restore"];
+  for (const [at, tag] of tags.entries()) {
+    const run = await startBrowser(backup);
+    try {
+      const phone = await device(context, "young", run);
+      await phone.open(0);
+      await phone.add(tag);
+      await phone.sync();
+      assert.deepEqual(await phone.page.evaluate(() => doc.root.tags.snapshot()), tags.slice(0, at + 1));
+    } finally {
+      await run.stop(at === 0 && backup);
+    }
+  }
+});
+
+test("a reload keeps the id, but a tab that is restored later with its session does not", async (context) => {
+  const phone = await device(context, "session");
+  const openAfter = async (hours) => {
+    await phone.page.reload();
+    await until(() => phone.page.evaluate(() => window.ready));
+    return phone.open(hours);
+  };
+  const id = await phone.open(0);
+  assert.equal(await openAfter(0), id);
+  assert.notEqual(await openAfter(1 / 60), id);
+});
+
+test("a new tab takes the id of a closed one while another tab shows that the browser has kept running", async (context) => {
+  const [stays, goes, comes] = await Promise.all(["other", "handed on", "handed on"].map((name) => device(context, name)));
+  await stays.open(0);
+  const id = await goes.open(0);
+  await goes.page.evaluate(() => doc.dispose());
+  assert.equal(await comes.open(0), id);
 });
 
 test("a restored profile does not go back to its id, because the original may still use it", async (context) => {

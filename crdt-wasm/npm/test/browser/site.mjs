@@ -1,5 +1,5 @@
 // A site with the package as it was built, and a browser to open it.
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
@@ -50,11 +50,12 @@ const FLAGS = [
   "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage",
 ];
 
-/** A browser with a profile of its own. Any error on a page is remembered. */
-export async function startBrowser() {
+/** A browser with a profile of its own, which starts as a copy of the folder `backup` if that is given. Any error on a page is remembered. */
+export async function startBrowser(backup) {
   const executablePath = [process.env.CHROME, "/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"].find((path) => path && existsSync(path));
   if (!executablePath) throw new Error("no Chromium: install the package chromium, or set CHROME");
   const profile = mkdtempSync(join(tmpdir(), "crdt-profile-"));
+  if (backup) cpSync(backup, profile, { recursive: true });
   const context = await chromium.launchPersistentContext(profile, { executablePath, headless: true, args: FLAGS });
   const errors = [];
   context.on("weberror", (error) => errors.push(String(error.error())));
@@ -68,8 +69,9 @@ export async function startBrowser() {
       await until(() => page.evaluate(() => window.ready));
       return page;
     },
-    async stop() {
+    async stop(backup) {
       await context.close();
+      if (backup) cpSync(profile, backup, { recursive: true });
       rmSync(profile, { recursive: true, force: true });
     },
   };
