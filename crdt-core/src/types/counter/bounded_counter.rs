@@ -1,5 +1,6 @@
 //! The counter that never falls below zero.
 
+mod inherit;
 mod reclaim;
 
 use alloc::boxed::Box;
@@ -48,7 +49,8 @@ use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 /// **Cost.** That of a [`GCounter`](crate::GCounter), and 24 bytes for each pair of replicas between which rights were
 /// granted. An edit or a call of [`available`](Self::available) looks at every replica's totals.
 ///
-/// **Limits.** The rights of a lost replica are stuck until the replicas agree to [`reclaim`](Edit::reclaim) them.
+/// **Limits.** The rights of a lost replica are stuck until the replicas agree to [`reclaim`](Edit::reclaim) them. A replica
+/// that has only changed its id can [`inherit`](Edit::inherit) them.
 ///
 /// **Source.** Balegas et al., *Extending Eventually Consistent Cloud Databases for Enforcing Numeric Invariants*,
 /// 2015.
@@ -233,17 +235,30 @@ impl BoundedCounter {
     /// Returns the replicas that may spend something, each with how much, ordered by id. After a
     /// [`reclaim`](Edit::reclaim), the sum can be more than the value.
     pub fn holders(&self) -> impl Iterator<Item = (ReplicaId, u64)> {
-        let mut rights = BTreeMap::<ReplicaId, i128>::new();
+        let held = |amount: i128| u64::try_from(amount.max(0)).unwrap_or(u64::MAX);
+        self.accounts()
+            .into_iter()
+            .map(move |(replica, amount)| (replica, held(amount)))
+            .filter(|(_, amount)| *amount > 0)
+    }
+
+    /// What each replica got minus what it gave.
+    fn accounts(&self) -> BTreeMap<ReplicaId, i128> {
+        let mut accounts = BTreeMap::<ReplicaId, i128>::new();
+        self.each_booking(&mut |replica, amount| *accounts.entry(replica).or_default() += amount);
+        accounts
+    }
+
+    /// Visits all that replicas got, and as negative amounts all that they gave.
+    fn each_booking(&self, book: &mut dyn FnMut(ReplicaId, i128)) {
         for (owner, row) in self.totals.each() {
             let mut own = i128::from(row.minted) - i128::from(row.spent);
             row.each_transfer(&mut |other, amount| {
                 own -= amount;
-                *rights.entry(other).or_default() += amount;
+                book(other, amount);
             });
-            *rights.entry(owner).or_default() += own;
+            book(owner, own);
         }
-        let held = |amount: i128| u64::try_from(amount.max(0)).unwrap_or(u64::MAX);
-        rights.into_iter().map(move |(replica, amount)| (replica, held(amount))).filter(|(_, amount)| *amount > 0)
     }
 
     /// Returns how many rights one replica has given to another one so far.
@@ -350,7 +365,7 @@ impl Edit<'_, BoundedCounter> {
     /// # Errors
     /// [`EditError::Overflow`] if this replica's total would no longer fit in a `u64`. Nothing changes.
     pub fn mint(&mut self, amount: u64) -> Result<(), EditError> {
-        self.write(|counter, me| counter.minted(me, amount))
+        self.write(&|counter, me| counter.minted(me, amount))
     }
 
     /// Gives `amount` rights of this replica to another one.
@@ -358,7 +373,7 @@ impl Edit<'_, BoundedCounter> {
     /// # Errors
     /// [`EditError::InsufficientRights`] or [`EditError::Overflow`]. Nothing changes.
     pub fn grant(&mut self, to: ReplicaId, amount: u64) -> Result<(), EditError> {
-        self.write(|counter, me| counter.granted(me, to, amount))
+        self.write(&|counter, me| counter.granted(me, to, amount))
     }
 
     /// Subtracts `amount` from the value and uses up as many rights of this replica.
@@ -366,12 +381,12 @@ impl Edit<'_, BoundedCounter> {
     /// # Errors
     /// [`EditError::InsufficientRights`] or [`EditError::Overflow`]. Nothing changes.
     pub fn spend(&mut self, amount: u64) -> Result<(), EditError> {
-        self.write(|counter, me| counter.spent(me, amount))
+        self.write(&|counter, me| counter.spent(me, amount))
     }
 
     fn write(
         &mut self,
-        row: impl FnOnce(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
+        row: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
     ) -> Result<(), EditError> {
         let me = self.replica();
         let (row, before, observed) = match self.view() {

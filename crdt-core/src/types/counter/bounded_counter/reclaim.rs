@@ -4,7 +4,8 @@ use super::{BoundedCounter, amount_of, raise};
 use crate::{Edit, EditError, ReplicaId};
 
 impl BoundedCounter {
-    /// Returns whether more was spent than minted. In causal order this happens only after a [`reclaim`](Edit::reclaim).
+    /// Returns whether more was spent than minted. In causal order this happens only after a [`reclaim`](Edit::reclaim),
+    /// or if a backup has [inherited](Edit::inherit).
     /// [`value`](Self::value) is 0 then, and the next amount that is minted makes up for the difference.
     #[must_use]
     pub fn is_overdrawn(&self) -> bool {
@@ -57,7 +58,7 @@ impl Edit<'_, BoundedCounter> {
         if amount == 0 || lost == heir {
             return Ok(0);
         }
-        self.write(|counter, me| {
+        self.write(&|counter, me| {
             let mut row = counter.totals.of(me);
             for (amounts, replica) in [(&mut **row.reclaimed.get_or_insert_default(), lost), (&mut row.granted, heir)] {
                 let total = amount_of(amounts, replica).checked_add(amount).ok_or(EditError::Overflow)?;

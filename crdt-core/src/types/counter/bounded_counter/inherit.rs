@@ -1,0 +1,125 @@
+//! Lets a replica use the rights of its former ids.
+
+use super::{BoundedCounter, amount_of, raise};
+use crate::{Edit, EditError, ReplicaId};
+
+impl BoundedCounter {
+    /// Returns how much a replica may spend after it has [inherited](Edit::inherit). `is_own` names all of its ids, the present
+    /// one too.
+    #[must_use]
+    pub fn available_to_all(&self, is_own: &dyn Fn(ReplicaId) -> bool) -> u64 {
+        u64::try_from(self.sum_of(is_own).min(self.balance()).max(0)).unwrap_or(u64::MAX)
+    }
+
+    fn sum_of(&self, counts: &dyn Fn(ReplicaId) -> bool) -> i128 {
+        let mut sum = 0;
+        self.each_booking(&mut |replica, amount| sum += if counts(replica) { amount } else { 0 });
+        sum
+    }
+}
+
+impl Edit<'_, BoundedCounter> {
+    /// Moves the rights of this replica's former ids to its present one, and takes over what they [owe](BoundedCounter::owed_by).
+    /// `is_own` names these ids. The value stays as it is.
+    ///
+    /// Use this where a replica takes a new id as a precaution, because its store may come from a backup. It needs no agreement,
+    /// so it works offline. **The bound holds only if nobody else inherits from these ids, and all their edits are here.** If
+    /// the store does come from a backup, the replica can sell again what it sold after the backup. Both sales are kept, and the
+    /// counter may become [overdrawn](BoundedCounter::is_overdrawn). Inherit before each sale, so that late edits count.
+    ///
+    /// ```
+    /// use crdt_core::{BoundedCounter, Causal, ReplicaId, Writer};
+    ///
+    /// let [monday, tuesday] = [1, 2].map(ReplicaId::from_u128);
+    /// let mut stock = Causal::<BoundedCounter>::new();
+    /// let _ = stock.try_edit(&mut Writer::new(monday), |stock| stock.mint(4))?;
+    /// let _ = stock.try_edit(&mut Writer::new(tuesday), |stock| stock.inherit(&|id| id == monday))?;
+    /// assert_eq!((stock.available(monday), stock.available(tuesday)), (0, 4));
+    /// # Ok::<(), crdt_core::EditError>(())
+    /// ```
+    ///
+    /// **Cost.** O(n log n) for n rows and grants, and 24 bytes for each id whose rights move.
+    ///
+    /// # Errors
+    /// [`EditError::Overflow`]. Nothing changes.
+    pub fn inherit(&mut self, is_own: &dyn Fn(ReplicaId) -> bool) -> Result<(), EditError> {
+        self.write(&|counter, me| {
+            let is_former = |replica| replica != me && is_own(replica);
+            let (mut row, mut left) = (counter.totals.of(me), counter.sum_of(&is_former));
+            for (former, rights) in counter.accounts() {
+                // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
+                let moved = rights.max(left.min(0)).min(left.max(0));
+                if moved != 0 && is_former(former) {
+                    left -= moved;
+                    let amounts = row.amounts_mut(moved > 0);
+                    let total = u64::try_from(u128::from(amount_of(amounts, former)) + moved.unsigned_abs());
+                    raise(amounts, former, total.map_err(|_| EditError::Overflow)?);
+                }
+            }
+            Ok(row)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec::Vec;
+
+    use super::*;
+    use crate::{Causal, Delta, Merge, Writer};
+
+    /// The last byte of an id names its device.
+    fn of_device(device: usize) -> impl Fn(ReplicaId) -> bool {
+        move |id| usize::from(id.to_bytes()[15]) == device
+    }
+
+    fn id(device: usize, life: usize) -> ReplicaId {
+        ReplicaId::from_u128((life << 8 | device) as u128)
+    }
+
+    /// The specification is a counter whose devices never change their ids.
+    #[test]
+    fn devices_that_change_their_ids_can_spend_just_what_they_could_with_one() {
+        fn holds(steps: Vec<(u8, u8, u8, u8)>) -> bool {
+            let mut plain = [0, 1, 2].map(|_| BoundedCounter::new());
+            let mut states = [0, 1, 2].map(|_| Causal::<BoundedCounter>::new());
+            let mut writers = [0, 1, 2].map(|device| Writer::new(id(device, 0)));
+            steps.into_iter().zip(1..).all(|((what, at, other, amount), life)| {
+                let (at, other, amount) = (usize::from(at % 3), usize::from(other % 3), u64::from(amount % 8));
+                let (me, to) = (id(at, 0), writers[other].id());
+                let mut edit = |f: &dyn Fn(&mut Edit<'_, BoundedCounter>) -> Result<(), EditError>| {
+                    let made =
+                        states[at].try_edit(&mut writers[at], |stock| stock.inherit(&of_device(at)).and(f(stock)));
+                    made.is_ok_and(|(delta, ())| Delta::decode(&delta.encode()) == Ok(delta))
+                };
+                match what % 5 {
+                    0 => assert_eq!(edit(&|stock| stock.mint(amount)), plain[at].mint(me, amount).is_ok()),
+                    1 => assert_eq!(edit(&|stock| stock.spend(amount)), plain[at].spend(me, amount).is_ok()),
+                    2 => assert_eq!(
+                        edit(&|stock| stock.grant(to, amount)),
+                        plain[at].grant(me, id(other, 0), amount).is_ok()
+                    ),
+                    3 => writers[at] = Writer::new(id(at, life)),
+                    _ => _ = (states[at].merge(states[other].clone()), plain[at].merge(plain[other].clone())),
+                }
+                (states[at].value(), states[at].available_to_all(&of_device(at)))
+                    == (plain[at].value(), plain[at].available(me))
+            })
+        }
+        quickcheck::quickcheck(holds as fn(_) -> bool);
+    }
+
+    #[test]
+    fn a_sale_that_a_backup_lacked_is_taken_from_the_heir() {
+        let [mut old, mut heir, mut other] = [id(0, 0), id(0, 1), id(1, 0)].map(Writer::new);
+        let mut stock = Causal::<BoundedCounter>::new();
+        let _ = stock.try_edit(&mut other, |stock| stock.mint(100)).unwrap();
+        let _ = stock.try_edit(&mut old, |stock| stock.mint(10)).unwrap();
+        let (late, ()) = stock.clone().try_edit(&mut old, |stock| stock.spend(4)).unwrap();
+        let _ = stock.try_edit(&mut heir, |stock| stock.inherit(&of_device(0))).unwrap();
+        stock.merge(late);
+        assert_eq!((stock.available(heir.id()), stock.available_to_all(&of_device(0))), (10, 6));
+        let _ = stock.try_edit(&mut heir, |stock| stock.inherit(&of_device(0))).unwrap();
+        assert_eq!((stock.available(heir.id()), stock.owed_by(old.id())), (6, 0));
+    }
+}
