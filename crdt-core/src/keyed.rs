@@ -8,6 +8,7 @@ use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
 
 use crate::hash;
+use crate::nested::Nested as _;
 use crate::slab::Slab;
 use crate::small::SmallVec;
 use crate::sort::Sort as _;
@@ -161,7 +162,7 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     where
         K: Ord,
     {
-        let mut pairs: Vec<_> = self.slots().map(|(_, pair)| pair).collect();
+        let mut pairs: Vec<_> = self.slots().map(|(_, pair)| pair).into_vec();
         pairs.order_by_key(|(key, _)| *key);
         pairs
     }

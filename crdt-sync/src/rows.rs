@@ -17,6 +17,7 @@
 
 use crdt_core::codec::DecodeLimits;
 use crdt_core::small::BTreeMap;
+use crdt_core::small::Nested as _;
 use crdt_core::{Canonical as _, Causal, Delta, Dot, DotSet, DotStore, ReplicaId};
 
 use crate::prefix::pieces;
@@ -60,7 +61,7 @@ impl Rows {
     /// The same without bytes.
     #[cfg(crdt_small)]
     pub(crate) fn of<S: DotStore>(_: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
-        Self { put: dots.iter().map(|dot| (dot, Vec::new())).collect(), shared: Vec::new() }
+        Self { put: dots.iter().map(|dot| (dot, Vec::new())).into_vec(), shared: Vec::new() }
     }
 
     /// The rows of the entries under these dots. `copy` copies entries out, and leaves out dots that have none.
@@ -262,7 +263,7 @@ impl Stored {
             self.note(&rows);
         }
         batch.put = rows.put;
-        batch.remove = remove.iter().collect();
+        batch.remove = remove.iter().into_vec();
     }
 
     /// Has the rest of a row put in again if one of its entries is put in or removed.

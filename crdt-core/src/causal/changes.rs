@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::Causal;
 use crate::change::{self, Change, Observed, Path, Piece, Step};
 use crate::edit::history::Task;
+use crate::nested::Nested as _;
 use crate::small::BTreeMap;
 use crate::sort::Sort as _;
 use crate::{Delta, DotRun, DotSet, DotStore, Kind, Merge, Undoing};
@@ -109,7 +110,7 @@ impl<S: DotStore> Causal<S> {
                 may_differ.then_some(Change { path, before, after, splices })
             },
         );
-        let mut changes = changes.collect();
+        let mut changes = changes.into_vec();
         change::leave_out_unchanged(&mut changes);
         (changes, unseen)
     }

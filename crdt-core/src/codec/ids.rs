@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::by_id::ById;
+use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::{Dot, ReplicaId};
 
@@ -75,7 +76,7 @@ impl Ids {
     /// Makes a table of these ids in ascending order, without duplicates.
     #[must_use]
     pub fn ascending(ids: impl IntoIterator<Item = ReplicaId>) -> Self {
-        let mut ids: Vec<_> = ids.into_iter().collect();
+        let mut ids: Vec<_> = ids.into_iter().into_vec();
         ids.order();
         ids.dedup();
         Self { ids, index: Index::Ascending }

@@ -12,6 +12,7 @@ use super::sequence::{Anchor, Branch, DEPTH_MAX, Name, Sequence, Side, columns};
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
+use crate::nested::Nested as _;
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 
@@ -420,7 +421,7 @@ impl DotStore for Text {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        let sequences: Vec<&Sequence> = stores.iter().filter_map(|store| store.sequence.as_deref()).collect();
+        let sequences: Vec<&Sequence> = stores.iter().filter_map(|store| store.sequence.as_deref()).into_vec();
         columns::write(&sequences, to);
         // Here marks will stand, such as bold.
         to.byte(0);

@@ -244,7 +244,7 @@ impl<T: Total> Totals<T> {
             }
             store
         };
-        Ok(dots.into_iter().map(store).collect())
+        Ok(dots.into_iter().map(store).into_vec())
     }
 
     /// The bytes where it stands alone: a row per id of the table.
