@@ -14,6 +14,8 @@ use crate::handle::{Handle, Name};
 pub(crate) enum Op<'v> {
     Add(i64),
     Grant(ReplicaId, u64),
+    /// Takes over the rights of former ids.
+    Inherit,
     Flag(bool),
     Write(&'v Value, Timestamp),
     WriteEntry(&'v Value, &'v Value, Timestamp),
@@ -109,11 +111,17 @@ fn pn_counter(counter: &mut Edit<'_, PnCounter>, op: &Op<'_>) -> Done {
     }
 }
 
+/// Tells the ids that one store has had. It keeps their second half when it replaces an id as a precaution.
+pub(crate) fn lineage(present: ReplicaId) -> impl Fn(ReplicaId) -> bool {
+    move |id| id.to_bytes()[8..] == present.to_bytes()[8..]
+}
+
 fn bounded_counter(counter: &mut Edit<'_, BoundedCounter>, op: &Op<'_>) -> Done {
     let done = match *op {
         Op::Add(by) if by < 0 => counter.spend(by.unsigned_abs()),
         Op::Add(by) => counter.mint(by.unsigned_abs()),
         Op::Grant(to, amount) => counter.grant(to, amount),
+        Op::Inherit => counter.inherit(&lineage(counter.replica())),
         _ => return Err(Code::Schema),
     };
     match done {

@@ -8,6 +8,7 @@ use crdt_sync::crdt_core::{
 
 use crate::code::Code;
 use crate::convert::Out;
+use crate::edit::lineage;
 use crate::handle::{Handle, Name};
 
 /// Where a way leads.
@@ -113,6 +114,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::BoundedCounter(counter)) => {
                 out.i128(counter.value());
                 out.raw(&counter.available(me).to_le_bytes());
+                out.raw(&counter.available_to_all(&lineage(me)).to_le_bytes());
             }
             Self::Leaf(Node::LwwRegister(register)) => {
                 let value = register.get();
@@ -227,7 +229,7 @@ pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mu
             Kind::GCounter | Kind::PnCounter | Kind::Counter => out.i128(0),
             Kind::BoundedCounter => {
                 out.i128(0);
-                out.raw(&[0; 8]);
+                out.raw(&[0; 16]);
             }
             Kind::LwwRegister => {
                 out.u32(0);

@@ -174,6 +174,12 @@ pub fn grant(doc: u32, handle: u32, to: &[u8], amount: f64) -> f64 {
     changed(with_draft(doc, |doc| doc.edit(handle, &Op::Grant(convert::id(to)?, count(amount)?))))
 }
 
+/// Takes over the rights of former ids.
+#[wasm_bindgen]
+pub fn inherit(doc: u32, handle: u32) -> f64 {
+    changed(with_draft(doc, |doc| doc.edit(handle, &Op::Inherit)))
+}
+
 /// Sets a flag or takes it back.
 #[wasm_bindgen]
 pub fn set_flag(doc: u32, handle: u32, on: u32) -> f64 {

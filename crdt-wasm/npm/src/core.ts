@@ -78,6 +78,8 @@ export class Core {
   eager = false;
   /** Whether it is waited for that what is written is stored. */
   stores = false;
+  /** Whether bounded counters use the rights of former ids. */
+  inherits = false;
   /** The same place as it was at the start, where that is another document. */
   start: ((at: Base<unknown>) => Base<unknown> | undefined) | undefined;
   /** Whether a field of another kind has the name of one of the schema: paths do not tell them apart. */

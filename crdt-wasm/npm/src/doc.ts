@@ -8,6 +8,7 @@ import { type Field, START_SNAPSHOT } from "./field.js";
 import type { BoundedCounter } from "./fields/counter.js";
 import { type Health, readHealth } from "./health.js";
 import { disposable, randomBytes, steady } from "./host.js";
+import { heir } from "./heir.js";
 import { Keeper } from "./keeper.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 import { connect } from "./link.js";
@@ -15,7 +16,7 @@ import { Listeners } from "./listeners.js";
 import { dropLoaded, load, type Progress } from "./load.js";
 import type { Notice } from "./notice.js";
 import { Inside } from "./replica.js";
-import { checkSchema, hasKind, type Root, type Schema, type Snapshot } from "./schema.js";
+import { checkSchema, type Root, type Schema, type Snapshot } from "./schema.js";
 import { Session } from "./session.js";
 import type { Span } from "./span.js";
 import type { Status } from "./status.js";
@@ -549,8 +550,7 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
   await endings.get(store)?.get(documentId);
   goOn();
   checkSchema(schema);
-  const hasRights = hasKind({ kind: "struct", fields: schema }, ["boundedCounter"]);
-  const kept = await wrapped(store.open(documentId, (id) => hasRights || (options.voters?.includes(id) ?? false)));
+  const kept = await wrapped(store.open(documentId, (id) => options.voters?.includes(id) ?? false));
   let doc: StoredDoc<S> | undefined;
   try {
     goOn();
@@ -561,6 +561,7 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     let inside: Inside;
     try {
       inside = new Inside(documentId, schema, scope, options, { kept, loaded, Keeper });
+      if (kept.sole && kept.inherits) inside.afterSync = heir(inside.core.root);
     } catch (error) {
       dropLoaded(loaded);
       throw error;

@@ -27,6 +27,7 @@ export function release(doc: number, handle: number): number;
 
 export function begin(doc: number, steady: number, wall: number): number;
 export function add(doc: number, handle: number, by: number): number;
+export function inherit(doc: number, handle: number): number;
 export function grant(doc: number, handle: number, to: Uint8Array, amount: number): number;
 export function set_flag(doc: number, handle: number, on: number): number;
 export function write(doc: number, handle: number, value: Uint8Array): number;

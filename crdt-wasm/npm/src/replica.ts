@@ -56,6 +56,7 @@ export class Inside implements Outputs {
   readonly commits: Commits;
   /** Rights were asked for under this id: they would be lost with it. */
   keepsId = false;
+  afterSync: (() => void) | undefined;
   readonly keeper: Keeper | undefined;
   readonly status: StatusField;
   readonly deltas = new Listeners<[bytes: Bytes, origin: unknown]>();
@@ -115,6 +116,7 @@ export class Inside implements Outputs {
     this.commits = new Commits(this.asks);
     if (stored) {
       this.core.stores = true;
+      this.core.inherits = stored.kept.inherits ?? false;
       this.keeper = new stored.Keeper(this.machine, stored.kept, () => this.#stored());
       this.keeper.loaded(stored.loaded);
     }
@@ -216,6 +218,7 @@ export class Inside implements Outputs {
   synced(link: number, isServer: boolean): void {
     const earlier = this.#earlier;
     earlier?.count();
+    this.afterSync?.();
     if (isServer) this.#borrow(link);
     if (isServer && earlier?.unacked === 0) {
       this.#earlier = undefined;

@@ -1,13 +1,14 @@
 // An image of a volume brings back inodes and times, too. A store from one must not reuse the names of edits that others have.
 import assert from "node:assert/strict";
-import { linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { createDoc, openDoc, t } from "crdt-wasm";
+import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { packRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
+import { portPair } from "crdt-wasm/testing";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
 after(() => rmSync(folder, { recursive: true }));
@@ -48,6 +49,7 @@ for (const [when, schema, meanwhile] of [
   ["while the machine runs", plain, () => {}],
   ["with bounded counters", withRights, () => {}],
   ["with a restart", plain, restart],
+  ["with bounded counters and a restart", withRights, restart],
 ]) {
   test(`an image that is put back ${when} takes a new id, and no edit is lost`, async () => {
     const path = fresh();
@@ -108,15 +110,67 @@ test("of two clones of a volume on one machine, only one writes under the id", a
   assert.equal(await idOf(here), id);
 });
 
-test("votes and rights outlast restarts, even if a program that knows of neither opens the store", async () => {
-  for (const optionsOf of [(id) => ({ voters: [id] }), () => ({ schema: withRights })]) {
-    const path = fresh();
-    const id = await idOf(path);
+test("a vote outlasts restarts, even if a program that knows of no voters opens the store", async () => {
+  const path = fresh();
+  const id = await idOf(path);
+  restart(id);
+  assert.equal(await idOf(path, { voters: [id] }), id);
+  restart(id);
+  assert.equal(await idOf(path), id);
+});
+
+/** Opens the store, uses the seats of a hall, and restarts the machine. */
+async function oneDay(path, use) {
+  const doc = await open(path, { schema: withRights });
+  try {
+    return await use(doc.root.halls.get("a"), doc);
+  } finally {
+    const id = doc.replicaId;
+    await doc.dispose();
     restart(id);
-    assert.equal(await idOf(path, optionsOf(id)), id);
-    restart(id);
-    assert.equal(await idOf(path), id);
   }
+}
+
+test("rights outlast restarts: they can be sold offline, and fetched by others", async (context) => {
+  const path = fresh();
+  await oneDay(path, (seats) => seats.increment(10));
+  restart(await idOf(path));
+  await oneDay(path, (seats, doc) => {
+    assert.deepEqual([seats.rights, seats.tryDecrement(11), doc.status.snapshot().unsaved], [10, false, 0]);
+    assert.deepEqual([seats.tryDecrement(3), seats.rights], [true, 7]);
+  });
+  const page = createDoc({ schema: withRights, documentId: "d" });
+  context.after(() => page.dispose());
+  await oneDay(path, (seats) => assert.ok(seats.grant(page.replicaId, 1)));
+  await oneDay(path, async (seats, doc) => assert.ok(await doc.rights(seats, 6, { within: 100 })));
+  await oneDay(path, async (seats, doc) => {
+    const [[left, right], theirs] = [portPair(), page.root.halls.get("a")];
+    connect(doc, left);
+    connect(page, right);
+    await page.until(() => theirs.value > 0, { within: 10_000 });
+    assert.deepEqual([await page.rights(theirs, 7, { within: 10_000 }), theirs.tryDecrement(7), seats.rights], [true, true, 0]);
+  });
+});
+
+test("an image that sells offline loses no sale, and stops at its share once it knows of all", async () => {
+  const [path, other] = [fresh(), createDoc({ schema: withRights, documentId: "d" })];
+  other.root.halls.get("a").increment(100);
+  await oneDay(path, (seats) => seats.increment(10));
+  const putBack = imageOf(path);
+  other.merge(await oneDay(path, (seats, doc) => seats.tryDecrement(4) && doc.encode()));
+  putBack();
+  await oneDay(path, (seats, doc) => {
+    assert.ok(seats.tryDecrement(1));
+    doc.merge(other.encode());
+    assert.deepEqual([seats.value, seats.rights, seats.tryDecrement(6), seats.tryDecrement(5)], [105, 5, false, true]);
+  });
+});
+
+test("a copy of the folder gets none of the rights", async () => {
+  const [path, copy] = [fresh(), fresh()];
+  await oneDay(path, (seats) => seats.increment(10));
+  cpSync(path, copy, { recursive: true });
+  await oneDay(copy, (seats) => assert.deepEqual([seats.value, seats.rights, seats.tryDecrement()], [10, 0, false]));
 });
 
 test("a witness that was cleaned up comes back with the next write, and an idle opening writes no file", async () => {

@@ -537,7 +537,10 @@ fn rights_are_spent_only_where_they_are() {
     assert_eq!(crdt_wasm::add(page.doc, seats, -3.0), 1.0);
     assert_eq!(crdt_wasm::add(page.doc, seats, -3.0), 0.0, "only two are here");
     assert_eq!(crdt_wasm::grant(page.doc, seats, &[2; 16], 1.0), 1.0);
-    assert_eq!(answer(crdt_wasm::read(page.doc, seats)), [&2i128.to_le_bytes()[..], &1u64.to_le_bytes()].concat());
+    assert_eq!(
+        answer(crdt_wasm::read(page.doc, seats)),
+        [&2i128.to_le_bytes()[..], &1u64.to_le_bytes(), &1u64.to_le_bytes()].concat()
+    );
     let other = Page::open(2, MEMORY);
     other.merge(&page.state()).unwrap();
     let there = other.field(0, "seats", BOUNDED);

@@ -92,15 +92,33 @@ export class BoundedCounter extends Counting {
    * the rights, and `doc.rights` fetches them.
    */
   tryDecrement(by = 1): boolean {
-    return positive(by) === 0 || this.by(-by);
+    return positive(by) === 0 || this.#use(by, () => this.by(-by));
   }
 
   /** How far this replica can count down without asking others. */
   get rights(): number {
+    return this.#rights()[this.core.inherits ? 1 : 0];
+  }
+
+  #rights(): [own: number, withFormerIds: number] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       from.i128();
-      return Number(from.u64());
+      return [Number(from.u64()), Number(from.u64())];
+    });
+  }
+
+  /** @internal Takes over the rights and debts of former ids. It writes nothing if `needed` is too much with them and without. */
+  inherit(needed: number): void {
+    if (!this.core.inherits) return;
+    const [own, all] = this.#rights();
+    if (own !== all && needed <= Math.max(own, all)) this.edit(seam.inherit);
+  }
+
+  #use(amount: number, edit: () => boolean): boolean {
+    return this.core.step(() => {
+      this.inherit(amount);
+      return edit();
     });
   }
 
@@ -112,6 +130,6 @@ export class BoundedCounter extends Counting {
   grant(replicaId: string, amount: number): boolean {
     const to = unhex(replicaId);
     if (to.length !== 16) throw new CrdtError("BAD_VALUE", `"${replicaId}" is no replica id`);
-    return this.edit((doc, handle) => seam.grant(doc, handle, to, positive(amount)));
+    return this.#use(positive(amount), () => this.edit((doc, handle) => seam.grant(doc, handle, to, amount)));
   }
 }

@@ -26,8 +26,8 @@ const stores = new Map<string, Store>();
  * remembers in its memory how far each document was written. After a restart of the machine, or in a new container, that memory is gone,
  * and the document takes a new id to be safe.
  *
- * Voters and documents with a bounded counter keep their id over a restart, because their vote and their rights belong to it. If you
- * put back an image of those, delete the files named `id` before you open them. Do the same for all documents after you put back a
+ * That new id keeps the rights in bounded counters. A voter keeps its id over a restart, because its vote belongs to it. If you put
+ * back an image of a voter, delete the files named `id` before you open it. Do the same for all documents after you put back a
  * virtual machine with its memory.
  */
 export function fileStore(folder: string): Store {
@@ -83,6 +83,7 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
     let needsSeal = false;
     return {
       id: unhex(identity.id),
+      inherits: true,
       sole: true,
       rolledBack,
       async load() {

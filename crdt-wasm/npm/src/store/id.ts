@@ -2,15 +2,14 @@
 import { type FileHandle, open, rename } from "node:fs/promises";
 import { join } from "node:path";
 
-import { hex } from "../bytes.js";
-import { randomBytes } from "../host.js";
+import { freshId } from "./fresh.js";
 import type { Content } from "./pieces.js";
 import { Witness } from "./witness.js";
 
 /** What the file `id` says. */
 export interface Identity {
   readonly id: string;
-  /** Whether a vote or rights can belong to the id. The file says so, because the next program may have other options. */
+  /** Whether a vote can belong to the id. The file says so, because the next program may have other options. */
   readonly isNeeded: boolean;
 }
 
@@ -25,19 +24,22 @@ export async function claimId(
 ): Promise<[Identity, Witness, rolledBack: boolean]> {
   const known = await readId(folder);
   let rolledBack = false;
+  let former: string | undefined;
   if (known) {
     const identity = { id: known.id, isNeeded: known.isNeeded || needs(known.id) };
     const witness = await Witness.of(known.id);
     rolledBack = (witness.writes ?? 0) > writes;
-    // Without a witness nobody knows. A new id is safe then, but each restart of the machine would cost the vote and the rights.
+    // Without a witness nobody knows. A new id is safe then, but each restart of the machine would cost the vote.
     const stays = witness.writes === undefined ? identity.isNeeded : !rolledBack;
+    // A store that is known to lack writes may lack sales, so it gives up its rights.
+    if (witness.writes === undefined && !isCut) former = known.id;
     // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
     if (stays && !isCut && (await witness.advance(writes))) {
       if (identity.isNeeded !== known.isNeeded) await writeId(folder, identity);
       return [identity, witness, false];
     }
   }
-  const id = hex(randomBytes(16));
+  const id = freshId(former);
   const [identity, witness] = [{ id, isNeeded: needs(id) }, await Witness.of(id)];
   await writeId(folder, identity);
   await witness.advance(writes);

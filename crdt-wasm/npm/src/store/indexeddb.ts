@@ -1,6 +1,6 @@
 import { hex, unhex } from "../bytes.js";
 import { CrdtError } from "../errors.js";
-import { randomBytes } from "../host.js";
+import { freshId } from "./fresh.js";
 import { lendId } from "./locks.js";
 import { type Kept, packRows, splitRows, type Store } from "./store.js";
 
@@ -59,8 +59,6 @@ interface Slot {
 const TRUSTED_MS = 3_600_000;
 const IDS_MAX = 64;
 
-const freshId = () => hex(randomBytes(16));
-
 /** The slot for a new opening. */
 function reopened(before: Slot | undefined, runs: readonly (string | undefined)[], needs: (id: string) => boolean): Slot {
   const [term, now, run] = [freshId(), Date.now(), runs[0]];
@@ -68,7 +66,7 @@ function reopened(before: Slot | undefined, runs: readonly (string | undefined)[
     if (runs.includes(before.run) && Math.abs(now - before.sinceMs) < TRUSTED_MS) return { ...before, term, run };
     if (needs(before.ids[0])) return { ...before, term };
   }
-  return { term, ids: [freshId(), ...(before?.ids ?? []).slice(0, IDS_MAX)], sinceMs: now, run };
+  return { term, ids: [freshId(before?.ids?.[0]), ...(before?.ids ?? []).slice(0, IDS_MAX)], sinceMs: now, run };
 }
 
 /**
@@ -117,6 +115,7 @@ export function indexedDb(): Store {
           // If this fails, the next opening has to ask again.
           base.run([IDS], "readwrite", (at) => look(at(IDS), (stored) => isOurs(stored) && at(IDS).put(confirmed, key))).catch(() => {});
         },
+        inherits: lease !== undefined,
         sole: false,
         tabs: true,
         async load() {

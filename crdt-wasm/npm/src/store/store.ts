@@ -2,8 +2,8 @@
 export interface Store {
   /**
    * Opens the data of a document, and creates it if there is none.
-   * @param needs says whether a vote, or rights of bounded counters, can belong to a replica id (32 hex digits). They are lost with
-   * the id, so a store should not replace such an id as a mere precaution.
+   * @param needs says whether a replica id (32 hex digits) is a voter. Its vote is lost with the id, so a store should not replace
+   * such an id as a mere precaution.
    * @throws anything: the document reports it as `STORAGE`.
    */
   open(documentId: string, needs?: (id: string) => boolean): Promise<Kept>;
@@ -22,6 +22,11 @@ export interface Kept {
    * backup. The document goes back to one of them if a server has no further edits of it. So a precaution costs no id.
    */
   readonly earlier?: readonly string[];
+  /**
+   * Whether the document may use the rights that former ids have in bounded counters. These are all ids that end with the same 8 bytes as
+   * `id`. So draw those bytes at random, and keep them when you replace the id as a precaution.
+   */
+  readonly inherits?: boolean;
   /** A server has confirmed this id, and has all edits of the `earlier` ones. Use it for the next opening, and forget the others. */
   confirm?(id: string): void;
   /** Whether only one document can have this data open at a time. Then this replica counts as permanent, like one on a server. */

@@ -170,7 +170,18 @@ test("edits under replaced ids count as unacked until the relay has them", async
   await phone.sync();
 });
 
-test("a document with a bounded counter keeps its id, because its rights belong to that", async (context) => {
+test("a restored profile keeps its rights, sells offline, and loses no sale", async (context) => {
   const phone = await device(context, "rights");
-  assert.equal(await phone.open(0, "boundedCounter"), await phone.open(24, "boundedCounter"));
+  const sell = async (hours, amount) => {
+    await phone.open(hours, "boundedCounter");
+    assert.ok(await phone.page.evaluate((amount) => doc.root.seats.tryDecrement(amount), amount));
+    await phone.sync();
+  };
+  await phone.open(0, "boundedCounter");
+  await phone.page.evaluate(() => doc.root.seats.increment(10));
+  await phone.copy("out");
+  await sell(0, 4);
+  await phone.copy("in");
+  await sell(24, 1);
+  assert.deepEqual(await phone.page.evaluate(() => [doc.root.seats.value, doc.root.seats.rights]), [5, 5]);
 });

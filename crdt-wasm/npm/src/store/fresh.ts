@@ -1,0 +1,7 @@
+import { hex } from "../bytes.js";
+import { randomBytes } from "../host.js";
+
+/** A new id. If it replaces one as a precaution, it keeps the second half of that, and so its rights in bounded counters. */
+export function freshId(former?: string): string {
+  return former ? hex(randomBytes(8)) + former.slice(16) : hex(randomBytes(16));
+}
