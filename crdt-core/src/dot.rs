@@ -51,6 +51,13 @@ impl ReplicaId {
         Self { high: (number >> 64) as u64, low: number as u64 }
     }
 
+    /// Returns whether both ids end with the same 8 bytes. A store can keep those when it replaces its id. Then it knows without
+    /// a list which ids it may [`inherit`](crate::Edit::inherit) from.
+    #[must_use]
+    pub const fn shares_lineage(self, other: Self) -> bool {
+        self.low == other.low
+    }
+
     pub(crate) const fn words(self) -> (u64, u64) {
         (self.high, self.low)
     }

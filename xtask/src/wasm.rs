@@ -25,7 +25,7 @@ pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 const PAYLOAD_BYTES_MAX: u64 = 202_000;
 
 /// The same for the slim entry: the file `crdt.wasm` and the glue.
-const FILE_BYTES_MAX: u64 = 236_000;
+const FILE_BYTES_MAX: u64 = 236_500;
 
 /// What all builds share, so that they behave alike.
 const COMPILER: [&str; 3] = [

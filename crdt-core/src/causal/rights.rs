@@ -60,14 +60,35 @@ impl<S: DotStore> Causal<S> {
         amount: u64,
         allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
     ) -> Result<Delta<S>, EditError> {
+        self.write_rights(writer, entry, &|counter, me| counter.granted(me, to, amount), allow)
+    }
+
+    /// Like [`grant_rights`](Self::grant_rights), for the edit that [`inherit`](crate::Edit::inherit) makes.
+    ///
+    /// # Errors
+    /// As [`inherit`](crate::Edit::inherit), as [`try_edit`](Self::try_edit), and what `allow` returns. Nothing has changed then.
+    pub fn inherit_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &Delta<S>,
+        is_own: &dyn Fn(ReplicaId) -> bool,
+        allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
+    ) -> Result<Delta<S>, EditError> {
+        self.write_rights(writer, entry, &|counter, me| counter.inherited(me, is_own), allow)
+    }
+
+    fn write_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &Delta<S>,
+        next_row: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
+        allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
+    ) -> Result<Delta<S>, EditError> {
         let mut delta = Delta::with_seed(self.held.live.seed());
         let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
         let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
-        let (granting, replaced) = counter.row_granting(writer.id(), to, amount)?;
-        if amount == 0 || to == writer.id() {
-            return Ok(delta);
-        }
-        *row = granting;
+        *row = next_row(counter, writer.id())?;
+        let Some(replaced) = counter.replaced_by(writer.id(), row) else { return Ok(delta) };
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);
         replaced.into_iter().for_each(|dot| transaction.root().retire(dot));

@@ -37,6 +37,8 @@ pub(super) struct Gathering<S: DotStore> {
     /// Replicas that did not grant what they were last asked for, each since when. They are asked after all others.
     silent: Few<ReplicaId, Steady>,
     pub(super) due: Option<Steady>,
+    /// Whether this replica answers for its former ids.
+    inherits: bool,
 }
 
 struct Wanted<S: DotStore> {
@@ -67,7 +69,7 @@ struct Caller {
 
 impl<S: DotStore> Default for Gathering<S> {
     fn default() -> Self {
-        Self { counters: Vec::new(), silent: Few::new(), due: None }
+        Self { counters: Vec::new(), silent: Few::new(), due: None, inherits: false }
     }
 }
 
@@ -168,6 +170,13 @@ impl<S: DotStore> Replica<S> {
             self.look_at_rights(now);
         }
         call
+    }
+
+    /// Lets this replica hand out the rights of all ids of its [lineage](ReplicaId::shares_lineage). It
+    /// [inherits](crdt_core::Edit::inherit) those of one counter when another replica asks for them. Only one replica of a lineage may
+    /// run at a time.
+    pub fn answer_for_former_ids(&mut self) {
+        self.gathering.inherits = true;
     }
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
@@ -280,12 +289,15 @@ impl<S: DotStore> Replica<S> {
         Some(now.steady + self.config.timing.ask_again * (1 << doubled))
     }
 
-    /// The link by which a replica can be reached: its own, or the one by which its edits come, or any.
+    /// The link by which a replica can be reached: its own, its heir's, the one by which its edits come, or any.
     fn way_to(&mut self, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
         let links = self.partners(|link, peer| Some(link) != but && Self::takes_part(peer) && peer.member().is_some());
         let is_there = |link: &&PeerId| self.peers.get(link).is_some_and(|peer| peer.is(replica));
         let is_way = |link: &&PeerId| self.ways.get(&replica) == Some(*link);
-        let found = links.iter().find(is_there).or_else(|| links.iter().find(is_way)).copied();
+        let is_heir =
+            |link: &&PeerId| self.peers.get(link).and_then(Peer::member).is_some_and(|id| id.shares_lineage(replica));
+        let tests: [&dyn Fn(&&PeerId) -> bool; 3] = [&is_there, &is_heir, &is_way];
+        let found = tests.iter().find_map(|fits| links.iter().find(fits)).copied();
         // Another one each time, as most of them may lead nowhere.
         found.or_else(|| links.get(self.draw.below(links.len())).copied())
     }
@@ -301,7 +313,12 @@ impl<S: DotStore> Replica<S> {
         {
             return Ok(());
         }
-        if ask.of == self.id() {
+        if self.gathering.inherits && ask.of.shares_lineage(self.id()) {
+            // The present id grants, so only the move tells a new question to a former id from a repeated one.
+            if self.move_rights(&ask, None, now) || ask.of == self.id() {
+                self.grant_rights(&ask, now);
+            }
+        } else if ask.of == self.id() {
             self.grant_rights(&ask, now);
         } else if ask.hops < HOPS_MAX
             && let Some(link) = self.way_to(ask.of, Some(from))
@@ -316,34 +333,49 @@ impl<S: DotStore> Replica<S> {
         let Some(counter) = self.state.rights_counter(&ask.entry) else { return };
         // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
         let Some(on_the_way) = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted) else { return };
-        let available = counter.available(ask.of);
+        let available = counter.available(self.id());
         let spare = self.spare_rights(ask, available, now);
         let amount = ask.amount.saturating_sub(on_the_way).min(spare);
-        if amount == 0 || ask.to == ask.of || self.check_editable().and_then(|()| self.check_window()).is_err() {
-            return;
+        if amount > 0 {
+            self.move_rights(ask, Some(amount), now);
+        }
+    }
+
+    /// Grants so many rights to the asker. Without an amount, it inherits. Returns whether any rights moved.
+    fn move_rights(&mut self, ask: &AskRights<S>, granted: Option<u64>, now: Now) -> bool {
+        if self.check_editable().and_then(|()| self.check_window()).is_err() {
+            return false;
         }
         // Each new receiver makes the row longer for ever. Half of the room stays for what this replica has to write itself.
         let bytes_max = self.entry_bytes_max().min(self.config.limits.record_bytes_max) / 2;
         let allow = |delta: &Delta<S>| {
             if fits(delta, bytes_max) { Ok(()) } else { Err(crdt_core::EditError::TooLarge) }
         };
-        if let Ok(delta) = self.state.grant_rights(&mut self.writer, &ask.entry, ask.to, amount, allow) {
-            if let Some(wanted) = self.gathering.find(&ask.entry) {
-                // No caller has spent these.
-                wanted.here = wanted.here.saturating_sub(amount);
-            }
-            let received = delta.own().clone();
-            self.take_in(delta, now);
-            self.commit(now);
-            self.tell(News { received, changes: Vec::new() });
+        let made = match granted {
+            Some(amount) => self.state.grant_rights(&mut self.writer, &ask.entry, ask.to, amount, allow),
+            None => self.state.inherit_rights(&mut self.writer, &ask.entry, &|id| ask.of.shares_lineage(id), allow),
+        };
+        let delta = match made {
+            Ok(delta) if !delta.is_empty() => delta,
+            _ => return false,
+        };
+        if let Some(wanted) = self.gathering.find(&ask.entry) {
+            // No caller has spent these.
+            wanted.here = wanted.here.saturating_sub(granted.unwrap_or(0));
         }
+        let received = delta.own().clone();
+        self.take_in(delta, now);
+        self.commit(now);
+        self.tell(News { received, changes: Vec::new() });
+        true
     }
 
     /// How many rights nobody here needs more than the one who asks.
     fn spare_rights(&mut self, ask: &AskRights<S>, available: u64, now: Now) -> u64 {
+        let me = self.id();
         let Some(wanted) = self.gathering.find(&ask.entry) else { return available };
         // Of two that wait for each other's rights one gives way, or neither would ever have enough.
-        if !wanted.callers.is_empty() && ask.to < ask.of {
+        if !wanted.callers.is_empty() && ask.to < me {
             return 0;
         }
         available.saturating_sub(wanted.kept_of(available, now.steady))

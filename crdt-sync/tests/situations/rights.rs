@@ -72,6 +72,27 @@ fn a_replica_gets_the_rights_that_it_lacks_in_one_round_trip_and_no_more() {
 }
 
 #[test]
+fn a_question_to_a_former_id_finds_its_heir_among_many_links() {
+    for (inherits, expected) in [(true, Some((3, 2))), (false, None)] {
+        let mut net = Net::new(12);
+        mint(&mut net, 1, 5);
+        let (now, heir) = (net.now(), ReplicaId::from_u128(1 << 64 | 2));
+        net.replicas[1].0.adopt_id(heir, now);
+        if inherits {
+            net.replicas[1].0.answer_for_former_ids();
+        }
+        // The edit reaches the hub by another link than the heir's.
+        [(1, 3), (3, 0)].iter().for_each(|(a, b)| net.link(*a, *b));
+        net.pass(1_000);
+        net.cut(1, 3);
+        (1..12).filter(|at| *at != 3).for_each(|at| net.link(0, at));
+        net.pass(1_000);
+        let call = gather(&mut net, 2, 3, 1_000);
+        assert_eq!(answer(&net, 2, call), expected);
+    }
+}
+
+#[test]
 fn rights_take_one_round_trip_from_a_neighbour_and_two_through_one() {
     const TRIP_MS: u64 = 100;
     for trips in [1, 2] {

@@ -272,14 +272,9 @@ impl BoundedCounter {
         self.totals.any_dot()
     }
 
-    /// The row of a replica after granting, and the dots of the rows that it replaces.
-    pub(crate) fn row_granting(
-        &self,
-        me: ReplicaId,
-        to: ReplicaId,
-        amount: u64,
-    ) -> Result<(Rights, impl IntoIterator<Item = Dot> + use<>), EditError> {
-        Ok((self.granted(me, to, amount)?, self.totals.dots_of(me)))
+    /// The dots of the rows that a new row of a replica replaces. `None` if it changes nothing.
+    pub(crate) fn replaced_by(&self, me: ReplicaId, row: &Rights) -> Option<impl IntoIterator<Item = Dot> + use<>> {
+        (*row != self.totals.of(me)).then(|| self.totals.dots_of(me))
     }
 
     /// The row of a replica after minting.
@@ -298,7 +293,7 @@ impl BoundedCounter {
     }
 
     /// The row of a replica after granting.
-    fn granted(&self, me: ReplicaId, to: ReplicaId, amount: u64) -> Result<Rights, EditError> {
+    pub(crate) fn granted(&self, me: ReplicaId, to: ReplicaId, amount: u64) -> Result<Rights, EditError> {
         self.demand(me, amount)?;
         let mut row = self.totals.of(me);
         // To oneself: nothing moves.

@@ -1,6 +1,6 @@
 //! Lets a replica use the rights of its former ids.
 
-use super::{BoundedCounter, amount_of, raise};
+use super::{BoundedCounter, Rights, amount_of, raise};
 use crate::{Edit, EditError, ReplicaId};
 
 impl BoundedCounter {
@@ -9,6 +9,23 @@ impl BoundedCounter {
     #[must_use]
     pub fn available_to_all(&self, is_own: &dyn Fn(ReplicaId) -> bool) -> u64 {
         u64::try_from(self.sum_of(is_own).min(self.balance()).max(0)).unwrap_or(u64::MAX)
+    }
+
+    /// The row of a replica after inheriting.
+    pub(crate) fn inherited(&self, me: ReplicaId, is_own: &dyn Fn(ReplicaId) -> bool) -> Result<Rights, EditError> {
+        let is_former = |replica| replica != me && is_own(replica);
+        let (mut row, mut left) = (self.totals.of(me), self.sum_of(&is_former));
+        for (former, rights) in self.accounts() {
+            // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
+            let moved = rights.max(left.min(0)).min(left.max(0));
+            if moved != 0 && is_former(former) {
+                left -= moved;
+                let amounts = row.amounts_mut(moved > 0);
+                let total = u64::try_from(u128::from(amount_of(amounts, former)) + moved.unsigned_abs());
+                raise(amounts, former, total.map_err(|_| EditError::Overflow)?);
+            }
+        }
+        Ok(row)
     }
 
     fn sum_of(&self, counts: &dyn Fn(ReplicaId) -> bool) -> i128 {
@@ -43,21 +60,7 @@ impl Edit<'_, BoundedCounter> {
     /// # Errors
     /// [`EditError::Overflow`]. Nothing changes.
     pub fn inherit(&mut self, is_own: &dyn Fn(ReplicaId) -> bool) -> Result<(), EditError> {
-        self.write(&|counter, me| {
-            let is_former = |replica| replica != me && is_own(replica);
-            let (mut row, mut left) = (counter.totals.of(me), counter.sum_of(&is_former));
-            for (former, rights) in counter.accounts() {
-                // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
-                let moved = rights.max(left.min(0)).min(left.max(0));
-                if moved != 0 && is_former(former) {
-                    left -= moved;
-                    let amounts = row.amounts_mut(moved > 0);
-                    let total = u64::try_from(u128::from(amount_of(amounts, former)) + moved.unsigned_abs());
-                    raise(amounts, former, total.map_err(|_| EditError::Overflow)?);
-                }
-            }
-            Ok(row)
-        })
+        self.write(&|counter, me| counter.inherited(me, is_own))
     }
 }
 
