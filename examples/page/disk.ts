@@ -29,9 +29,9 @@ export class Disk implements Store {
   async open(documentId: string): Promise<Kept> {
     const kept = await this.#store.open(documentId);
     return {
-      id: kept.id,
-      sole: kept.sole,
-      load: () => kept.load(),
+      ...kept,
+      // The page links its tabs itself, so that it can cut that link.
+      tabs: false,
       append: async (rows, leaving) => {
         if (this.#slow && !leaving) await this.#delay();
         if (this.#pulled) await NEVER;
@@ -41,7 +41,6 @@ export class Disk implements Store {
         if (this.#pulled) await NEVER;
         return kept.compact(fold);
       },
-      close: () => kept.close(),
     };
   }
 

@@ -46,6 +46,9 @@ export type ProductName = (typeof PRODUCTS)[number];
 /** Replicas that edit nothing, and so have no name in the data: what the link to them is for says what they are. */
 export const unnamed = new Map<string, string>();
 
+/** The part of an id that stays when the store replaces the id. */
+export const lineageOf = (replica: string) => replica.slice(16);
+
 /** What to call a replica: as it calls itself, or by the start of its id. */
 export function nameOf(stall: Stall, replica: string): string {
   if (replica === stall.replicaId) return names.self;

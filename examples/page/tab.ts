@@ -6,7 +6,7 @@ import * as banner from "./banner.ts";
 import type { Act } from "./card.ts";
 import { byId, did, el, write } from "./dom.ts";
 import type { Here } from "./here.ts";
-import { editsOf, freeHue, HUES, type Stall, unnamed } from "./market.ts";
+import { editsOf, freeHue, HUES, lineageOf, type Stall, unnamed } from "./market.ts";
 import { names, tab as texts, trouble } from "./texts.ts";
 
 /** The switch cuts the links of this replica, and nothing else of the browser. */
@@ -39,7 +39,8 @@ export function signed(stall: Stall): Act {
   const input = byId<HTMLInputElement>("name");
   // A tab that took over the id of a closed one goes on under its name.
   const chosen = () => stall.root.names.get(stall.replicaId).value;
-  input.value = chosen() ?? (texts.birds[Math.floor(Math.random() * texts.birds.length)] as string);
+  const former = stall.root.names.keys().find((id) => lineageOf(id) === lineageOf(stall.replicaId));
+  input.value = chosen() ?? (former && stall.root.names.get(former).value) ?? (texts.birds[Math.floor(Math.random() * texts.birds.length)] as string);
   const sign = () => {
     const name = input.value.trim();
     if (name && name !== chosen()) stall.root.names.get(stall.replicaId).set(name);

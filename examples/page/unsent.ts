@@ -1,9 +1,9 @@
 // Marks what was edited here and is not known to be stored anywhere else: products, the cart, the seats, the plans.
-import type { Stall } from "./market.ts";
+import { lineageOf, type Stall } from "./market.ts";
 
 export function unsent(stall: Stall): () => void {
-  // As long as the edits exist only here, so does this, also over a reload: under the id that they were made with.
-  const place = () => `only here: ${stall.replicaId}`;
+  // As long as the edits exist only here, so does this, also over a reload and under a new id.
+  const place = () => `only here: ${lineageOf(stall.replicaId)}`;
   const edited = new Set<unknown>(JSON.parse(localStorage.getItem(place()) ?? "[]") as unknown[]);
   stall.onChange(({ changes, local }) => {
     if (!local) return;
