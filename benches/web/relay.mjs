@@ -3,6 +3,8 @@
 // the same messages and looks at none.
 //
 // Then all twenty clients edit in one process, and its whole time is divided by the arrivals. There the code stays in the caches.
+// In the row "apart", each of the twenty has a document of its own, so nothing arrives. Its time is divided by the same number, and
+// shows how much of the row "all" the own edits take.
 // The rows "receivers" have twenty clients in one process that make no edits, so they show what arrivals alone cost.
 //
 // It is measured after forty seconds. Until then the engine goes on compiling what runs often, on other threads, and that costs more than
@@ -62,10 +64,10 @@ const contestants = {
     const { webSocket } = await import(PACKAGE + "connect.js");
     const { memoryStore } = await import(PACKAGE + "store.js");
     const { default: Socket } = await import("ws");
-    return async () => {
+    return async (_, documentId = "bench") => {
       const link = webSocket(url, { open: (url, protocols) => new Socket(url, protocols) });
       const store = (makeStore ?? memoryStore)();
-      const doc = await openDoc({ schema: { count: t.pnCounter() }, documentId: "bench", store, links: [link] });
+      const doc = await openDoc({ schema: { count: t.pnCounter() }, documentId, store, links: [link] });
       return {
         edit: () => doc.root.count.increment(),
         count: () => doc.root.count.value,
@@ -111,11 +113,11 @@ if (role === "others") {
     for (; edits < due; edits++) clients[edits % OTHERS].edit();
   }
   await sleep(60_000);
-} else if (role === "all") {
+} else if (role === "all" || role === "apart") {
   const make = await contestants[name](url);
-  const clients = await Promise.all(Array.from({ length: OTHERS + 1 }, (_, at) => make(at)));
+  const clients = await Promise.all(Array.from({ length: OTHERS + 1 }, (_, at) => make(at, role === "apart" ? `bench ${at}` : "bench")));
   while (!clients.every((client) => client.ready())) await sleep(10);
-  const arrivals = () => clients.reduce((sum, client) => sum + client.count(), 0) - edits;
+  const arrivals = () => (role === "apart" ? edits * OTHERS : clients.reduce((sum, client) => sum + client.count(), 0) - edits);
   let edits = 0;
   const editFor = async (seconds) => {
     const [begun, before] = [performance.now(), edits];
@@ -131,7 +133,8 @@ if (role === "others") {
     return ((user + system) / (arrivals() - before)).toFixed(1);
   };
   const [cold, warm] = [await costFor(WARM_SECONDS), await costFor(FOLD_SECONDS)];
-  console.log(`${name}, 20 clients in one process: ${warm} µs of processor for each arrival, their edits included; ${cold} µs in the first ${WARM_SECONDS} s`);
+  const what = role === "apart" ? "of that are their own edits" : "of processor for each arrival, their edits included";
+  console.log(`${name}, 20 clients in one process: ${warm} µs ${what}; ${cold} µs in the first ${WARM_SECONDS} s`);
   process.exit();
 } else if (role === "client") {
   const [contestant, way] = name.split(", ");
@@ -164,8 +167,9 @@ const start = (role, name, url, seconds) =>
   spawn(process.execPath, [...process.execArgv, fileURLToPath(import.meta.url), role, name, url, `${seconds}`], { stdio: ["pipe", "pipe", "inherit"] });
 async function run(name, url) {
   const length = name === "ours in files, receivers" ? WARM_SECONDS + QUIET_FOLD_SECONDS : seconds;
-  if (name.endsWith(", all")) {
-    const all = start("all", name.split(",")[0], url, length);
+  const [contestant, way] = name.split(", ");
+  if (way === "all" || way === "apart") {
+    const all = start(way, contestant, url, length);
     all.stdout.pipe(process.stdout);
     return new Promise((resolve) => all.on("close", resolve));
   }
@@ -181,7 +185,7 @@ async function run(name, url) {
 }
 const isWanted = (name) => new RegExp(process.env.ROWS ?? "").test(name);
 const together = ["ours", "ours with a snapshot", "ours in memory", "ours in files"].map((name) => `${name}, all`);
-for (const name of [...together, "ours in files, receivers", "ours", "ours, bare", "ours in files"].filter(isWanted)) {
+for (const name of [...together, "ours in files, apart", "ours in files, receivers", "ours", "ours, bare", "ours in files"].filter(isWanted)) {
   const relay = await startRelay('[log]\nlevel = "error"');
   await run(name, relay.url);
   await relay.stop();
