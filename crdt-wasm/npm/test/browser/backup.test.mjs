@@ -185,3 +185,17 @@ test("a restored profile keeps its rights, sells offline, and loses no sale", as
   await sell(24, 1);
   assert.deepEqual(await phone.page.evaluate(() => [doc.root.seats.value, doc.root.seats.rights]), [5, 5]);
 });
+
+test("a tab keeps its rights after the document was open in many others", async (context) => {
+  const phone = await device(context, "crowd");
+  await phone.open(0, "boundedCounter");
+  await phone.page.evaluate(async () => {
+    doc.root.seats.increment(10);
+    const others = await Promise.all(Array.from({ length: 30 }, () => store.indexedDb().open("crowd")));
+    for (const other of others) await other.close();
+  });
+  await phone.page.reload();
+  await until(() => phone.page.evaluate(async () => window.ready && !(await navigator.locks.query()).held.length));
+  await phone.open(0, "boundedCounter");
+  assert.equal(await phone.page.evaluate(() => doc.root.seats.rights), 10);
+});
