@@ -111,17 +111,13 @@ fn pn_counter(counter: &mut Edit<'_, PnCounter>, op: &Op<'_>) -> Done {
     }
 }
 
-/// Tells the ids that one store has had. It keeps their second half when it replaces an id as a precaution.
-pub(crate) fn lineage(present: ReplicaId) -> impl Fn(ReplicaId) -> bool {
-    move |id| id.to_bytes()[8..] == present.to_bytes()[8..]
-}
-
 fn bounded_counter(counter: &mut Edit<'_, BoundedCounter>, op: &Op<'_>) -> Done {
+    let me = counter.replica();
     let done = match *op {
         Op::Add(by) if by < 0 => counter.spend(by.unsigned_abs()),
         Op::Add(by) => counter.mint(by.unsigned_abs()),
         Op::Grant(to, amount) => counter.grant(to, amount),
-        Op::Inherit => counter.inherit(&lineage(counter.replica())),
+        Op::Inherit => counter.inherit(&|id| me.shares_lineage(id)),
         _ => return Err(Code::Schema),
     };
     match done {

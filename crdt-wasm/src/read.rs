@@ -8,7 +8,6 @@ use crdt_sync::crdt_core::{
 
 use crate::code::Code;
 use crate::convert::Out;
-use crate::edit::lineage;
 use crate::handle::{Handle, Name};
 
 /// Where a way leads.
@@ -114,7 +113,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::BoundedCounter(counter)) => {
                 out.i128(counter.value());
                 out.raw(&counter.available(me).to_le_bytes());
-                out.raw(&counter.available_to_all(&lineage(me)).to_le_bytes());
+                out.raw(&counter.available_to_all(&|id| me.shares_lineage(id)).to_le_bytes());
             }
             Self::Leaf(Node::LwwRegister(register)) => {
                 let value = register.get();

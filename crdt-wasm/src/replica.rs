@@ -21,6 +21,8 @@ const TAB: u32 = 1;
 const MEMORY: u32 = 2;
 /// Deltas are wanted.
 const DELTAS: u32 = 4;
+/// It hands out the rights of its former ids.
+const HEIR: u32 = 8;
 
 /// What `set_changes` may ask for. Any other number asks for places.
 const CHANGES: u32 = 1;
@@ -127,6 +129,9 @@ impl Doc {
             bytes_in: 0,
             changes_made: 0,
         };
+        if flags & HEIR != 0 {
+            doc.replica.answer_for_former_ids();
+        }
         if flags & DELTAS != 0 {
             doc.set_deltas(true);
         }

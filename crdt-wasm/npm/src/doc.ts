@@ -8,7 +8,6 @@ import { type Field, START_SNAPSHOT } from "./field.js";
 import type { BoundedCounter } from "./fields/counter.js";
 import { type Health, readHealth } from "./health.js";
 import { disposable, randomBytes, steady } from "./host.js";
-import { heir } from "./heir.js";
 import { Keeper } from "./keeper.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
 import { connect } from "./link.js";
@@ -286,6 +285,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   onDelta(listener: (bytes: Bytes, origin: unknown) => void): () => void {
     const { inside } = this;
     const { core, deltas } = inside;
+    core.notInEdit("onDelta");
     seam.set_deltas(inside.machine.doc, 1);
     core.eager = true;
     const end = deltas.add(listener);
@@ -561,7 +561,6 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     let inside: Inside;
     try {
       inside = new Inside(documentId, schema, scope, options, { kept, loaded, Keeper });
-      if (kept.sole && kept.inherits) inside.afterSync = heir(inside.core.root);
     } catch (error) {
       dropLoaded(loaded);
       throw error;

@@ -17,9 +17,11 @@ import { ok, seam } from "./wasm.js";
  * ```ts
  * const link = connect(doc, webSocket("wss://example.org/crdt"));
  * ```
- * @throws `BAD_VALUE` if the package was loaded twice, and the other copy made the document.
+ * @throws `BAD_VALUE` if the package was loaded twice, and the other copy made the document. `ASYNC_EDIT` inside `edit`.
  */
 export function connect<S extends Schema>(doc: Doc<S>, to: Port | Hub): Link {
+  // A new link closes the open record, so the edit would arrive in two steps.
+  doc.inside.core.notInEdit("connect");
   return linksOf(doc.inside).connect(to);
 }
 

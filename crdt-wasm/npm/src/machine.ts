@@ -52,6 +52,8 @@ export interface Opening {
   memory: boolean;
   /** It comes and goes, and never counts for what all have. */
   tab: boolean;
+  /** It hands out the rights of its former ids. */
+  heir: boolean | undefined;
   /** What it is opened from. */
   loaded: Loaded | undefined;
   /** Those who vote, as the seam takes them. */
@@ -101,7 +103,7 @@ export class Machine {
   readonly #rest: Rest;
 
   constructor(scope: Uint8Array, opening: Opening) {
-    const flags = (opening.tab ? 1 : 0) | (opening.memory ? 2 : 0);
+    const flags = (opening.tab ? 1 : 0) | (opening.memory ? 2 : 0) | (opening.heir ? 8 : 0);
     const about = new Uint8Array([...scope, ...opening.voters]);
     this.#open = (loaded) => {
       const [instance, number] = loaded ? [loaded.instance, loaded.number] : begin();

@@ -56,7 +56,6 @@ export class Inside implements Outputs {
   readonly commits: Commits;
   /** Rights were asked for under this id: they would be lost with it. */
   keepsId = false;
-  afterSync: (() => void) | undefined;
   readonly keeper: Keeper | undefined;
   readonly status: StatusField;
   readonly deltas = new Listeners<[bytes: Bytes, origin: unknown]>();
@@ -100,7 +99,7 @@ export class Inside implements Outputs {
   ) {
     const { kept, loaded } = stored ?? {};
     checkSchema(schema);
-    this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, loaded, voters: votersOf(voters), window: windowOf(voters) });
+    this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, heir: kept?.inherits, loaded, voters: votersOf(voters), window: windowOf(voters) });
     this.machine.outputs(this);
     this.#identity = "ephemeral";
     this.#takeId(kept?.id);
@@ -218,7 +217,6 @@ export class Inside implements Outputs {
   synced(link: number, isServer: boolean): void {
     const earlier = this.#earlier;
     earlier?.count();
-    this.afterSync?.();
     if (isServer) this.#borrow(link);
     if (isServer && earlier?.unacked === 0) {
       this.#earlier = undefined;

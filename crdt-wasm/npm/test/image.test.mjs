@@ -1,6 +1,6 @@
 // An image of a volume brings back inodes and times, too. A store from one must not reuse the names of edits that others have.
 import assert from "node:assert/strict";
-import { cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, linkSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -133,7 +133,7 @@ async function oneDay(path, use) {
 
 test("rights outlast restarts: they can be sold offline, and fetched by others", async (context) => {
   const path = fresh();
-  await oneDay(path, (seats) => seats.increment(10));
+  const first = await oneDay(path, (seats, doc) => (seats.increment(10), doc.replicaId));
   restart(await idOf(path));
   await oneDay(path, (seats, doc) => {
     assert.deepEqual([seats.rights, seats.tryDecrement(11), doc.status.snapshot().unsaved], [10, false, 0]);
@@ -148,6 +148,10 @@ test("rights outlast restarts: they can be sold offline, and fetched by others",
     connect(doc, left);
     connect(page, right);
     await page.until(() => theirs.value > 0, { within: 10_000 });
+    assert.equal(doc.inspect().seen[doc.replicaId], undefined, "a restart alone adds nothing to the document");
+    assert.ok(await page.rights(theirs, 2, { within: 10_000 }));
+    assert.equal(theirs.rights, 2);
+    assert.ok(theirs.grant(first, 2));
     assert.deepEqual([await page.rights(theirs, 7, { within: 10_000 }), theirs.tryDecrement(7), seats.rights], [true, true, 0]);
   });
 });
@@ -164,6 +168,23 @@ test("an image that sells offline loses no sale, and stops at its share once it 
     doc.merge(other.encode());
     assert.deepEqual([seats.value, seats.rights, seats.tryDecrement(6), seats.tryDecrement(5)], [105, 5, false, true]);
   });
+});
+
+test("a write that is cut costs no rights", async () => {
+  const path = fresh();
+  await oneDay(path, (seats) => seats.increment(10));
+  for (const meanwhile of [() => {}, restart]) {
+    meanwhile(await idOf(path));
+    appendFileSync(fileOf(path, "rows"), "cut");
+    await oneDay(path, (seats) => assert.equal(seats.rights, 10));
+  }
+});
+
+test("a store of an earlier draft that kept its id for its rights takes a new one", async () => {
+  const path = fresh();
+  const id = await oneDay(path, (seats, doc) => (seats.increment(10), doc.replicaId));
+  writeFileSync(fileOf(path, "id"), readFileSync(fileOf(path, "id"), "utf8").replace("\n", " needed\n"));
+  await oneDay(path, (seats, doc) => assert.deepEqual([seats.rights, doc.replicaId === id], [10, false]));
 });
 
 test("a copy of the folder gets none of the rights", async () => {

@@ -46,6 +46,7 @@ test("a slow edit arrives whole, although it sets the presence between its write
     doc.root.tags.add("first");
     for (const end = performance.now() + 10; performance.now() < end; );
     presence.set({ busy: true });
+    for (const link of [() => connect(doc, portPair()[0]), () => doc.onDelta(() => {})]) assert.throws(link, { code: "ASYNC_EDIT" });
     doc.root.tags.add("second");
   });
   await until(() => server.root.tags.size === 2);

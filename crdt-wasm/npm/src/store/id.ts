@@ -31,8 +31,8 @@ export async function claimId(
     rolledBack = (witness.writes ?? 0) > writes;
     // Without a witness nobody knows. A new id is safe then, but each restart of the machine would cost the vote.
     const stays = witness.writes === undefined ? identity.isNeeded : !rolledBack;
-    // A store that is known to lack writes may lack sales, so it gives up its rights.
-    if (witness.writes === undefined && !isCut) former = known.id;
+    // A store that is known to lack confirmed writes may lack sales, so it gives up its rights.
+    if (!rolledBack && (witness.writes === undefined || isCut)) former = known.id;
     // Mostly, a write that was cut was never confirmed. If it was, others may have its edits, and their names are taken.
     if (stays && !isCut && (await witness.advance(writes))) {
       if (identity.isNeeded !== known.isNeeded) await writeId(folder, identity);
@@ -62,9 +62,10 @@ async function readId(folder: string): Promise<Identity | undefined> {
     throw error;
   }
   try {
-    const text = await file.readFile("utf8");
+    // Earlier drafts wrote " needed" for rights, too. A voter marks its id again when it opens.
+    const text = (await file.readFile("utf8")).replace(" needed", "");
     const id = /^[0-9a-f]{32}/.exec(text)?.[0];
-    const identity = id && { id, isNeeded: text.endsWith(" needed\n") };
+    const identity = id && { id, isNeeded: text.endsWith(" votes\n") };
     return identity && text === (await contentOf(file, identity)) ? identity : undefined;
   } finally {
     await file.close();
@@ -92,7 +93,7 @@ function pathOf(folder: string): string {
 
 async function contentOf(file: FileHandle, { id, isNeeded }: Identity): Promise<string> {
   const { ino, birthtimeNs } = await file.stat({ bigint: true });
-  return `${id} ${ino} ${birthtimeNs}${isNeeded ? " needed" : ""}\n`;
+  return `${id} ${ino} ${birthtimeNs}${isNeeded ? " votes" : ""}\n`;
 }
 
 /** Makes new names in a folder survive a loss of power. */

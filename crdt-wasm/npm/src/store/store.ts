@@ -19,12 +19,15 @@ export interface Kept {
   readonly id: Uint8Array | undefined;
   /**
    * Ids from earlier openings (32 hex digits each, the newest first) that the store has replaced, because the data may come from a
-   * backup. The document goes back to one of them if a server has no further edits of it. So a precaution costs no id.
+   * backup. The document goes back to one of them if a server has no further edits of it. That keeps its version from growing.
    */
   readonly earlier?: readonly string[];
   /**
-   * Whether the document may use the rights that former ids have in bounded counters. These are all ids that end with the same 8 bytes as
-   * `id`. So draw those bytes at random, and keep them when you replace the id as a precaution.
+   * Whether the document may use the rights that former ids have in bounded counters. Default: no. Former ids are all that end with
+   * the same 8 bytes as `id`; they need not be in `earlier`. Draw these bytes once, and save them. When you replace the id as a
+   * precaution, change only its first 8 bytes. If you know that the data is a copy or lacks writes, change all 16.
+   *
+   * Two documents that are open at the same time must not share the last 8 bytes. Both would sell the same rights.
    */
   readonly inherits?: boolean;
   /** A server has confirmed this id, and has all edits of the `earlier` ones. Use it for the next opening, and forget the others. */
