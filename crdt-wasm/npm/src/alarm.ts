@@ -4,7 +4,7 @@ interface Sleeper {
   onTime(): void;
 }
 
-/** The one timer of a document. Setting a timer costs as much as an edit, so it is set again only for an earlier time. */
+/** The one timer of a document. It is set again only for an earlier time. */
 export class Alarm {
   #timer: Timer | undefined;
   #at = Infinity;
