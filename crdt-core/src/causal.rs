@@ -447,8 +447,7 @@ impl<S: DotStore> Causal<S> {
             self.held.store.reserve(fresh as usize);
         }
         self.held.copy_unseen(&other.held, &self.seen);
-        gone.iter().for_each(|dots| self.held.take_out_all(*dots));
-        self.merge_dots(&[], &other.seen, &DotSet::new()) | !gone.is_empty()
+        self.merge_dots(&gone, &other.seen, &DotSet::new())
     }
 
     /// Returns a hash of the seen and the live dots. Compare it with that of another replica to find out whether both

@@ -458,17 +458,13 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
             self.delta.entries.take_out(&own);
             own.into_iter().for_each(|dots| held.take_back(dots));
         }
-        let mut gone = SmallVec::<[DotRun; 4]>::new();
-        held.live.among(&all, |dots, place| {
-            gone.push(dots);
-            if let Some(taken) = &mut self.taken {
-                taken.copy(dots, &held.store, place, held.live.seed());
-            }
-        });
-        for dots in gone {
-            self.delta.retired.insert_dots(dots);
-            held.take_out_run(dots);
+        if let Some(taken) = &mut self.taken {
+            held.live.among(&all, |dots, place| taken.copy(dots, &held.store, place, held.live.seed()));
         }
+        held.live.drain(dots, &mut |dots, place| {
+            self.delta.retired.insert_dots(dots);
+            held.store.prune_run(dots, place);
+        });
     }
 
     fn refuse(&mut self, error: EditError) {

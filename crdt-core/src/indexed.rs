@@ -66,19 +66,9 @@ impl<S: DotStore> Indexed<S> {
         self.live.remove(dot).map(|place| self.store.prune(dot, &place)).is_some()
     }
 
-    /// Takes out entries that lie at one place.
+    /// Takes out the entries of those dots that have one.
     #[inline]
     pub(crate) fn take_out_run(&mut self, dots: DotRun) {
-        if dots.len() == 1 {
-            self.take_out(dots.first());
-        } else if let Some(place) = self.live.remove_run(dots) {
-            self.store.prune_run(dots, &place);
-        }
-    }
-
-    /// Takes out the entries of dots that are all live, at whatever places. This looks up and hashes the run once, not each dot.
-    #[inline]
-    pub(crate) fn take_out_all(&mut self, dots: DotRun) {
         match dots.len() {
             1 => _ = self.take_out(dots.first()),
             _ => self.live.drain(dots, &mut |dots, place| self.store.prune_run(dots, place)),
@@ -87,9 +77,7 @@ impl<S: DotStore> Indexed<S> {
 
     /// Like [`take_out_run`](Self::take_out_run), for entries that the current edit wrote and nobody else has seen.
     pub(crate) fn take_back(&mut self, dots: DotRun) {
-        if let Some(place) = self.live.remove_run(dots) {
-            self.store.take_back(dots, &place);
-        }
+        self.live.drain(dots, &mut |dots, place| self.store.take_back(dots, place));
     }
 
     pub(crate) fn has(&self, dot: Dot) -> bool {

@@ -383,22 +383,29 @@ impl<P: Place> Pages<P> {
         Some(place)
     }
 
-    /// All of them must be here.
-    fn remove_run(&mut self, run: Run) {
-        for number in run.first / PAGE..=run.last / PAGE {
-            let Ok(position) = self.position(number) else { continue };
-            let page = self.0.get_mut(position).expect("a page that was found");
-            let bits = mask_of(run, number);
-            match page.places {
-                Places::Line { .. } | Places::Stretches(_) => {
-                    page.bits.iter_mut().zip(bits).for_each(|(held, gone)| *held &= !gone);
-                }
-                Places::Each(_) => set_bits(bits).for_each(|at| drop(page.remove(at))),
+    /// Takes out those dots of a run that are here, and visits them with their places. Returns their number and their digest.
+    fn drain(&mut self, replica: ReplicaId, run: Run, visit: Visit<'_, P>) -> (usize, u64) {
+        let (mut len, mut digest, mut number) = (0, 0u64, run.first / PAGE);
+        while number <= run.last / PAGE {
+            let (Ok(position) | Err(position)) = self.position(number);
+            let Some(page) = self.0.get_mut(position).filter(|page| page.number <= run.last / PAGE) else { break };
+            let wanted = mask_of(run, page.number);
+            let gone: Bits = core::array::from_fn(|word| page.bits[word] & wanted[word]);
+            visit_bits(replica, page, gone, visit);
+            for (first, count) in bit_runs(gone) {
+                let dots = DotRun::known(Dot::known(replica, page.number * PAGE + first as u64), count as u64);
+                (len, digest) = (len + count, digest.wrapping_add(dots.digest()));
             }
+            match page.places {
+                Places::Each(_) => set_bits(gone).for_each(|at| drop(page.remove(at))),
+                _ => page.bits.iter_mut().zip(gone).for_each(|(held, gone)| *held &= !gone),
+            }
+            number = page.number + 1;
             if page.bits == [0; WORDS] {
                 self.0.remove(position);
             }
         }
+        (len, digest)
     }
 
     /// Visits the dots of a run, at the cost of the pages it covers here, not of its length.
@@ -512,24 +519,14 @@ impl<P: Place> Live<P> {
         new
     }
 
-    /// Takes out dots whose entries lie at one place, and returns it; `None` if they are not here.
-    #[inline(never)]
-    pub(crate) fn remove_run(&mut self, dots: DotRun) -> Option<P> {
-        let place = self.get(dots.first())?.into_owned();
-        self.rows.get_mut(dots.first().replica())?.remove_run(run_of(dots));
-        self.len -= dots.len() as usize;
-        self.digest = self.digest.wrapping_sub(dots.digest());
-        Some(place)
-    }
-
-    /// Takes out dots that are all here, and visits their places.
+    /// Takes out those of these dots that are here, and visits them with their places. Costs the pages that it finds, not the
+    /// length of the run.
     pub(crate) fn drain(&mut self, dots: DotRun, visit: Visit<'_, P>) {
         let replica = dots.first().replica();
         let Some(pages) = self.rows.get_mut(replica) else { return };
-        pages.within(replica, run_of(dots), visit);
-        pages.remove_run(run_of(dots));
-        self.len -= dots.len() as usize;
-        self.digest = self.digest.wrapping_sub(dots.digest());
+        let (len, digest) = pages.drain(replica, run_of(dots), visit);
+        self.len -= len;
+        self.digest = self.digest.wrapping_sub(digest);
     }
 
     #[inline]

@@ -180,12 +180,15 @@ fn runs_of_one_place_are_kept_as_single_dots_are() {
     };
     same(&by_run, &by_dot);
     assert!(!by_run.clone().insert_run(run(600, 750), 3), "some are there");
-    for (first, last) in [(20, 30), (300, 700), (2, 4), (800, 900)] {
-        let place = by_run.remove_run(run(first, last));
-        run(first, last).iter().for_each(|dot| assert_eq!(by_dot.remove(dot), place));
+    // The later ones have holes, or reach far beyond the last page.
+    for (first, last) in [(20, 30), (300, 700), (2, 4), (300, 310), (10, 750), (1, 1 << 40)] {
+        let mut gone = Vec::new();
+        by_run.drain(run(first, last), &mut |dots, place| gone.extend(dots.iter().map(|dot| (dot, *place))));
+        let one_by_one = run(first, last.min(2_000)).iter().filter_map(|dot| Some((dot, by_dot.remove(dot)?)));
+        assert_eq!(gone, one_by_one.collect::<Vec<_>>());
         same(&by_run, &by_dot);
     }
-    assert_eq!(by_run.remove_run(run(300, 310)), None);
+    assert_eq!(by_run.len(), 0);
 }
 
 #[test]
