@@ -12,6 +12,7 @@ use crate::ReplicaId;
 use crate::codec::{
     Canonical, ColumnTag, DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, VALUE_BYTES_MAX,
 };
+use crate::nested::Nested as _;
 
 #[cfg(feature = "serde")]
 mod custom;
@@ -153,8 +154,8 @@ pub trait Element: Clone + Eq + Ord + Hash + fmt::Debug + 'static {
     /// Writes many at once.
     #[doc(hidden)]
     fn write_column(items: &[&Self], to: &mut Encoder<'_>) {
-        let values: Vec<Value> = items.iter().map(|item| item.to_value()).collect();
-        to.values(&values.iter().collect::<Vec<_>>());
+        let values: Vec<Value> = items.iter().map(|item| item.to_value()).into_vec();
+        to.values(&values.iter().into_vec());
     }
 
     /// Reads many at once.

@@ -6,6 +6,7 @@ use super::ids::Origin;
 use super::packed::Frame;
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::dot::COUNTER_MAX;
+use crate::nested::Nested as _;
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, DotSet};
 
@@ -74,7 +75,7 @@ impl Encoder<'_> {
         // Keys that were written out of their order have dots far apart, at three to five bytes a segment.
         if stores.clone().all(|dots| dots.into_iter().nth(1).is_none()) {
             let dots = || stores.clone().flatten();
-            let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).collect();
+            let ids: Vec<u64> = dots().map(|dot| self.index_of(dot.replica())).into_vec();
             let counters = || dots().map(Dot::counter);
             let (ids_frame, counters_frame) = (Frame::of(ids.iter().copied()), Frame::of(counters()));
             if ids_frame.len(ids.len()) + counters_frame.len(ids.len()) < self.out.len() - start - 1 {

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::totals::{Total, Totals, is_totals};
 use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::edit::history::Task;
+use crate::nested::Nested as _;
 use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that goes up and down. Each replica has two running totals: one of its increments and one of its
@@ -72,7 +73,7 @@ impl Total for UpDown {
     fn read_column(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let up = from.column::<u64>(count)?;
         let down = from.column::<u64>(count)?;
-        Ok(up.into_iter().zip(down).map(|(up, down)| Self { up, down }).collect())
+        Ok(up.into_iter().zip(down).map(|(up, down)| Self { up, down }).into_vec())
     }
 }
 

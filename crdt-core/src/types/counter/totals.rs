@@ -255,7 +255,7 @@ impl<T: Total> Totals<T> {
             }
             to.byte(kind.code());
             let totals: Vec<T> = self.each().map(|(_, total)| total).into_vec();
-            T::write_column(&totals.iter().collect::<Vec<_>>(), to);
+            T::write_column(&totals.iter().into_vec(), to);
         })
     }
 

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
+use crate::nested::Nested as _;
 use crate::types::siblings::{self, Siblings};
 use crate::{Dot, DotRun, DotStore, Edit, Undoing};
 
@@ -128,7 +129,7 @@ impl DotStore for DwFlag {
             });
         }
         let disables = |calls: &Siblings<bool>| calls.iter().filter(|(_, enable)| !enable).count() as u32;
-        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { disables: disables(&calls), calls }).collect())
+        Ok(Siblings::from_rows(calls, dots).map(|calls| Self { disables: disables(&calls), calls }).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::nested::Nested as _;
 use crate::types::siblings::Siblings;
 use crate::{Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
@@ -109,7 +110,7 @@ impl DotStore for EwFlag {
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, 1, 0)?;
-        Ok(Siblings::from_rows(core::iter::repeat(()), dots).map(|enables| Self { enables }).collect())
+        Ok(Siblings::from_rows(core::iter::repeat(()), dots).map(|enables| Self { enables }).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -45,7 +45,7 @@ impl<M: Removable> Items<M> {
 
     pub(super) fn write(lists: &[&Self], to: &mut Encoder<'_>) {
         let orders: Vec<Cow<'_, Sequence>> = lists.iter().map(|list| list.all_places()).into_vec();
-        columns::write(&orders.iter().map(|order| &**order).collect::<Vec<_>>(), to);
+        columns::write(&orders.iter().map(|order| &**order).into_vec(), to);
         let (mut data, mut kept, mut moves) = (Vec::new(), Vec::new(), Vec::new());
         for (list, order) in lists.iter().zip(&orders) {
             for (number, place) in order.points_from(0).enumerate() {

@@ -230,7 +230,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         let writes: Vec<&Write<T>> = writes.into_iter().through(Ordered::iter).into_vec();
         to.stamps(writes.len(), |at| writes[at].stamp);
         writes.iter().for_each(|write| to.byte(u8::from(write.value.is_some())));
-        to.column(&writes.iter().filter_map(|write| write.value.as_ref()).collect::<Vec<_>>());
+        to.column(&writes.iter().filter_map(|write| write.value.as_ref()).into_vec());
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use super::GMap;
 use crate::codec::{DecodeError, Decoder, Kind};
 use crate::edit::dots_of;
+use crate::nested::Nested as _;
 use crate::store::store_around;
 use crate::{DotStore, Edit, Element, Removable};
 
@@ -120,7 +121,7 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
     store_around!(values: GMap<K, V>);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(GMap::decode_many(count, from)?.into_iter().map(|values| Self { values }).collect())
+        Ok(GMap::decode_many(count, from)?.into_iter().map(|values| Self { values }).into_vec())
     }
 }
 

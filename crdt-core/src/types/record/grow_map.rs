@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::document::DocumentMap;
 use crate::codec::{DecodeError, Decoder, Kind};
+use crate::nested::Nested as _;
 use crate::store::store_around;
 use crate::{DotStore, Edit};
 
@@ -44,7 +45,7 @@ impl DotStore for DocumentGrowMap {
     store_around!(nodes: DocumentMap);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(DocumentMap::decode_any(count, from)?.into_iter().map(|nodes| Self { nodes }).collect())
+        Ok(DocumentMap::decode_any(count, from)?.into_iter().map(|nodes| Self { nodes }).into_vec())
     }
 }
 

@@ -234,7 +234,7 @@ macro_rules! nodes {
             ) -> Result<Vec<Self>, DecodeError> {
                 match kind {
                     $(Kind::$kind => {
-                        Ok(<$store>::decode_many(count, from)?.into_iter().map(Node::$kind).collect())
+                        Ok(<$store>::decode_many(count, from)?.into_iter().map(Node::$kind).into_vec())
                     })+
                 }
             }
@@ -356,11 +356,11 @@ impl<S: DotStore> DotStore for Box<S> {
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
-        S::encode_many(&stores.iter().map(|store| &***store).collect::<Vec<_>>(), to);
+        S::encode_many(&stores.iter().map(|store| &***store).into_vec(), to);
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
-        Ok(S::decode_many(count, from)?.into_iter().map(Box::new).collect())
+        Ok(S::decode_many(count, from)?.into_iter().map(Box::new).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -91,7 +91,7 @@ impl<T: Element> LwwRegister<T> {
     pub fn siblings(&self) -> Vec<(Timestamp, &T)> {
         let mut siblings: Vec<_> = self.siblings.iter().into_vec();
         siblings.order_by_key(|(dot, (stamp, value))| (*stamp, *dot, value));
-        siblings.into_iter().map(|(_, (stamp, value))| (*stamp, value)).collect()
+        siblings.into_iter().map(|(_, (stamp, value))| (*stamp, value)).into_vec()
     }
 
     /// Writes a value to a register outside a [`Causal`](crate::Causal). Returns the delta to send: a register with
@@ -200,7 +200,7 @@ impl<T: Element> DotStore for LwwRegister<T> {
         let (entries, dots) = Siblings::rows(stores.iter().map(|store| &store.siblings));
         to.dots(dots.iter().map(|dots| dots.iter().copied()), ENTRIES_PER_BYTE);
         to.stamps(entries.len(), |at| entries[at].0);
-        to.column(&entries.iter().map(|(_, value)| value).collect::<Vec<_>>());
+        to.column(&entries.iter().map(|(_, value)| value).into_vec());
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
@@ -208,7 +208,7 @@ impl<T: Element> DotStore for LwwRegister<T> {
         let total = siblings::total(&dots);
         let stamps = from.stamps(total)?;
         let values = from.column::<T>(total)?;
-        Ok(Siblings::from_rows(stamps.into_iter().zip(values), dots).map(|siblings| Self { siblings }).collect())
+        Ok(Siblings::from_rows(stamps.into_iter().zip(values), dots).map(|siblings| Self { siblings }).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

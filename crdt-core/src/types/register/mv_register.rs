@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
+use crate::nested::Nested as _;
 use crate::types::siblings::{self, Siblings as Entries};
 use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 
@@ -65,7 +66,7 @@ impl<T: Element> MvRegister<T> {
     /// Returns the values, in the order of their dots: none before the first write, several after concurrent writes.
     #[must_use]
     pub fn values(&self) -> Vec<&T> {
-        self.siblings.sorted().into_iter().map(|(_, value)| value).collect()
+        self.siblings.sorted().into_iter().map(|(_, value)| value).into_vec()
     }
 
     /// Returns whether the register has no value.
@@ -85,7 +86,7 @@ impl<T: Element> MvRegister<T> {
     pub fn siblings(&self) -> Siblings<T> {
         let sorted = self.siblings.sorted();
         Siblings {
-            values: sorted.iter().map(|(_, value)| value.clone()).collect(),
+            values: sorted.iter().map(|(_, value)| value.clone()).into_vec(),
             dots: sorted.iter().map(|(dot, _)| *dot).collect(),
         }
     }
@@ -163,7 +164,7 @@ impl<T: Element> DotStore for MvRegister<T> {
         if self.siblings.len() > Observed::WRITES_MAX {
             return Observed::Crowded;
         }
-        Observed::Values(self.values().into_iter().map(Element::to_value).collect())
+        Observed::Values(self.values().into_iter().map(Element::to_value).into_vec())
     }
 
     fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
@@ -179,7 +180,7 @@ impl<T: Element> DotStore for MvRegister<T> {
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
         let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
         let values = from.column::<T>(siblings::total(&dots))?;
-        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings }).collect())
+        Ok(Entries::from_rows(values, dots).map(|siblings| Self { siblings }).into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

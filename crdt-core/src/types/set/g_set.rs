@@ -227,7 +227,7 @@ impl<T: Element> DotStore for GSet<T> {
             }
             store
         });
-        Ok(stores.collect())
+        Ok(stores.into_vec())
     }
 
     fn heap_bytes(&self) -> usize {

@@ -292,7 +292,7 @@ impl<T: Element> DotStore for OrSet<T> {
             }
             store
         });
-        Ok(stores.collect())
+        Ok(stores.into_vec())
     }
 
     fn heap_bytes(&self) -> usize {
