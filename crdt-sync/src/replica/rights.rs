@@ -175,8 +175,24 @@ impl<S: DotStore> Replica<S> {
     /// Lets this replica hand out the rights of all ids of its [lineage](ReplicaId::shares_lineage). It
     /// [inherits](crdt_core::Edit::inherit) those of one counter when another replica asks for them. Only one replica of a lineage may
     /// run at a time.
+    ///
+    /// [`gather_rights`](Self::gather_rights) then counts these rights as being here. Inherit them in the edit that spends them.
     pub fn answer_for_former_ids(&mut self) {
         self.gathering.inherits = true;
+    }
+
+    /// Whether the rights of an id belong to this replica.
+    fn owns_rights_of(&self, id: ReplicaId) -> bool {
+        id == self.id() || self.gathering.inherits && id.shares_lineage(self.id())
+    }
+
+    /// How many rights this replica may use. An heir also counts the rights and debts of its former ids.
+    fn own_rights(&self, counter: &BoundedCounter) -> u64 {
+        if self.gathering.inherits {
+            counter.available_to_all(&|id| self.owns_rights_of(id))
+        } else {
+            counter.available(self.id())
+        }
     }
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
@@ -250,12 +266,11 @@ impl<S: DotStore> Replica<S> {
 
     /// How many rights are here, and how many others have. What retired replicas had is lost.
     fn count_rights(&self, counter: &BoundedCounter) -> (u64, u64) {
-        let (me, retired) = (self.id(), self.roster.retired());
-        let here = counter.available(me);
+        let (here, retired) = (self.own_rights(counter), self.roster.retired());
         let all = u64::try_from(counter.value()).unwrap_or(u64::MAX);
         let mut elsewhere = all.saturating_sub(here);
         if !retired.is_empty() {
-            let lost = counter.holders().filter(|(id, _)| *id != me && retired.contains_key(id));
+            let lost = counter.holders().filter(|(id, _)| !self.owns_rights_of(*id) && retired.contains_key(id));
             elsewhere = lost.fold(elsewhere, |left, (_, amount)| left.saturating_sub(amount));
         }
         (here, elsewhere)
@@ -274,7 +289,8 @@ impl<S: DotStore> Replica<S> {
             let silent = self.gathering.silent.get(id).copied();
             (silent, !linked.contains_key(id), !self.ways.contains_key(id), Reverse(*amount))
         };
-        let holders = counter.holders().filter(|(id, _)| *id != to && !self.roster.retired().contains_key(id));
+        let holders =
+            counter.holders().filter(|(id, _)| !self.owns_rights_of(*id) && !self.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
         let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
@@ -313,13 +329,12 @@ impl<S: DotStore> Replica<S> {
         {
             return Ok(());
         }
-        if self.gathering.inherits && ask.of.shares_lineage(self.id()) {
+        if self.owns_rights_of(ask.of) {
             // The present id grants, so only the move tells a new question to a former id from a repeated one.
-            if self.move_rights(&ask, None, now) || ask.of == self.id() {
+            let has_inherited = self.gathering.inherits && self.move_rights(&ask, None, now);
+            if has_inherited || ask.of == self.id() {
                 self.grant_rights(&ask, now);
             }
-        } else if ask.of == self.id() {
-            self.grant_rights(&ask, now);
         } else if ask.hops < HOPS_MAX
             && let Some(link) = self.way_to(ask.of, Some(from))
             && self.has_room(link)
@@ -333,7 +348,8 @@ impl<S: DotStore> Replica<S> {
         let Some(counter) = self.state.rights_counter(&ask.entry) else { return };
         // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
         let Some(on_the_way) = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted) else { return };
-        let available = counter.available(self.id());
+        // Subtract the debts of former ids, even if inheriting them failed.
+        let available = counter.available(self.id()).min(self.own_rights(counter));
         let spare = self.spare_rights(ask, available, now);
         let amount = ask.amount.saturating_sub(on_the_way).min(spare);
         if amount > 0 {

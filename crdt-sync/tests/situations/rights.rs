@@ -92,6 +92,24 @@ fn a_question_to_a_former_id_finds_its_heir_among_many_links() {
     }
 }
 
+/// The heir waited until its time was over, and asked its own former id.
+#[test]
+fn rights_that_come_late_to_a_former_id_end_the_wait_of_its_heir() {
+    let mut net = Net::new(2);
+    net.link(0, 1);
+    mint(&mut net, 0, 1);
+    net.cut(0, 1);
+    net.edit(0, |shop| shop.seats().at(FRONT).grant(id(1), 1).unwrap());
+    let now = net.now();
+    net.replicas[1].0.adopt_id(ReplicaId::from_u128(1 << 64 | 2), now);
+    net.replicas[1].0.answer_for_former_ids();
+    let call = gather(&mut net, 1, 1, 60_000);
+    assert_eq!(answer(&net, 1, call), None);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(answer(&net, 1, call), Some((1, 0)));
+}
+
 #[test]
 fn rights_take_one_round_trip_from_a_neighbour_and_two_through_one() {
     const TRIP_MS: u64 = 100;

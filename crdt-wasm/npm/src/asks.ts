@@ -266,7 +266,6 @@ export class Asks {
   /** Waits until so many rights are here; false if fewer exist. */
   async rights(counter: BoundedCounter, amount: number, { within }: Within): Promise<boolean> {
     if (counter.core !== this.core || counter.type.kind !== "boundedCounter") throw new CrdtError("SCHEMA", "not a boundedCounter of this document");
-    counter.inherit(0);
     return this.call(
       "fetching rights",
       (now) => counter.ask((doc, handle) => seam.rights(doc, handle, amount, msOf("within", within), ...now)),

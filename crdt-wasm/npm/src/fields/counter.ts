@@ -108,16 +108,13 @@ export class BoundedCounter extends Counting {
     });
   }
 
-  /** @internal Takes over the rights and debts of former ids. It writes nothing if `needed` is too much with them and without. */
-  inherit(needed: number): void {
-    if (!this.core.inherits) return;
-    const [own, all] = this.#rights();
-    if (own !== all && needed <= Math.max(own, all)) this.edit(seam.inherit);
-  }
-
+  /** Inherits the rights and debts of former ids first, unless `amount` would be refused either way. */
   #use(amount: number, edit: () => boolean): boolean {
     return this.core.step(() => {
-      this.inherit(amount);
+      if (this.core.inherits) {
+        const [own, all] = this.#rights();
+        if (own !== all && amount <= Math.max(own, all)) this.edit(seam.inherit);
+      }
       return edit();
     });
   }
