@@ -232,7 +232,7 @@ impl<S: DotStore> Replica<S> {
     /// Flushes if the latest edits take about this many bytes. The size is an estimate, so half as many may be enough.
     ///
     /// Each edit does this with [`flush_bytes`](crate::Limits::flush_bytes). To keep groups of edits in one record, raise that
-    /// limit, and call this with a lower one between the groups.
+    /// limit, and call this with a lower one between the groups. The limit on dots is lowered in the same proportion, down to a sixteenth.
     #[inline]
     pub fn flush_if_full(&mut self, bytes: usize, now: Now) {
         let limits = &self.config.limits;
@@ -243,7 +243,8 @@ impl<S: DotStore> Replica<S> {
                 open.len = open.delta.encode().len();
                 2 * open.len >= bytes
             };
-            heavy || dots >= limits.record_dots_max
+            let share = (limits.flush_bytes / bytes.max(1)).clamp(1, 16) as u64;
+            heavy || dots >= limits.record_dots_max / share
         });
         if full {
             self.commit(now);

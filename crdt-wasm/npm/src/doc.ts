@@ -110,8 +110,9 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * Combines many edits into one: listeners are called once, at the end. Each edit is visible at once, also inside the function.
    * An `edit` inside another `edit` becomes part of it.
    *
-   * It is not a transaction. If it writes more than about 10 kB, other replicas may get its writes in several steps, in order. The
-   * same holds if the function connects, encodes or sets presence. For all or nothing, write one value, or use {@link commit}.
+   * It is not a transaction. If it writes more than about 10 kB, or makes more than 60,000 writes, other replicas may get its writes
+   * in several steps, in order. A write to a `boundedCounter` uses 20 of those bytes for each replica that this one has given rights to.
+   * For all or nothing, write one value, or use {@link commit}.
    *
    * If the function throws, the edits before that stay, listeners are called, and the error is passed on.
    *

@@ -59,6 +59,13 @@ export function weak<T extends object>(value: T): Weak<T> {
   return typeof WeakRef === "undefined" ? { deref: () => value } : new WeakRef(value);
 }
 
+/** Calls code of the host or the application whose failure must not stop the caller, and ignores what it throws. */
+export function attempt(f: () => unknown): void {
+  try {
+    f();
+  } catch {}
+}
+
 /** Calls after what runs now. */
 export function soon(f: () => void): void {
   host.queueMicrotask(f);

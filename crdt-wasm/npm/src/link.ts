@@ -3,7 +3,7 @@ import { type Hub, isHub, type Port } from "./connect/port.js";
 import type { Doc } from "./doc.js";
 import { CrdtError } from "./errors.js";
 import { type Field, START_SNAPSHOT } from "./field.js";
-import { disposable, later, steady } from "./host.js";
+import { attempt, disposable, later, soon, steady } from "./host.js";
 import { Listeners } from "./listeners.js";
 import { Happened, Machine } from "./machine.js";
 import type { Inside } from "./replica.js";
@@ -39,7 +39,7 @@ export interface LinkStatus {
    * * `syncing`: the replicas find out what differs
    * * `synced`: both ends had the same data, and new edits are sent at once
    * * `offline`: the connection broke, and will be tried again
-   * * `refused`: the other end does not accept this document or this client
+   * * `refused`: the other end does not accept this document or this client, or the hub could not start again
    * * `closed`: you closed it
    */
   readonly state: "connecting" | "waiting" | "syncing" | "synced" | "offline" | "refused" | "closed";
@@ -114,7 +114,11 @@ export class Links {
     if (isHub(to)) {
       link.begin = () => {
         link.stop = to.start(this.inside.documentId, {
-          port: (port) => this.#open(port, link),
+          port: (port) => {
+            // A new link would split an edit that is running.
+            if (this.inside.core.isEditing) soon(() => this.#links.has(link) && this.#open(port, link));
+            else this.#open(port, link);
+          },
           status: (status) => {
             const cause = "cause" in status ? status.cause : undefined;
             link.medium(status.state === "open" ? "waiting" : status.state, cause);
@@ -137,13 +141,19 @@ export class Links {
     for (const link of [...this.#links]) {
       if (!link.begin) link.close();
       else {
-        link.stop();
+        attempt(() => link.stop());
         for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
         link.medium("offline", cause);
       }
     }
     return () => {
-      for (const link of [...this.#links]) link.begin?.();
+      for (const link of [...this.#links]) {
+        try {
+          link.begin?.();
+        } catch (cause) {
+          link.medium("refused", cause);
+        }
+      }
     };
   }
 
@@ -163,7 +173,7 @@ export class Links {
         inside.source = before;
       }
     };
-    wire.close = port.open((frame) => {
+    const take = (frame: Uint8Array | null) => {
       if (!this.#wires.has(number)) return;
       if (frame === null) {
         // The last frame often says why the link ends.
@@ -174,6 +184,17 @@ export class Links {
       if (!port.server) largeRoom();
       // Rust checks the frame. One that breaks the rules comes back as an event.
       machine.quietly(() => machine.receive(number, frame.length > FRAME_BYTES_MAX ? BROKEN : frame, tell));
+    };
+    // A port may deliver while an edit runs. Such a frame would split the edit, so it waits, and so do those behind it.
+    let late = 0;
+    wire.close = port.open((frame) => {
+      if (late === 0 && !inside.core.isEditing) return take(frame);
+      const copy = frame && Uint8Array.from(frame);
+      late++;
+      soon(() => {
+        late--;
+        take(copy);
+      });
     });
     link.update();
     machine.poll();
@@ -185,7 +206,7 @@ export class Links {
     this.#wires.delete(number);
     wire.cancel();
     wire.link.wires.delete(wire);
-    wire.close(refused);
+    attempt(() => wire.close(refused));
     const { machine } = this;
     machine.quietly(() => {
       seam.link_close(machine.doc, number, steady(), Date.now());
@@ -334,7 +355,7 @@ export class Links {
   close(link: LinkHandle): void {
     if (!this.#links.delete(link)) return;
     for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
-    link.stop();
+    attempt(() => link.stop());
     this.inside.status.update();
   }
 

@@ -5,7 +5,7 @@ import { type Committed, Core } from "./core.js";
 import { Earlier } from "./earlier.js";
 import { CrdtError } from "./errors.js";
 import type { Base } from "./fields/base.js";
-import { randomBytes, soon, steady } from "./host.js";
+import { attempt, randomBytes, soon, steady } from "./host.js";
 import type { Keeper } from "./keeper.js";
 import { msOf, type VoterOptions } from "./level.js";
 import type { Links } from "./link.js";
@@ -223,7 +223,7 @@ export class Inside implements Outputs {
       if (this.#identity === "stored") {
         const id = this.#isUnused ? earlier.confirmed : undefined;
         if (id) this.#takeId(unhex(id));
-        this.keeper?.kept.confirm?.(this.machine.replica);
+        attempt(() => this.keeper?.kept.confirm?.(this.machine.replica));
         this.machine.wake();
       }
     }
@@ -348,7 +348,9 @@ export class Inside implements Outputs {
   /** Resolves when all edits made or received so far are stored, which begins at once. */
   async stored(): Promise<void> {
     const { keeper } = this;
-    if (!keeper || keeper.failure || this.core.isEditing) return this.reach(this.#pending.at(-1)?.ticket ?? 0);
+    // A running edit has no ticket yet, and a flush would split it. Edits are synchronous, so it has ended after one microtask.
+    if (this.core.isEditing) await undefined;
+    if (!keeper || keeper.failure) return this.reach(0);
     // An edit may have changed nothing because of one that has arrived, and is not stored yet.
     return this.reach(ok(seam.flush(this.machine.doc, steady(), Date.now())));
   }

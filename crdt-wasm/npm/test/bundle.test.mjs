@@ -76,4 +76,4 @@ test("a bundle has links, presence, storing and the channel between tabs only if
 });
 
 /** In brotli: the glue and the TypeScript layer; and with all links and stores. Whoever grows it says so here. */
-const JS_MAX = [24_000, 31_500];
+const JS_MAX = [24_000, 31_600];

@@ -142,8 +142,9 @@ test("links go on: a hub finds its ends again, and both sides then have the same
   const { hub, starts } = hubTo((found) => {
     const [here, there] = portPair();
     found(here);
-    const link = connect(other, there);
-    return () => link.close();
+    // On a busy machine, the other document may be the second to reopen.
+    const link = until(() => other.inside.machine.usable).then(() => connect(other, there));
+    return () => void link.then((link) => link.close());
   });
   const doc = await open(memoryStore(), { links: [hub] });
   await doc.edit(() => doc.root.stock.increment(2)).stored;
@@ -159,6 +160,18 @@ test("links go on: a hub finds its ends again, and both sides then have the same
   await until(() => doc.root.tags.size === 2 && other.root.tags.size === 2);
   await doc.dispose();
   await other.dispose();
+});
+
+test("a hub that cannot start again does not keep a document from reopening", async () => {
+  const { hub, starts } = hubTo(() => (starts.length > 0 ? assert.fail("no such medium") : () => {}));
+  const doc = await open(memoryStore());
+  const [link, notices] = [connect(doc, hub), []];
+  doc.onNotice(({ kind }) => notices.push(kind));
+  trap();
+  await until(() => notices.includes("reopened"), "it reopened", 5_000);
+  const { state, cause } = link.status.snapshot();
+  assert.deepEqual([state, cause.message], ["refused", "no such medium"]);
+  await doc.dispose();
 });
 
 test("timers and frames of a lost document throw nothing that nobody could catch", async () => {

@@ -88,7 +88,8 @@ export function indexedDb(): Store {
       const base = new Base(`crdt:${documentId}`);
       const lease = await lendId(`crdt:${documentId}`, {
         known: () => base.run([IDS], "readonly", (at) => at(IDS).getAllKeys()) as Promise<string[]>,
-        // A tab takes the first free key. New ones sort last, so a tab that is alone always gets the same slot, with its rights.
+        // A tab takes the first free key. New ones sort last, so a tab that is alone gets the same slot, with its rights.
+        // After a reload it can get another one, if the browser has not released the old lock yet.
         fresh: () => `t${Date.now()}${freshId()}`,
       });
       // Tabs without locks share one slot, and take no id from it. It only shows them whether the database is still the same.

@@ -1,6 +1,8 @@
 // A profile is restored while its browser is closed. So a page can trust what was stored during the present run of the browser.
 // Browsers do not name their runs. Pages draw a name, and pass it on only in ways that end when the browser does.
 
+import { attempt } from "../host.js";
+
 declare const sessionStorage: Record<string, string | undefined>;
 declare function addEventListener(type: string, listener: () => void): void;
 
@@ -20,6 +22,7 @@ export function runNames(locks: readonly string[], fresh: string): [string, ...s
   const others = locks.filter((name) => name.startsWith(RUN));
   if (!ours) {
     ours = others[0] ?? RUN + fresh;
+    // Workers have no `sessionStorage`, and a page's can be forbidden or full. That only costs a new id.
     attempt(() => {
       const [name, leftMs] = sessionStorage[RUN]?.split(" ") ?? [];
       if (Math.abs(Date.now() - Number(leftMs)) < RELOAD_MS) ours = name;
@@ -27,11 +30,4 @@ export function runNames(locks: readonly string[], fresh: string): [string, ...s
     });
   }
   return [ours, ...others];
-}
-
-/** Workers have no `sessionStorage`, and a page's can be forbidden or full. That only costs a new id. */
-function attempt(use: () => unknown): void {
-  try {
-    use();
-  } catch {}
 }
