@@ -50,7 +50,7 @@ pub(crate) struct Doc {
     pub(crate) handles: Handles,
     pub(crate) now: Now,
     /// Tells this run of the document from all others in the names of rows.
-    run: u64,
+    pub(crate) run: u64,
     links: u32,
     /// The link that stands for the application's own transports.
     pub(crate) deltas: Option<PeerId>,

@@ -15,7 +15,7 @@
 //! belongs to one writer and is joined by the highest.
 
 use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
-use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, ScopeId, with_check};
+use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, with_check};
 
 use crate::code::Code;
 use crate::convert::{In, Out};
@@ -44,20 +44,35 @@ const PIECE_ENTRIES: usize = 512;
 /// A batch with more records is stored as one delta. Each row costs a store a write, and each record repeats its causes.
 const RECORDS_MAX: usize = 4;
 
+/// A document with more entries is not copied for a fold: that would keep a page waiting.
+const COPIED_ENTRIES_MAX: usize = 4_096;
+
 /// What the rows of a store say together.
 pub(crate) struct Stored {
     pub(crate) state: Causal<Document>,
     pub(crate) received: DotSet,
     pub(crate) time_hi: u64,
     retired: Vec<(ReplicaId, u64)>,
-    /// What is still to be folded.
-    left: Option<Vec<Dot>>,
+    /// What is still to be folded, and how many of these dots to try in the next row.
+    left: Option<(Vec<Dot>, usize)>,
+    /// The run of a document whose deltas are in the state already.
+    copied_run: Option<u64>,
 }
 
 impl Stored {
     pub(crate) fn new(seed: u64) -> Self {
-        let state = Causal::with_seed(seed);
-        Self { state, received: DotSet::with_seed(seed), time_hi: 0, retired: Vec::new(), left: None }
+        let (state, received) = (Causal::with_seed(seed), DotSet::with_seed(seed));
+        Self { state, received, time_hi: 0, retired: Vec::new(), left: None, copied_run: None }
+    }
+
+    /// Takes in the state of a small document, so that the deltas which it has stored in this run need not be decoded. A busy
+    /// document has stored far more than it holds.
+    pub(crate) fn copy(&mut self, replica: &Replica<Document>, run: u64) {
+        if replica.state().live_len() <= COPIED_ENTRIES_MAX {
+            self.state.merge(replica.state().delta_since(&DotSet::new()));
+            self.received.union_with(replica.received());
+            (self.left, self.copied_run) = (None, Some(run));
+        }
     }
 
     /// Takes in some of the rows. After a refusal it is of no use any more.
@@ -67,10 +82,11 @@ impl Stored {
         let mut from = In::new(rows);
         for _ in 0..from.u32()? {
             let (key, row) = (from.bytes()?, verified(from.bytes()?)?);
-            match key.first() {
-                Some(&RECORD) => self.take_record(row)?,
-                Some(&(DELTA | SNAPSHOT)) => self.take_delta(row)?,
-                Some(&META) => self.take_meta(row)?,
+            match key {
+                [DELTA, name @ ..] if self.copied_run.is_some_and(|run| name.starts_with(&run.to_be_bytes())) => {}
+                [RECORD, ..] => self.take_record(row)?,
+                [DELTA | SNAPSHOT, ..] => self.take_delta(row)?,
+                [META, ..] => self.take_meta(row)?,
                 _ => return Err(Code::UnsupportedFormat),
             }
         }
@@ -164,7 +180,7 @@ impl Stored {
         }
         let mut rows = Rows::new(out);
         let state = &self.state;
-        let left = self.left.get_or_insert_with(|| state.live().iter().collect());
+        let (left, tried) = self.left.get_or_insert_with(|| (state.live().iter().collect(), PIECE_ENTRIES));
         // The first says as well what was received, and what is gone.
         let (mut received, mut delta) = (DotSet::new(), Delta::new());
         if is_first {
@@ -172,7 +188,10 @@ impl Stored {
             delta = Delta::retiring(state.seen().difference(&state.live()), DotSet::new());
         }
         if !left.is_empty() || !delta.is_empty() {
-            delta.merge(last_piece(state, left));
+            let piece = last_piece(state, left, *tried);
+            // To start from the full count for each row would encode large values hundreds of times.
+            *tried = (2 * piece.entry_count()).clamp(2, PIECE_ENTRIES);
+            delta.merge(piece);
             rows.put_snapshot(&received, &delta);
         }
         if is_first && (self.time_hi > 0 || !self.retired.is_empty()) {
@@ -184,18 +203,18 @@ impl Stored {
     }
 }
 
-/// Takes off the last of these dots, as many as make a row.
+/// Takes off the last of these dots, as many as make a row. It tries so many first, and halves them while they are too long.
 ///
 /// What entries share, such as a long key, is there again in each row. So a piece is not cut where its parts would repeat
 /// most of it, and grows as long as it does not: 65 536 increments under a key of 250 kB are one row.
-fn last_piece(state: &Causal<Document>, left: &mut Vec<Dot>) -> Delta<Document> {
+fn last_piece(state: &Causal<Document>, left: &mut Vec<Dot>, tried: usize) -> Delta<Document> {
     // Counted from the end.
     let piece =
         |from: usize, to: usize| state.restrict(&left[left.len() - to..left.len() - from].iter().copied().collect());
     let len_of = |from, to| piece(from, to).encode().len();
     let repeat = |parts: usize, whole: usize| 3 * parts > 4 * whole;
 
-    let mut count = left.len().min(PIECE_ENTRIES);
+    let mut count = left.len().min(tried);
     let (mut len, mut shared) = (len_of(0, count), false);
     while count > 1 {
         let half = len_of(0, count / 2);

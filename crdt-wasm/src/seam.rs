@@ -76,6 +76,17 @@ pub fn load(load: u32, rows: &[u8]) -> f64 {
     done(LOADS.with_borrow_mut(|loads| loads.get_mut(load).ok_or(Code::Disposed)?.take(rows)))
 }
 
+/// Flushes a document, and takes in its state if that has at most 4,096 entries.
+#[wasm_bindgen]
+pub fn load_copy(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        doc.flush();
+        LOADS.with_borrow_mut(|loads| {
+            loads.get_mut(load).map(|stored| stored.copy(&doc.replica, doc.run)).ok_or(Code::Disposed)
+        })
+    }))
+}
+
 /// Some of the same in fewer rows.
 #[wasm_bindgen]
 pub fn fold(load: u32) -> Vec<u8> {

@@ -1,6 +1,6 @@
 import { type Bytes, hex, Reader } from "./bytes.js";
 import { CrdtError } from "./errors.js";
-import { later, steady } from "./host.js";
+import { attempt, later, steady } from "./host.js";
 import { type Amount, fold, load, type Loaded } from "./load.js";
 import type { Machine } from "./machine.js";
 import { Stall } from "./stall.js";
@@ -12,6 +12,9 @@ import { ok, seam } from "./wasm.js";
  * the larger a document is, the longer that takes, and the more seldom it is done. A row counts as much as these bytes, too.
  */
 const [FOLD_BYTES, FOLD_PART, ROW_BYTES, FOLD_AFTER_MS] = [256 * 1024, 4, 1024, 500];
+
+/** The state of a larger store is not copied for a fold: that would keep a page waiting. */
+const COPIED_BYTES_MAX = 2 << 20;
 
 /** It is of no use any more to fold. */
 const GIVEN_UP = Symbol("given up");
@@ -110,10 +113,11 @@ export class Keeper {
    */
   leave(): void {
     const rows = [this.#current, ...this.#waiting.map((item) => item.rows)].filter((rows) => rows !== undefined);
-    if (rows.length > 0 && !this.#failure) this.kept.append(joinRows(rows), true).catch(() => {});
+    if (rows.length > 0 && !this.#failure) attempt(() => this.kept.append(joinRows(rows), true).catch(() => {}));
   }
 
   async #write(): Promise<void> {
+    const { machine } = this;
     while (this.#waiting.length > 0 && !this.#failure) {
       const batch = this.#waiting;
       this.#waiting = [];
@@ -122,20 +126,20 @@ export class Keeper {
       const count = countRows(rows);
       try {
         this.#current = rows;
-        if (count > 0) await this.stall.during(this.kept.append(rows));
+        if (count > 0) await this.stall.during(() => this.kept.append(rows));
+        this.#fresh.rows += count;
+        this.#fresh.bytes += rows.length;
+        this.#written = ticket;
+        // A poll that throws may have dropped rows, so that is a failure, too.
+        machine.quietly(() => {
+          ok(seam.durable(machine.doc, ticket, steady(), Date.now()));
+          machine.poll();
+        });
       } catch (cause) {
         return this.#fail(cause);
       } finally {
         this.#current = undefined;
       }
-      this.#fresh.rows += count;
-      this.#fresh.bytes += rows.length;
-      this.#written = ticket;
-      const { machine } = this;
-      machine.quietly(() => {
-        ok(seam.durable(machine.doc, ticket, steady(), Date.now()));
-        machine.poll();
-      });
     }
     this.#busy = false;
     this.changed();
@@ -194,7 +198,7 @@ export class Keeper {
         taken = { ...this.#fresh };
         return this.kept.load();
       });
-      const folded = await fold(pieces, () => this.#goOn());
+      const folded = await fold(pieces, () => this.#goOn(), (number) => this.#copyInto(number));
       let done = false;
       await this.#alone(() =>
         this.kept.compact((rows) => {
@@ -218,6 +222,14 @@ export class Keeper {
     }
   }
 
+  /** Lets the fold of a small store start from the document's state. The poll queues unsaved edits, so they are stored before the fold's result. */
+  #copyInto(load: number): void {
+    if (this.#folded + this.#fresh.bytes > COPIED_BYTES_MAX) return;
+    this.#goOn();
+    ok(seam.load_copy(load, this.machine.doc, steady(), Date.now()));
+    this.machine.poll();
+  }
+
   #goOn(): void {
     if (this.#closed || this.#failure || !this.machine.usable) throw GIVEN_UP;
   }
@@ -228,7 +240,7 @@ export class Keeper {
     while (this.#busy) await this.#writing;
     this.#goOn();
     this.#busy = true;
-    const work = this.stall.during(use());
+    const work = this.stall.during(use);
     // Where it fails, all that waits to be written waits for no more.
     this.#writing = work.then(
       () => this.#write(),

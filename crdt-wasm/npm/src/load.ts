@@ -67,6 +67,7 @@ export async function load(
   pieces: readonly Uint8Array[],
   onProgress: (progress: Progress) => void = () => {},
   goOn: () => void = () => {},
+  begun?: (number: number) => void,
 ): Promise<Loaded> {
   const total = pieces.reduce((sum, piece) => sum + piece.length, 0);
   checkTotal(total);
@@ -76,6 +77,7 @@ export async function load(
   const turns = new Turns();
   const tell = () => onProgress({ phase: "merge", done, total });
   try {
+    begun?.(number);
     for (const piece of pieces) {
       for (const slice of slices(piece, fresh, (bytes) => (folded += bytes))) {
         inInstance(instance);
@@ -96,9 +98,9 @@ export async function load(
   return { number, instance, folded, fresh };
 }
 
-/** Fewer rows that say the same as these, made in slices, too. */
-export async function fold(pieces: readonly Uint8Array[], goOn: () => void): Promise<Bytes> {
-  const loaded = await load(pieces, undefined, goOn);
+/** Makes fewer rows that say the same as these, in slices. `begun` gets the number of the load before any row is read. */
+export async function fold(pieces: readonly Uint8Array[], goOn: () => void, begun: (number: number) => void): Promise<Bytes> {
+  const loaded = await load(pieces, undefined, goOn, begun);
   const { number, instance } = loaded;
   const turns = new Turns();
   const folded: Bytes[] = [];

@@ -13,6 +13,7 @@ export function open(
 ): number;
 export function load_begin(seed: number): number;
 export function load(load: number, rows: Uint8Array): number;
+export function load_copy(load: number, doc: number, steady: number, wall: number): number;
 export function fold(load: number): Bytes;
 export function load_drop(load: number): number;
 export function dispose(doc: number): number;

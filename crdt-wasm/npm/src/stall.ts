@@ -8,11 +8,11 @@ export class Stall {
   /** When the store got the call that it has not answered yet. */
   #since: number | undefined;
 
-  /** Waits for a call of the store. There is one at a time. */
-  async during<T>(call: Promise<T>): Promise<T> {
+  /** Makes a call of the store, one at a time. If the call throws, the promise is rejected. */
+  async during<T>(call: () => Promise<T>): Promise<T> {
     this.#since = steady();
     try {
-      return await call;
+      return await call();
     } finally {
       this.#since = undefined;
     }

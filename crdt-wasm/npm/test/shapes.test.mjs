@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createDoc, t } from "crdt-wasm";
+import { createDoc, openDoc, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { fold, load } from "../dist/load.js";
 
 const options = { schema: { cells: t.map(t.mvRegister()), votes: t.map(t.counter()) }, documentId: "d" };
 const PARTS = 16;
@@ -54,3 +56,22 @@ linear("votes up and down, and the removal of their key", 200_000, (doc, n) => {
   doc.root.votes.delete("post");
   return [state, doc.deltaSince(version)];
 }, (changes) => assert.deepEqual(changes.flatMap(({ by }) => by ?? []), [1, -1]));
+
+// For each row it made, a fold encoded 512 values and halved them down to one.
+test("folding large values costs a few times as much as reading them", async (context) => {
+  const kept = { ...(await memoryStore().open("d")), compact: async () => {} };
+  const doc = await openDoc({ ...options, store: { open: async () => kept } });
+  for (let key = 0; key < 400; key++) doc.root.cells.get(`${key}`).set(`${key}`.padEnd(10_000, "x"));
+  await doc.dispose();
+  const [rows, costs, nothing] = [await kept.load(), [], () => {}];
+  for (const work of [() => fold(rows, nothing, nothing), () => load(rows), () => fold(rows, nothing, nothing)]) {
+    const before = process.cpuUsage();
+    await work();
+    const { user, system } = process.cpuUsage(before);
+    costs.push(user + system);
+  }
+  // The first fold has warmed up the code.
+  const ratio = costs[2] / costs[1];
+  context.diagnostic(`a fold costs ${ratio.toFixed(1)} times a load`);
+  assert.ok(ratio < 6);
+});

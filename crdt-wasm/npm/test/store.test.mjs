@@ -487,6 +487,86 @@ test("folding lets others have their turn, keeps what is written meanwhile, and 
   }
 });
 
+test("a small document folds from its state: the store says the same before and after, also for rows of another tab", async () => {
+  const [inner, server, [left, right]] = [memoryStore(), make(), portPair()];
+  const stateOf = async (rows) => {
+    const copy = await open({ open: async () => ({ sole: false, load: async () => [rows], append: async () => {}, compact: async () => {}, close: async () => {} }) });
+    const bytes = hex(await copy.encode());
+    await copy.dispose();
+    return bytes;
+  };
+  const tab = await open(inner);
+  let [doc, folded] = [];
+  const kept = await inner.open("a document");
+  // This edit is not stored yet when the fold begins.
+  const load = () => (doc?.root.stock.increment(), kept.load());
+  const compact = (fold) => kept.compact((before) => (folded = [before, fold(before)])[1]);
+  doc = await open({ open: async () => ({ ...kept, load, compact }) });
+  // What the tab merges is stored as a delta, like the arrivals below. The document never hears of it.
+  const other = make();
+  other.root.tags.add("of another tab");
+  tab.merge(other.encode());
+  await tab.dispose();
+  connect(doc, Object.assign(left, { server: true }));
+  connect(server, right);
+  for (let round = 0; !folded; round++) {
+    server.root.title.set(`${round} ${"y".repeat(20_000)}`);
+    await until(() => doc.root.title.value === server.root.title.value);
+    await doc.edit(() => doc.root.visits.increment()).stored;
+  }
+  const kinds = folded.map((rows) => Array.from(splitRows(rows), ([key]) => String.fromCharCode(key[0])).filter((kind) => kind === "d").length);
+  assert(kinds[0] > 10 && kinds[1] < kinds[0] / 2, `deltas before and after: ${kinds}`);
+  assert.equal(await stateOf(folded[1]), await stateOf(folded[0]));
+  assert.deepEqual([doc.root.stock.value > 0, doc.root.tags.size], [true, 0]);
+  await Promise.all([doc, server, other].map((one) => one.dispose()));
+});
+
+// The page froze: it waited for the end of a write that had never begun.
+for (const method of ["append", "load", "compact"]) {
+  test(`a store whose ${method} throws instead of rejecting has failed`, async () => {
+    const kept = await memoryStore().open("a document");
+    const doc = await open({ open: async () => kept });
+    kept[method] = () => {
+      throw new Error("at once");
+    };
+    doc.root.title.set("x".repeat(100_000));
+    for (const tag of "abc") doc.root.tags.add(tag.repeat(100_000));
+    await until(() => doc.status.snapshot().storage === "failed");
+    await doc.dispose();
+  });
+}
+
+const fail = () => assert.fail("broken");
+const BROKEN_LINKS = {
+  "a port that cannot send or close": { ordered: true, send: fail, open: () => fail },
+  "a port that cannot close": { ordered: true, send() {}, open() {} },
+  "a hub that cannot stop": { start: () => fail },
+};
+for (const [name, broken] of Object.entries(BROKEN_LINKS)) {
+  test(`${name} keeps no edit from the store`, async () => {
+    const store = memoryStore();
+    const doc = await open(store, { links: [broken] });
+    const id = doc.replicaId;
+    await doc.edit(() => doc.root.stock.increment()).stored;
+    doc.root.stock.increment();
+    await doc.dispose();
+    const again = await open(store);
+    assert.deepEqual([again.root.stock.value, again.replicaId], [2, id]);
+    await again.dispose();
+  });
+}
+
+test("a store that cannot confirm an id does not keep a link from syncing", async () => {
+  const [kept, server, [left, right]] = [await memoryStore().open("a document"), make(), portPair()];
+  let calls = 0;
+  const doc = await open({ open: async () => ({ ...kept, earlier: ["1".repeat(32)], confirm: () => (calls++, fail()) }) });
+  connect(doc, Object.assign(left, { server: true }));
+  connect(server, right);
+  await until(() => calls > 0);
+  assert.equal(doc.status.snapshot().link, "synced");
+  await Promise.all([doc.dispose(), server.dispose()]);
+});
+
 test("damage in the middle of a store is told, and what was read before it is let go", async () => {
   const { store } = await large(10_000);
   const calls = [];

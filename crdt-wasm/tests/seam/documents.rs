@@ -6,7 +6,7 @@ use crdt_core::{
 };
 use crdt_sync::{Config, Durability, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Wall};
 
-use crate::page::{DELTAS, MEMORY, Page, Pair, answer, fold, ok, pack, value};
+use crate::page::{DELTAS, MEMORY, Page, Pair, answer, fold, fold_onto, ok, pack, value};
 
 const PN_COUNTER: u32 = 2;
 const BOUNDED: u32 = 3;
@@ -194,6 +194,31 @@ fn a_document_comes_back_from_its_rows_and_folding_them_changes_nothing() {
     let [a, b] = &pair.pages;
     let both = a.rows.clone().into_iter().chain(b.rows.clone()).collect();
     assert_eq!(Page::reopen(5, 0, both, 0.0).state(), states[0]);
+}
+
+/// The copy stands in for the deltas of its own document, and for no others.
+#[test]
+fn a_fold_that_begins_with_a_copy_says_what_the_rows_say() {
+    let [mut mine, mut theirs] = [(1, "mine"), (2, "theirs")].map(|(id, tag)| {
+        let (page, source) = (Page::open(id, 0), Page::open(id + 10, MEMORY));
+        ok(crdt_wasm::insert(source.doc, source.field(0, "tags", OR_SET), &value(tag)));
+        source.commit();
+        page.merge(&answer(crdt_wasm::encode(source.doc))).unwrap();
+        page
+    });
+    _ = (mine.poll(), theirs.poll());
+    let mut rows = mine.rows.clone();
+    rows.extend(theirs.rows.clone());
+    assert_eq!(rows.keys().filter(|key| key[0] == b'd').count(), 2);
+    ok(crdt_wasm::insert(mine.doc, mine.field(0, "tags", OR_SET), &value("not stored yet")));
+    mine.commit();
+
+    let load = ok(crdt_wasm::load_begin(0.5));
+    ok(crdt_wasm::load_copy(load, mine.doc, mine.now, 1.79e12 + mine.now));
+    let folded = fold_onto(load, &rows);
+    mine.poll();
+    rows.extend(mine.rows.clone());
+    assert_eq!(Page::reopen(3, 0, folded, 0.0).state(), Page::reopen(4, 0, rows, 0.0).state());
 }
 
 #[test]

@@ -74,7 +74,11 @@ pub(crate) fn pack(rows: &BTreeMap<Vec<u8>, Vec<u8>>) -> Vec<u8> {
 
 /// The same rows in fewer.
 pub(crate) fn fold(rows: &BTreeMap<Vec<u8>, Vec<u8>>) -> BTreeMap<Vec<u8>, Vec<u8>> {
-    let load = ok(crdt_wasm::load_begin(0.5));
+    fold_onto(ok(crdt_wasm::load_begin(0.5)), rows)
+}
+
+/// The same, with all that a load holds already.
+pub(crate) fn fold_onto(load: u32, rows: &BTreeMap<Vec<u8>, Vec<u8>>) -> BTreeMap<Vec<u8>, Vec<u8>> {
     ok(crdt_wasm::load(load, &pack(rows)));
     let mut folded = BTreeMap::new();
     loop {
