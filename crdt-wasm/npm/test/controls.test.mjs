@@ -15,7 +15,7 @@ link("node_modules");
 
 const FAULTS = [
   ["a frame leaves before it is stored", "keeper.js", "await this.stall.during(() => this.kept.append(rows))", "void this.kept.append(rows)", "store", "nothing is shown"],
-  ["a failed store is taken for a good one", "keeper.js", "return this.#fail(cause);", "void 0;", "store", "a store that fails"],
+  ["a failed store is taken for a good one", "keeper.js", "() => this.kept.append(rows)", "() => this.kept.append(rows).catch(() => {})", "store", "a store that fails"],
   ["a cut write is kept", "store/file.js", "held.takenOver || isCut", "held.takenOver", "store", "a write that was cut"],
   ["a snapshot is not made anew", "fields/base.js", "at.known()?.stale();", "void 0;", "doc", "snapshots are frozen"],
   ["a snapshot is always made anew", "fields/base.js", "read.fresh = true;", "", "doc", "snapshots are frozen"],
