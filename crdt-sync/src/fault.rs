@@ -1,7 +1,7 @@
 //! Faults that tests switch on: a check which no fault can turn red checks nothing.
 
 /// One thing that a replica does wrong. Each names what must notice it, as a check of the simulator is called; the table
-/// in `tests/faults.rs` holds each to that, with what sees it before, and the repair's own model has its own.
+/// in `tests/simulated/faults.rs` holds each to that, with what sees it before, and the repair's own model has its own.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Fault {

@@ -63,7 +63,7 @@ fn native(program: &str, arguments: &[String]) -> Outcome {
 /// Trips, bytes and times of reads, acknowledgements and commits.
 fn levels() -> Outcome {
     let mut command = sync_tests();
-    command.args(["--test", "bars", "--test", "storm", "--no-fail-fast", "--"]);
+    command.args(["--test", "situations", "--test", "storm", "--no-fail-fast", "--"]);
     command.args(["--include-ignored", "--nocapture", "--test-threads", "1", "levels::", "slots::", "pace::commits_"]);
     run::run(&mut command)
 }

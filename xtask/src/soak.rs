@@ -128,7 +128,7 @@ fn core_tests(filter: &str) -> Command {
 fn schedules(test: &str, seconds_max: u64) -> Result<Verdict, Failure> {
     let suite = |runs: u64| {
         let mut command = sync_tests();
-        command.args(["--test", "schedules", "--", test]).env("SIM_RUNS", runs.to_string());
+        command.args(["--test", "simulated", "--", test]).env("SIM_RUNS", runs.to_string());
         command
     };
     as_many_as_fit(suite, seconds_max, "schedules")
@@ -159,7 +159,7 @@ fn put_back() -> Result<Verdict, Failure> {
 /// The faults of the simulator that few schedules bring to light.
 fn rare_faults() -> Result<Verdict, Failure> {
     let mut command = sync_tests();
-    command.args(["--test", "faults", "--", "--ignored", "--nocapture"]);
+    command.args(["--test", "simulated", "--", "faults::", "--ignored", "--nocapture"]);
     run::run(&mut command)?;
     Ok(Verdict::Passed)
 }

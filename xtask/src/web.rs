@@ -116,7 +116,7 @@ pub(crate) fn golden() -> Result<Verdict, Failure> {
     // The drivers of crdt-sync are not for the web, and none of its features changes a byte.
     for (package, features, tests) in [
         ("crdt-core", "--all-features", ["--test", "behaviour", "golden::"].as_slice()),
-        ("crdt-sync", "--no-default-features", &["--test", "golden"]),
+        ("crdt-sync", "--no-default-features", &["--test", "wire", "golden::"]),
     ] {
         let mut command = run::cargo(["test", "--locked", "--package", package, features, "--target", TARGET]);
         command.args(tests);

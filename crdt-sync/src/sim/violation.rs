@@ -16,7 +16,7 @@ use std::fmt;
 /// | I6 | a repair brings the full merge, the next one answers Same | [`Converges`](Self::Converges), [`Same`](Self::Same) |
 /// | I7 | causes come first | [`Causes`](Self::Causes) |
 /// | I8 | what is held for one peer is bounded, and a silent one pins nothing | [`Limits`](Self::Limits), and the tests named for `silent_peer` |
-/// | I9 | every decode ends, in linear memory | [`Panics`](Self::Panics); sizes in `tests/hostile.rs` and the fuzz targets |
+/// | I9 | every decode ends, in linear memory | [`Panics`](Self::Panics); sizes in `tests/wire/hostile.rs` and the fuzz targets |
 /// | I10 | a seed is a run | `the_same_schedule_puts_out_the_same_bytes` |
 /// | I11 | all become equal once faults stop | `Converges`, [`Ledger`](Self::Ledger) |
 /// | I12 | a tab's ticket edits once | tabs edit by themselves in this version: there are no tickets |

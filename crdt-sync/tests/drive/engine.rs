@@ -1,6 +1,5 @@
 //! Nodes and relays that ride on a real `nats-server`. `cargo xtask engine nats` runs these tests.
 
-#[path = "engine/server.rs"]
 mod server;
 
 use std::sync::Arc;

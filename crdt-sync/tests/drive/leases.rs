@@ -4,13 +4,13 @@ use std::pin::pin;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
-use crdt_core::{Counter, Red};
+use crdt_core::{BoundedCounter, Counter, GMap, Red};
 use crdt_sync::drive::{Lease, LeaseError, Leases, Node};
 
 use super::commits::voters_of;
 use super::soon;
 
-crdt_core::fields! { pub struct Office { letters: Counter, jobs: Red<Leases> } }
+crdt_core::fields! { pub struct Office { letters: Counter, jobs: Red<Leases>, seats: GMap<String, BoundedCounter> } }
 
 const LASTS: Duration = Duration::from_millis(600);
 const LONG: Duration = Duration::from_secs(20);

@@ -1,6 +1,5 @@
 //! Nodes that ride on an engine in memory, which fails in every way that a real one has.
 
-#[path = "rides/model.rs"]
 pub(super) mod model;
 
 use std::collections::BTreeSet;

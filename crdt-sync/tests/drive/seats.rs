@@ -2,26 +2,25 @@
 
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, GMap};
+use crdt_core::BoundedCounter;
 use crdt_sync::drive::{Node, RightsError, blocking, websocket};
 use crdt_sync::{Ack, Config, Level, MemoryStorage, ScopeId};
 
+use super::leases::Office;
 use super::levels::{listen, voter_of};
 use super::relay::{relay, until};
 
-crdt_core::fields! { struct Hall { seats: GMap<String, BoundedCounter> } }
-
 const LONG: Duration = Duration::from_secs(20);
 
-fn office() -> Node<Hall> {
+fn office() -> Node<Office> {
     Node::open(MemoryStorage::new(), Config::new(ScopeId::named("hall"))).unwrap()
 }
 
-fn left(node: &Node<Hall>) -> i128 {
+fn left(node: &Node<Office>) -> i128 {
     node.read(|hall| hall.seats().get("front").map_or(0, BoundedCounter::value))
 }
 
-async fn sell(node: &Node<Hall>, amount: u64) {
+async fn sell(node: &Node<Office>, amount: u64) {
     node.rights(|hall| hall.seats().get("front"), amount, LONG).await.unwrap();
     node.try_edit(|hall| hall.seats().at("front").spend(amount)).unwrap().await.unwrap();
 }
@@ -52,7 +51,7 @@ async fn the_last_seat_is_sold_at_the_other_side_of_a_relay() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_seats_of_a_lost_office_are_reclaimed_and_sold() {
-    let [node, other, gone] = [1, 2, 3].map(voter_of::<Hall>);
+    let [node, other, gone] = [1, 2, 3].map(voter_of::<Office>);
     let ((_door, address), lost, heir) = (listen(&other), gone.id(), node.id());
     let _links = [&node, &gone].map(|office| blocking::connect(office, address).unwrap());
     gone.try_edit(|hall| hall.seats().at("front").mint(5)).unwrap().await.unwrap();

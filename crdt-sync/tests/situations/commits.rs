@@ -420,15 +420,15 @@ fn without_voters_nothing_is_committed() {
 
 #[test]
 fn a_commit_that_the_data_refuses_says_why_as_an_edit_does() {
-    use crdt_sync::crdt_core::Text;
+    use crdt_sync::crdt_core::{OrMap, Text};
     use crdt_sync::{Loaded, Now, Replica, ScopeId};
     let config = Config { voters: Some(Voters::new([id(0)]).unwrap()), ..Config::new(ScopeId::named("notes")) };
     let now = Now::default();
-    let mut notes = Replica::<Text>::open(Loaded::default(), config, id(0), [1; 32], now).unwrap();
+    let mut notes = Replica::<OrMap<String, Text>>::open(Loaded::default(), config, id(0), [1; 32], now).unwrap();
     let beyond = EditError::OutOfBounds { at: 9, len: 0 };
-    assert_eq!(notes.edit(now, |text| text.insert(9, "x")).unwrap_err(), beyond);
-    let committed = notes.propose(now, now.steady, |text| {
-        text.insert(9, "x");
+    assert_eq!(notes.edit(now, |texts| texts.entry("a").insert(9, "x")).unwrap_err(), beyond);
+    let committed = notes.propose(now, now.steady, |texts| {
+        texts.entry("a").insert(9, "x");
         Ok::<_, ()>(())
     });
     assert_eq!(committed.unwrap_err(), beyond);

@@ -1,5 +1,5 @@
 //! Limits that a replica keeps whatever a peer says, each at its edge. Those of the bytes of a frame are in
-//! `tests/hostile.rs`.
+//! `tests/wire/hostile.rs`.
 
 use std::sync::Arc;
 

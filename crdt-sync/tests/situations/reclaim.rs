@@ -1,6 +1,5 @@
 //! Rights are reclaimed from replicas that only seem to be lost, and go on to sell and to grant.
 
-#[path = "reclaim/model.rs"]
 mod model;
 
 use std::collections::BTreeMap;

@@ -108,12 +108,12 @@ fn a_peer_that_keeps_its_datagram_link_greets_the_next_run() {
     let at = |ms| Now { steady: Steady(ms), wall: Wall(1_700_000_000_000 + ms) };
     let open = |id: u8, ms| {
         let (config, fresh) = (Config::new(ScopeId::named("udp")), ReplicaId::from_u128(id.into()));
-        let mut replica = Replica::<OrSet<u8>>::open(Loaded::default(), config, fresh, [id; 32], at(ms)).unwrap();
+        let mut replica = Replica::<OrSet<u64>>::open(Loaded::default(), config, fresh, [id; 32], at(ms)).unwrap();
         replica.peer_up(LINK, LinkKind::Datagram, at(ms));
-        replica.edit(at(ms), |set| set.insert(id)).unwrap();
+        replica.edit(at(ms), |set| set.insert(u64::from(id))).unwrap();
         replica
     };
-    let talk = |pair: &mut [Replica<OrSet<u8>>; 2], ms: Range<u64>| {
+    let talk = |pair: &mut [Replica<OrSet<u64>>; 2], ms: Range<u64>| {
         for (now, from) in ms.step_by(10).map(at).zip([0, 1].into_iter().cycle()) {
             pair[from].handle_timeout(now);
             while let Some(persist) = pair[from].poll_persist() {

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crdt_core::{BoundedCounter, GMap, ReplicaId};
+use crdt_core::ReplicaId;
 use crdt_sync::{
     AskRights, Call, Config, Event, LinkKind, Loaded, MemoryStorage, Message, Now, Outcome, PeerId, Replica, ScopeId,
     Steady, Storage as _, Wall,
@@ -331,11 +331,9 @@ fn what_a_retired_replica_had_is_not_waited_for() {
     assert_eq!(answer(&net, 1, call), Some((0, 0)));
 }
 
-type Hall = GMap<String, BoundedCounter>;
-
 /// Offices that sell seats, on a network that loses, repeats and reorders, and with processes that die.
 struct Offices {
-    offices: Vec<(Replica<Hall>, MemoryStorage)>,
+    offices: Vec<(Replica<Shop>, MemoryStorage)>,
     /// To whom, from whom, when at the earliest.
     wires: VecDeque<(usize, usize, u64, Vec<u8>)>,
     time: u64,
@@ -356,7 +354,7 @@ impl Offices {
         Now { steady: Steady(self.time), wall: Wall(1_700_000_000_000 + self.time) }
     }
 
-    fn open(&mut self, at: usize, loaded: Loaded) -> Replica<Hall> {
+    fn open(&mut self, at: usize, loaded: Loaded) -> Replica<Shop> {
         let (config, now) = (Config::new(ScopeId::named("hall")), self.now());
         let mut replica = Replica::open(loaded, config, id(at), [self.below(256) as u8; 32], now).unwrap();
         (0..5)
@@ -413,8 +411,8 @@ impl Offices {
     fn sell(&mut self, at: usize, amount: u64) {
         let now = self.now();
         let by = now.steady + Duration::from_millis(300);
-        self.offices[at].0.gather_rights(amount, by, now, |hall| hall.get(FRONT));
-        let sold = self.offices[at].0.try_edit(now, |hall| hall.at(FRONT).spend(amount));
+        self.offices[at].0.gather_rights(amount, by, now, |shop| shop.seats().get(FRONT));
+        let sold = self.offices[at].0.try_edit(now, |shop| shop.seats().at(FRONT).spend(amount));
         if sold.unwrap().is_ok() {
             if !self.is_calm && self.below(10) == 0 {
                 // The process dies before that is on disk, and the buyer hears nothing.
@@ -454,7 +452,7 @@ fn each_seat_is_sold_once_though_messages_are_lost_and_offices_die() {
         offices.offices.push((replica, store));
     }
     let now = offices.now();
-    offices.offices[0].0.edit(now, |hall| hall.at(FRONT).mint(SEATS).unwrap()).unwrap();
+    offices.offices[0].0.edit(now, |shop| shop.seats().at(FRONT).mint(SEATS).unwrap()).unwrap();
     (0..5).for_each(|at| offices.drain(at));
     offices.pass(3_000);
     for round in 0..4_000 {
@@ -475,7 +473,7 @@ fn each_seat_is_sold_once_though_messages_are_lost_and_offices_die() {
     offices.is_calm = true;
     offices.pass(30_000);
     for (replica, _) in &offices.offices {
-        let seats = replica.state().get(FRONT).unwrap();
+        let seats = replica.state().seats().get(FRONT).unwrap();
         assert_eq!((seats.value(), seats.holders().count()), (0, 0));
     }
 }

@@ -2,30 +2,21 @@
 //! that can't talk at all.
 
 use super::net::{Net, Shop};
-use crdt_core::{Counter, DotStore, MvRegister, OrMap, OrSet, ReplicaId};
+use crdt_core::{Counter, DotStore, OrMap, ReplicaId};
 use crdt_sync::{
     Config, Event, FrameReader, FrameWriter, LinkKind, MemoryStorage, Message, Mode, Now, Open, PeerId, RefuseReason,
     Replica, ScopeId, Steady, Storage, Wall,
 };
 
-mod old {
-    use super::{Counter, OrMap};
-    crdt_core::fields! {
-        pub(crate) struct Stall { items: OrMap<String, Counter> }
-    }
-}
-
-mod new {
-    use super::{Counter, MvRegister, OrMap, OrSet};
-    crdt_core::fields! {
-        pub(crate) struct Stall { items: OrMap<String, Counter>, hours: MvRegister<String>, helpers: OrSet<String> }
-    }
+crdt_core::fields! {
+    /// A `Shop` before it got its other fields.
+    struct Stall { items: OrMap<String, Counter> }
 }
 
 /// One replica of either version.
 enum Seat {
-    Old(Replica<old::Stall>, MemoryStorage),
-    New(Replica<new::Stall>, MemoryStorage),
+    Old(Replica<Stall>, MemoryStorage),
+    New(Replica<Shop>, MemoryStorage),
 }
 
 /// The same for both versions.
@@ -115,7 +106,7 @@ impl Row {
         }
     }
 
-    fn with_new<R>(&mut self, at: usize, f: impl FnOnce(&mut Replica<new::Stall>, Now) -> R) -> R {
+    fn with_new<R>(&mut self, at: usize, f: impl FnOnce(&mut Replica<Shop>, Now) -> R) -> R {
         let now = self.now();
         match &mut self.seats[at] {
             Seat::New(replica, _) => f(replica, now),
@@ -123,7 +114,7 @@ impl Row {
         }
     }
 
-    fn with_old<R>(&mut self, at: usize, f: impl FnOnce(&mut Replica<old::Stall>, Now) -> R) -> R {
+    fn with_old<R>(&mut self, at: usize, f: impl FnOnce(&mut Replica<Stall>, Now) -> R) -> R {
         let now = self.now();
         match &mut self.seats[at] {
             Seat::Old(replica, _) => f(replica, now),
@@ -155,8 +146,8 @@ fn upgraded_one_by_one(config: Config) {
     row.with_new(0, |stall, now| {
         stall
             .edit(now, |stall| {
-                stall.hours().write("nine to five".to_owned());
-                stall.helpers().insert("ann".to_owned());
+                stall.note().write("nine to five".to_owned());
+                stall.tags().insert("ann".to_owned());
                 stall.items().entry("tea".to_owned()).add(2);
             })
             .unwrap();
@@ -167,10 +158,10 @@ fn upgraded_one_by_one(config: Config) {
     let read = |row: &mut Row, at| {
         row.with_new(at, |stall, _| {
             let state = stall.state();
-            let helpers: Vec<String> = state.helpers().iter().cloned().collect();
+            let helpers: Vec<String> = state.tags().iter().cloned().collect();
             (
                 state.items().get("tea").map(|tea| tea.value()),
-                state.hours().values().into_iter().cloned().collect::<Vec<_>>().join("|"),
+                state.note().values().into_iter().cloned().collect::<Vec<_>>().join("|"),
                 helpers,
             )
         })
@@ -182,15 +173,15 @@ fn upgraded_one_by_one(config: Config) {
     row.with_new(2, |stall, now| {
         stall
             .edit(now, |stall| {
-                stall.hours().write("ten to six".to_owned());
-                stall.helpers().remove("ann");
+                stall.note().write("ten to six".to_owned());
+                stall.tags().remove("ann");
             })
             .unwrap();
     });
     row.with_new(0, |stall, now| {
         stall
             .edit(now, |stall| {
-                stall.helpers().insert("bob".to_owned());
+                stall.tags().insert("bob".to_owned());
             })
             .unwrap()
     });
@@ -208,7 +199,7 @@ fn upgraded_one_by_one(config: Config) {
     row.with_new(1, |stall, now| {
         stall
             .edit(now, |stall| {
-                stall.helpers().insert("cy".to_owned());
+                stall.tags().insert("cy".to_owned());
             })
             .unwrap()
     });

@@ -1,8 +1,6 @@
 //! The voters change while the scope runs.
 
-#[path = "voters/random.rs"]
 mod random;
-#[path = "voters/scene.rs"]
 mod scene;
 
 use std::time::Duration;

@@ -1,37 +1,23 @@
 //! Situations on a simulated network with simulated disks, one file each; the oracle looks at every step of them. One
 //! program for all of them: each would compile the whole machine anew.
 
-#[path = "simulated/clone_detected.rs"]
 mod clone_detected;
-#[path = "simulated/crash_at_every_boundary.rs"]
 mod crash_at_every_boundary;
-#[path = "simulated/flapping.rs"]
+mod faults;
 mod flapping;
-#[path = "simulated/flood.rs"]
 mod flood;
-#[path = "simulated/late_joiner.rs"]
 mod late_joiner;
-#[path = "simulated/log_truncated.rs"]
 mod log_truncated;
-#[path = "simulated/lost_ack.rs"]
 mod lost_ack;
-#[path = "simulated/partition_heals.rs"]
 mod partition_heals;
-#[path = "simulated/redundancy.rs"]
 mod redundancy;
-#[path = "simulated/restart.rs"]
 mod restart;
-#[path = "simulated/retirement.rs"]
 mod retirement;
-#[path = "simulated/rolled_back.rs"]
 mod rolled_back;
-#[path = "simulated/silent_peer.rs"]
+mod schedules;
 mod silent_peer;
-#[path = "simulated/skewed_clocks.rs"]
 mod skewed_clocks;
-#[path = "simulated/slow_disk.rs"]
 mod slow_disk;
-#[path = "simulated/stale_peer_returns.rs"]
 mod stale_peer_returns;
 
 use crdt_core::laws::op::{CounterOp, Either, SetOp};

@@ -114,25 +114,28 @@ fn soon(what: &str, mut done: impl FnMut() -> bool) {
 
 #[test]
 fn a_recorder_sees_the_numbers_of_an_exchange() {
+    if crate::passed_in_own_process() {
+        return;
+    }
     let notes = Notes::default();
     assert!(set_global_recorder(notes.clone()).is_ok(), "the only one in this program");
-    let open = |config| Node::<OrSet<u64>>::open(MemoryStorage::new(), config).unwrap();
+    let open = |config| Node::<OrSet<String>>::open(MemoryStorage::new(), config).unwrap();
     let node = || open(Config::new(ScopeId::from_bytes([8; 16])));
     let (a, b) = (node(), node());
-    (0..50u64).for_each(|key| a.edit(|set| set.insert(key)).wait().map(drop).unwrap());
+    (0..50u64).for_each(|key| a.edit(|set| set.insert(key.to_string())).wait().map(drop).unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let listening = blocking::listen(&a, listener).unwrap();
     let connection = blocking::connect(&b, address).unwrap();
     soon("a repair brings them", || b.read(|set| set.len()) == 50);
-    b.edit(|set| set.insert(50u64)).wait().unwrap();
+    b.edit(|set| set.insert("50")).wait().unwrap();
     assert!(b.spread(1, Duration::from_secs(10)).wait());
     soon("both links", || notes.read("crdt_sync_links") == 2.0);
     soon("a knows that b has all", || a.behind() == 0 && b.behind() == 0);
     soon("no lag is left", || notes.read("crdt_sync_lag_dots") == 0.0);
 
     let soon_after = Duration::from_secs(10);
-    a.edit(|set| set.insert(51u64)).acked(Ack::Peers(1), soon_after).wait().unwrap();
+    a.edit(|set| set.insert("51")).acked(Ack::Peers(1), soon_after).wait().unwrap();
     a.read_at(Level::session(), soon_after, |set| set.len()).wait().unwrap();
     a.read_at(Level::quorum(), soon_after, |set| set.len()).wait().unwrap_err();
     for counted in ["acks outcome=acked", "reads level=quorum achieved=nothing outcome=refused"] {
@@ -147,7 +150,7 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     let voters = Voters::new((1..=3).map(crdt_core::ReplicaId::from_u128)).unwrap();
     let alone = open(Config { voters: Some(voters), ..Config::new(ScopeId::from_bytes([9; 16])) });
     soon("it says so", || notes.read("crdt_sync_health state=unwell") == 1.0);
-    alone.commit(Duration::from_millis(20), |set| Ok::<_, ()>(set.insert(1u64))).wait().unwrap_err();
+    alone.commit(Duration::from_millis(20), |set| Ok::<_, ()>(set.insert("1"))).wait().unwrap_err();
     assert_eq!(notes.read("crdt_sync_commits outcome=no_majority"), 1.0);
     drop(alone);
     soon("it is gone", || notes.read("crdt_sync_health state=unwell") == 0.0);
@@ -190,9 +193,9 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     let (id, mut store) = (crdt_core::ReplicaId::from_u128(1), MemoryStorage::new());
     config.voters = Some(Voters::new([id]).unwrap());
     let mut first =
-        Replica::<OrSet<u64>>::open(Loaded::default(), config.clone(), id, [0; 32], Now::default()).unwrap();
+        Replica::<OrSet<String>>::open(Loaded::default(), config.clone(), id, [0; 32], Now::default()).unwrap();
     store.commit(&[first.poll_persist().unwrap().batch]).unwrap();
-    let voter = Node::<OrSet<u64>>::open(LacksACommit(store), config).unwrap();
+    let voter = Node::<OrSet<String>>::open(LacksACommit(store), config).unwrap();
     assert_eq!(notes.read("crdt_sync_violations kind=rolled_back"), 1.0);
     assert_eq!(notes.read("crdt_sync_violations kind=diverged"), 0.0);
     assert!(notes.read("crdt_sync_lag_seconds") >= 1.0, "it was recorded");
@@ -200,7 +203,7 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
 
     // An edit that nobody hears of is a lag, and nodes that are gone contribute nothing.
     drop((connection, listening));
-    b.edit(|set| set.insert(51u64)).wait().unwrap();
+    b.edit(|set| set.insert("51")).wait().unwrap();
     soon("one behind", || notes.read("crdt_sync_lag_dots") == 1.0);
     a.close().wait().unwrap();
     b.close().wait().unwrap();

@@ -1,16 +1,14 @@
 //! Frames that somebody made up: each is refused with its reason, and nothing is taken in beyond the limits.
 
-mod samples;
-
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::samples::{self, A, B, C, MS, Page, SCOPE, dots, varint};
 use crdt_core::{Causal, Counter, DecodeErrorKind, Delta, Dot, DotSet, OrMap, OrSet, ReplicaId, Writer};
 use crdt_sync::{
     Answer, Ask, Cell, Extension, FrameError, FrameReader, FrameWriter, Limits, LinkKind, Message, Open, Own, Payload,
     Record, RepairId, Verdict, with_check,
 };
-use samples::{A, B, C, MS, Page, SCOPE, dots, varint};
 
 type Set = OrSet<u64>;
 
@@ -446,7 +444,7 @@ fn every_default_stands_in_the_protocol() {
         held_bytes_max, link_bytes_max, log_bytes_max, log_memory_bytes_max, want_runs_max, want_bytes_max,
         live_set_bytes_max, whole_bytes_max, repairs_max, part_bytes_max, staged_bytes_max, window_cells_max,
         links_max, roster_max, roster_runs_max, retired_max, lent_ids_max, token_dots_max, ask_dots_max, calls_max, skew_ms_max, strikes_max; log_age_max);
-    let text = include_str!("../PROTOCOL.md");
+    let text = include_str!("../../PROTOCOL.md");
     let section = text.split("\n## ").find(|section| section.starts_with("9. Limits")).expect("there is one");
     let mut documented_ones = std::collections::BTreeMap::new();
     for row in section.lines().filter(|line| line.starts_with('|')) {

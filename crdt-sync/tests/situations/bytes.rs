@@ -1,7 +1,6 @@
 //! What synchronising costs in bytes, through whole replicas and their frames: the bars that the design was built to.
 #![allow(clippy::print_stdout, reason = "the measured bytes are shown beside their bars")]
 
-#[path = "bytes/text.rs"]
 mod text;
 
 use crdt_sync::crdt_core::{DotStore, OrSet, ReplicaId};

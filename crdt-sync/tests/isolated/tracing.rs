@@ -71,12 +71,15 @@ impl Ear {
 
 #[test]
 fn a_subscriber_hears_of_repairs_identities_and_refusals() {
+    if crate::passed_in_own_process() {
+        return;
+    }
     let ear = Ear::default();
     tracing::subscriber::set_global_default(ear.clone()).unwrap();
     let scope = ScopeId::from_bytes([8; 16]);
-    let open = |config| Node::<OrSet<u64>>::open(MemoryStorage::new(), config).unwrap();
+    let open = |config| Node::<OrSet<String>>::open(MemoryStorage::new(), config).unwrap();
     let (a, b) = (open(Config::new(scope)), open(Config::new(scope)));
-    (0..50u64).for_each(|key| a.edit(|set| set.insert(key)).wait().map(drop).unwrap());
+    (0..50u64).for_each(|key| a.edit(|set| set.insert(key.to_string())).wait().map(drop).unwrap());
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let _listening = blocking::listen(&a, listener).unwrap();
@@ -89,12 +92,12 @@ fn a_subscriber_hears_of_repairs_identities_and_refusals() {
     ear.hears(Level::DEBUG, &[&me, "peer connected", &a.id().to_string()]);
 
     let long = Duration::from_secs(20);
-    a.edit(|set| set.insert(50u64)).acked(crdt_sync::Ack::Peers(1), long).wait().unwrap();
+    a.edit(|set| set.insert("50")).acked(crdt_sync::Ack::Peers(1), long).wait().unwrap();
     ear.hears(Level::DEBUG, &["span acked", "Peers(1)"]);
     let alone = open(Config::new(scope));
     alone.read_at(crdt_sync::Level::stable(), Duration::ZERO, |set| set.len()).wait().unwrap_err();
     ear.hears(Level::DEBUG, &["span read", "stable: true"]);
-    alone.commit(Duration::ZERO, |set| Ok::<_, ()>(set.insert(1u64))).wait().unwrap_err();
+    alone.commit(Duration::ZERO, |set| Ok::<_, ()>(set.insert("1"))).wait().unwrap_err();
     ear.hears(Level::DEBUG, &["span commit"]);
 
     // One that wants another order is refused at both ends.
@@ -105,7 +108,7 @@ fn a_subscriber_hears_of_repairs_identities_and_refusals() {
 
     // A store that was copied where its marker came along: two live under one id, and both find out.
     let lost = crdt_core::ReplicaId::from_u128(0xdead);
-    let twin = |storage: MemoryStorage| Node::<OrSet<u64>>::open(storage, Config::new(scope)).unwrap();
+    let twin = |storage: MemoryStorage| Node::<OrSet<String>>::open(storage, Config::new(scope)).unwrap();
     let (c, d) = (twin(copy_of(lost, scope)), twin(copy_of(lost, scope)));
     assert_eq!((c.id(), d.id()), (lost, lost));
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -120,7 +123,8 @@ fn a_subscriber_hears_of_repairs_identities_and_refusals() {
 fn copy_of(replica: crdt_core::ReplicaId, scope: ScopeId) -> MemoryStorage {
     use crdt_sync::{Loaded, Now, Replica, Steady, Storage as _, Wall};
     let now = Now { steady: Steady(0), wall: Wall(1_780_000_000_000) };
-    let mut opened = Replica::<OrSet<u64>>::open(Loaded::default(), Config::new(scope), replica, [0; 32], now).unwrap();
+    let mut opened =
+        Replica::<OrSet<String>>::open(Loaded::default(), Config::new(scope), replica, [0; 32], now).unwrap();
     let mut storage = MemoryStorage::new();
     while let Some(persist) = opened.poll_persist() {
         storage.commit(&[persist.batch]).unwrap();

@@ -1,19 +1,17 @@
 //! The bytes of version 1, one frame of each kind and link: they decode for ever.
 //!
-//! `CRDT_GOLDEN=write cargo test -p crdt-sync --test golden` writes the files anew, which is right only as long as
-//! nobody has stored or sent what they show.
+//! `CRDT_GOLDEN=write cargo test -p crdt-sync --test wire golden` writes the files that are missing. Those of a release
+//! never change.
 #![allow(clippy::print_stdout, reason = "what was measured or left out is shown beside the verdict")]
 
-mod samples;
-#[path = "golden/text.rs"]
 mod text;
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+use crate::samples::{self, Page, SCOPE, messages};
 use crdt_sync::{FrameReader, FrameWriter, Limits, LinkKind, Message, Record, with_check};
-use samples::{Page, SCOPE, messages};
 
 const LINKS: [(&str, LinkKind); 3] =
     [("stream", LinkKind::Stream), ("datagram", LinkKind::Datagram), ("hint", LinkKind::Hint)];
@@ -47,7 +45,7 @@ fn bare(mut frame: Vec<u8>) -> Vec<u8> {
 /// What is written now has to be what is in the file.
 fn is_committed(name: &str, text: &str) {
     let path = folder().join(name);
-    if env::var_os("CRDT_GOLDEN").is_some_and(|how| how == "write") {
+    if !path.exists() && env::var_os("CRDT_GOLDEN").is_some_and(|how| how == "write") {
         fs::write(&path, text).expect("the golden folder is there");
     }
     let committed = fs::read_to_string(&path).expect("golden files are committed");

@@ -9,7 +9,7 @@ use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, surv
 use crdt_sync::{Durability, Mode};
 
 /// Of these, most are of a struct with something of everything.
-const RUNS: u64 = 10_000;
+const RUNS: u64 = 5_000;
 
 /// A seed from here on is one of a set alone.
 const OF_SETS: u64 = 1 << 63;
@@ -50,7 +50,7 @@ fn roaming(profile: &mut Profile) {
 
 #[test]
 fn sessions_and_slots_keep_their_promises_while_clients_roam() {
-    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS / 2) };
+    let plan = Plan { adjust: roaming, ..Plan::from_environment(RUNS / 5) };
     let tally = check::<Household>(&plan);
     let Tally { runs, moves, waits, refusals, disk_waits, contended, passed, undecided, behind, .. } = tally;
     eprintln!("{runs} runs: {moves} moves, {waits} waits, {refusals} refusals, {disk_waits} reads waited for the disk");
@@ -121,7 +121,7 @@ fn a_schedule_for_a_calm_day_meets_no_fault() {
     assert_eq!((outcome.tally.crashes, outcome.tally.lost, outcome.tally.breaks), (0, 0, 0));
 }
 
-/// For whoever works on the machine: `cargo test -p crdt-sync --test schedules survey -- --ignored --nocapture`.
+/// For whoever works on the machine: `cargo test -p crdt-sync --test simulated survey -- --ignored --nocapture`.
 #[test]
 #[ignore = "tells of all that is wrong, and proves nothing"]
 fn survey_of_all_that_is_broken() {

@@ -122,7 +122,7 @@ struct Life {
 
 fn live(store: &Path, peer: &str, life: usize, kill_after: Duration) -> Life {
     let mut child = Command::new(std::env::current_exe().unwrap())
-        .args(["writer", "--exact", "--ignored", "--nocapture"])
+        .args(["kill::writer", "--exact", "--ignored", "--nocapture"])
         .envs([(STORE, store.to_str().unwrap()), (PEER, peer), (LIFE, &life.to_string())])
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

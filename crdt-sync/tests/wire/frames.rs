@@ -1,15 +1,13 @@
 //! Frames: there and back, and how long they are.
 #![allow(clippy::print_stdout, reason = "what was measured or left out is shown beside the verdict")]
 
-mod samples;
-
 use std::sync::Arc;
 
+use crate::samples::{self, MS, Page, SCOPE, dots, messages};
 use crdt_core::{Causal, DotStore, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::{
     FrameReader, FrameWriter, Hello, Limits, LinkKind, Message, Own, Payload, Plan, Record, RepairId, SummaryOf,
 };
-use samples::{MS, Page, SCOPE, dots, messages};
 
 const LINKS: [LinkKind; 3] = [LinkKind::Stream, LinkKind::Datagram, LinkKind::Hint];
 

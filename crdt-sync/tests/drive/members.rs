@@ -10,7 +10,7 @@ use crdt_sync::drive::tcp::{Members, Membership, Security, Service, join, listen
 use crdt_sync::{Config, MemoryStorage, ScopeId};
 use tokio::net::TcpListener;
 
-type Numbers = OrSet<u64>;
+type Numbers = OrSet<String>;
 
 /// One node with all that keeps it in its group.
 struct Place {
@@ -41,11 +41,11 @@ async fn soon(what: &str, mut done: impl FnMut() -> bool) {
 }
 
 fn insert(place: &Place, number: u64) {
-    place.node.edit(|set| set.insert(number)).wait().unwrap();
+    place.node.edit(|set| set.insert(number.to_string())).wait().unwrap();
 }
 
 fn all_have(places: &[Place], number: u64) -> bool {
-    places.iter().all(|place| place.node.read(|set| set.contains(&number)))
+    places.iter().all(|place| place.node.read(|set| set.contains(&number.to_string())))
 }
 
 fn all_see(places: &[Place], others: usize) -> bool {

@@ -1,7 +1,7 @@
 //! A check that no fault can turn red checks nothing: each fault is switched on, and the check that is named for it must
 //! see it. The whole suite is green without them.
 //!
-//! `cargo test -p crdt-sync --test faults -- --nocapture` prints the table.
+//! `cargo test -p crdt-sync --test simulated faults:: -- --nocapture` prints the table.
 
 use crdt_core::{DotStore, ReplicaId};
 use crdt_sync::sim::{Check, Counterexample, Household, HouseholdOp, Plan, Profile, Topology, hunt};

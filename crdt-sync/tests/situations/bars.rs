@@ -9,9 +9,7 @@ use crdt_sync::{
     Config, Event, FrameReader, LinkKind, Loaded, Message, Now, Own, PeerId, Replica, ScopeId, Steady, Wall,
 };
 
-#[path = "bars/levels.rs"]
 mod levels;
-#[path = "bars/slots.rs"]
 mod slots;
 
 type Set = OrSet<String>;

@@ -2,11 +2,10 @@
 //! process allocates.
 #![allow(clippy::print_stdout, reason = "what was measured is part of the result")]
 
-#[path = "../../crdt-core/tests/allocator/mod.rs"]
-mod allocator;
-
 use crdt_core::{OrSet, ReplicaId};
 use crdt_sync::{Config, Limits, Loaded, Now, Plan, Replica, ScopeId};
+
+use crate::allocator;
 
 fn replica(id: u128, plan: Plan) -> Replica<OrSet<String>> {
     // Nothing of it is in the log, so a parcel has entries.
@@ -46,6 +45,9 @@ fn cost(plan: Plan, elements: usize, len: usize) -> (usize, f64, f64) {
 
 #[test]
 fn a_parcel_is_taken_in_at_six_times_its_length_at_most_beside_what_stays() {
+    if crate::passed_in_own_process() {
+        return;
+    }
     let cases =
         [(Plan::Whole, 20_000, 8), (Plan::Whole, 20_000, 200), (Plan::Whole, 5_000, 2_000), (Plan::Log, 10_000, 200)];
     println!(

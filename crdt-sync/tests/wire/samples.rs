@@ -2,6 +2,9 @@
 #![allow(dead_code, unreachable_pub, reason = "several tests share it, and each uses some")]
 
 pub mod json;
+mod varint;
+
+pub(crate) use varint::varint;
 
 use std::sync::Arc;
 
@@ -32,17 +35,6 @@ pub const B: ReplicaId = ReplicaId::from_u128(0xb0b1_b2b3_b4b5_b6b7_b8b9_babb_bc
 pub const C: ReplicaId = ReplicaId::from_u128(0x0c);
 pub const SCOPE: ScopeId = ScopeId::from_bytes(*b"a scope of tests");
 pub const MS: u64 = 1_780_000_000_000;
-
-/// An integer as frames and canonical bytes have it.
-pub fn varint(mut int: u64) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    while int >= 0x80 {
-        bytes.push(int as u8 | 0x80);
-        int >>= 7;
-    }
-    bytes.push(int as u8);
-    bytes
-}
 
 pub fn dots(runs: &[(ReplicaId, u64, u64)]) -> DotSet {
     let mut set = DotSet::new();

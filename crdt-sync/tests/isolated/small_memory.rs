@@ -2,10 +2,6 @@
 //! at once if it asks for more; what was to be refused has to be refused, with an error.
 #![cfg(not(target_family = "wasm"))]
 
-#[path = "../../crdt-core/tests/allocator/mod.rs"]
-mod allocator;
-mod samples;
-
 use std::process::{Command, Output};
 use std::sync::Arc;
 
@@ -14,8 +10,10 @@ use crdt_sync::{
     CancelReason, Config, FrameError, FrameReader, FrameWriter, Limits, LinkKind, Loaded, Message, Now, Open, Own,
     ParcelError, Payload, PeerId, Plan, Record, RepairId, Replica, ScopeId, SummaryOf, with_check,
 };
-use samples::varint;
 use xxhash_rust::xxh3::xxh3_128;
+
+use crate::allocator;
+use crate::varint::varint;
 
 const MEMORY: usize = 64 << 20;
 const CASE: &str = "CASE_OF_SMALL_MEMORY";
@@ -51,7 +49,7 @@ const TOO_MUCH: [(&str, fn()); 1] = [("more than there is", || {
 fn alone_in_a_process(case: &str) -> Output {
     let this = std::env::current_exe().expect("the test knows where it is");
     let mut process = Command::new(this);
-    process.args(["--exact", "one_case", "--ignored", "--nocapture"]).env(CASE, case);
+    process.args(["--exact", "small_memory::one_case", "--ignored", "--nocapture"]).env(CASE, case);
     process.output().expect("it starts")
 }
 

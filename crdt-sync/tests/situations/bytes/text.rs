@@ -1,7 +1,6 @@
 //! What a text costs: keystrokes, pastes, and passages that were removed while apart.
 
 #[cfg(feature = "sim")]
-#[path = "text/histories.rs"]
 mod histories;
 
 use std::ops::Range;

@@ -15,57 +15,41 @@ use crdt_sync::{
     RefuseReason, ScopeId,
 };
 
-#[path = "drive/commits.rs"]
+mod backup;
 mod commits;
 #[cfg(feature = "relay")]
-#[path = "drive/elected.rs"]
 mod elected;
 #[cfg(all(feature = "engine-nats", feature = "relay"))]
-#[path = "drive/engine.rs"]
 mod engine;
 #[cfg(all(feature = "feed", feature = "redb"))]
-#[path = "drive/feed.rs"]
 mod feed;
-#[path = "drive/leases.rs"]
+mod kill;
 mod leases;
-#[path = "drive/levels.rs"]
 mod levels;
 #[cfg(all(feature = "relay", unix))]
-#[path = "drive/load.rs"]
 mod load;
+mod members;
 #[cfg(all(feature = "relay", unix))]
-#[path = "drive/operator.rs"]
 mod operator;
 #[cfg(feature = "relay")]
-#[path = "drive/peers.rs"]
 mod peers;
 #[cfg(feature = "policy")]
-#[path = "drive/policy.rs"]
 mod policy;
-#[path = "drive/presence.rs"]
 mod presence;
-#[path = "drive/proxy.rs"]
 mod proxy;
 #[cfg(feature = "relay")]
-#[path = "drive/relay.rs"]
 mod relay;
 #[cfg(feature = "engine")]
-#[path = "drive/rides.rs"]
 mod rides;
 #[cfg(feature = "relay")]
-#[path = "drive/rights.rs"]
 mod rights;
 #[cfg(all(feature = "relay", unix))]
-#[path = "drive/roam.rs"]
 mod roam;
 #[cfg(all(feature = "relay", unix))]
-#[path = "drive/scale.rs"]
 mod scale;
 #[cfg(feature = "relay")]
-#[path = "drive/seats.rs"]
 mod seats;
 #[cfg(feature = "relay")]
-#[path = "drive/voters.rs"]
 mod voters;
 
 type Names = OrSet<String>;

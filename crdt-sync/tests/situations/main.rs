@@ -1,0 +1,39 @@
+//! Situations told step by step, on a network and disks that are driven by hand. One program for all of them: each
+//! would compile the whole machine anew.
+
+mod asking;
+mod bars;
+mod bounds;
+mod bytes;
+mod commits;
+mod costs;
+mod crowd;
+mod datagrams;
+mod door;
+mod durability;
+mod edges;
+#[cfg(feature = "feed")]
+mod feed;
+mod fits;
+mod graves;
+mod identity;
+mod leaf;
+mod lend;
+mod limits;
+mod memory;
+mod net;
+mod openings;
+mod pair;
+mod parcel;
+mod reading;
+mod reclaim;
+mod reopened;
+mod restored;
+mod retire;
+mod rights;
+mod sessions;
+mod strange;
+mod unshown;
+mod upgrade;
+mod voters;
+mod window;

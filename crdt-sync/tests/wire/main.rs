@@ -1,0 +1,6 @@
+//! Frames and records as bytes: their sizes, their golden files, and what a decoder refuses.
+
+mod frames;
+mod golden;
+mod hostile;
+mod samples;
