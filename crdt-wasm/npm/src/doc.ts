@@ -10,10 +10,11 @@ import { type Health, readHealth } from "./health.js";
 import { disposable, randomBytes, steady } from "./host.js";
 import { Keeper } from "./keeper.js";
 import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
-import { connect } from "./link.js";
+import { connect, type Link, linksOf } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { dropLoaded, load, type Progress } from "./load.js";
 import type { Notice } from "./notice.js";
+import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
 import { checkSchema, type Root, type Schema, type Snapshot } from "./schema.js";
 import { Session } from "./session.js";
@@ -21,6 +22,7 @@ import type { Span } from "./span.js";
 import type { Status } from "./status.js";
 import type { Store } from "./store/store.js";
 import { UndoHistory, type UndoOptions } from "./undo.js";
+import type { Value } from "./values.js";
 import { answerOf, seam } from "./wasm.js";
 
 /** What {@link Doc.edit} returns. */
@@ -320,6 +322,16 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     return this.inside.merge(asBytes(bytes), options.origin);
   }
 
+  /** Syncs through a port or a hub, as `connect(doc, to)` does. Inside `edit`, the link opens when the edit has ended. */
+  connect(to: Port | Hub): Link {
+    return linksOf(this.inside).connect(to);
+  }
+
+  /** Shows state of this replica to others, as {@link openPresence} does. */
+  presence<P extends Value>(options: PresenceOptions = {}): Presence<P> {
+    return openPresence<P>(this, options);
+  }
+
   /** Which replica has which edits, and how large the document is. */
   inspect(): Inspection {
     const from = answerOf(seam.inspect(this.inside.machine.doc));
@@ -504,8 +516,8 @@ export interface Signal {
  *
  * If the store allows it, several replicas can have the document open at once, such as the tabs of a page. Tabs sync with each
  * other automatically. All other connections are given in `links`.
- * @throws `STORAGE` if the store can't be opened, `BAD_BYTES` if its data is damaged, the reason of `signal`, and what
- * {@link createDoc} throws.
+ * @throws `STORAGE` if the store can't be opened, `BAD_BYTES` if its data is damaged, `UNSUPPORTED_FORMAT` if a newer version
+ * wrote it, the reason of `signal`, and what {@link createDoc} throws.
  */
 export async function openDoc<const S extends Schema>(options: OpenOptions<S>): Promise<StoredDoc<S>> {
   const { signal } = options;

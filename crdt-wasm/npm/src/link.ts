@@ -25,7 +25,7 @@ export function connect<S extends Schema>(doc: Doc<S>, to: Port | Hub): Link {
   return linksOf(doc.inside).connect(to);
 }
 
-/** @internal Only this function makes links, so a bundle that never calls it leaves this file out. */
+/** @internal The links of a document, which are made when they are first needed. */
 export function linksOf(inside: Inside): Links {
   inside.machine.check();
   return (inside.links ??= new Links(inside));
@@ -111,14 +111,15 @@ export class Links {
   connect(to: Port | Hub): LinkHandle {
     const link = new LinkHandle(this, isHub(to) ? "connecting" : "closed");
     this.#links.add(link);
+    const open = (port: Port) => {
+      // A new link would split an edit that is running.
+      if (this.inside.core.isEditing) soon(() => this.#links.has(link) && this.#open(port, link));
+      else this.#open(port, link);
+    };
     if (isHub(to)) {
       link.begin = () => {
         link.stop = to.start(this.inside.documentId, {
-          port: (port) => {
-            // A new link would split an edit that is running.
-            if (this.inside.core.isEditing) soon(() => this.#links.has(link) && this.#open(port, link));
-            else this.#open(port, link);
-          },
+          port: open,
           status: (status) => {
             const cause = "cause" in status ? status.cause : undefined;
             link.medium(status.state === "open" ? "waiting" : status.state, cause);
@@ -127,7 +128,7 @@ export class Links {
       };
       link.begin();
     } else {
-      this.#open(to, link);
+      open(to);
     }
     this.inside.status.update();
     return link;
@@ -200,19 +201,21 @@ export class Links {
     machine.poll();
   }
 
-  #gone(number: number, refused = false): void {
+  #gone(number: number, refusal?: CrdtError): void {
     const wire = this.#wires.get(number);
     if (!wire) return;
     this.#wires.delete(number);
     wire.cancel();
     wire.link.wires.delete(wire);
-    attempt(() => wire.close(refused));
+    attempt(() => wire.close(refusal !== undefined));
     const { machine } = this;
     machine.quietly(() => {
       seam.link_close(machine.doc, number, steady(), Date.now());
       machine.wake();
     });
-    wire.link.update();
+    // After the port is closed, as its hub then says that it is offline. A listener may have closed the link over that.
+    if (refusal && this.#links.has(wire.link)) wire.link.medium("refused", refusal);
+    else wire.link.update();
     if (wire.peer) this.#left.emit(wire.peer);
   }
 
@@ -272,9 +275,7 @@ export class Links {
       case Happened.Incompatible: {
         const number = from.u32();
         const about = REASONS[from.byte()] ?? "this document";
-        const link = this.#wires.get(number)?.link;
-        link?.medium("refused", new CrdtError("WRONG_DOCUMENT", `refused by the other end: ${about}`));
-        this.#gone(number, true);
+        this.#gone(number, new CrdtError("WRONG_DOCUMENT", `refused by the other end: ${about}`));
         return true;
       }
       case Happened.BadFrame: {
@@ -282,8 +283,7 @@ export class Links {
         const wire = this.#wires.get(number);
         // A stray frame may come on any medium; in order, it is what the other end speaks of.
         if (from.byte() !== WRONG_DOCUMENT || !wire?.port.ordered) return false;
-        wire.link.medium("refused", new CrdtError("WRONG_DOCUMENT", "the other end has another document"));
-        this.#gone(number, true);
+        this.#gone(number, new CrdtError("WRONG_DOCUMENT", "the other end has another document"));
         return true;
       }
       case Happened.Close:

@@ -9,7 +9,7 @@ export interface WebSocketLike {
   onopen: ((event: any) => void) | null;
   onmessage: ((event: any) => void) | null;
   onclose: ((event: any) => void) | null;
-  onerror: ((event: any) => void) | null;
+  onerror?: ((event: any) => void) | null;
   send(data: Uint8Array<ArrayBuffer> | string): void;
   close(code?: number, reason?: string): void;
 }
