@@ -1,12 +1,13 @@
 /// <reference types="node" />
-import { mkdir, rename, rm } from "node:fs/promises";
+import { mkdir, rename } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 import { unhex } from "../bytes.js";
 import { CrdtError } from "../errors.js";
+import { type Flat, openFlat } from "./flat.js";
 import { type Hold, hold } from "./hold.js";
 import { claimId, syncFolder, writeId } from "./id.js";
-import { openPieces, readPieces, seal, takeBack, writePiece } from "./pieces.js";
+import { openPieces, readPieces, seal, takeBack, writePiece, writeSealed } from "./pieces.js";
 import { countRows, joinRows, type Kept, type Store } from "./store.js";
 
 /** One for each folder, so that who opens a document again waits for those who are closing it. */
@@ -29,6 +30,8 @@ const stores = new Map<string, Store>();
  * That new id keeps the rights in bounded counters. A voter keeps its id over a restart, because its vote belongs to it. If you put
  * back an image of a voter, delete the files named `id` before you open it. Do the same for all documents after you put back a
  * virtual machine with its memory.
+ *
+ * A folder of an earlier release is upgraded when it is opened. Stop the programs of that release first.
  */
 export function fileStore(folder: string): Store {
   const root = resolve(folder);
@@ -41,9 +44,10 @@ async function openKept(root: string, documentId: string, needs: (id: string) =>
   await mkdir(root, { recursive: true });
   // Any name makes a safe folder's name, and no two make the same.
   const folder = join(root, encodeURIComponent(documentId).replaceAll(".", "%2E").replaceAll("*", "%2A"));
+  const flat = await openFlat(folder);
   const held = await hold(folder);
   try {
-    const kept = await keep(held, folder, needs);
+    const kept = await keep(held, folder, needs, flat);
     // The error of a write names no file: "ENOSPC: no space left on device, write".
     const named = (cause: Error): never => {
       throw CrdtError.is(cause) ? cause : new CrdtError("STORAGE", `${folder}: ${cause.message}`, { cause });
@@ -55,16 +59,12 @@ async function openKept(root: string, documentId: string, needs: (id: string) =>
   }
 }
 
-async function keep(held: Hold, folder: string, needs: (id: string) => boolean): Promise<Kept> {
+async function keep(held: Hold, folder: string, needs: (id: string) => boolean, flat: Flat | undefined): Promise<Kept> {
   const path = join(held.path, "rows");
   let file = await openPieces(path);
   let writes = 0;
   const replace = async (rows: Uint8Array) => {
-    await rm(`${path}.new`, { force: true });
-    const fresh = await openPieces(`${path}.new`);
-    await writePiece(fresh, rows);
-    await seal(fresh, writes);
-    await fresh.close();
+    await writeSealed(`${path}.new`, rows, writes);
     await held.check();
     await rename(`${path}.new`, path);
     await syncFolder(held.path);
@@ -73,11 +73,13 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean):
   };
   try {
     const content = await readPieces(file, folder);
-    const { pieces, isCut } = content;
-    const [identity, witness, rolledBack] = await claimId(held.path, content, needs);
+    const { isCut } = content;
+    const pieces = content.pieces.concat(flat?.pieces ?? []);
+    const [identity, witness, rolledBack] = await claimId(held.path, content, needs, flat?.id);
     writes = content.writes;
     // Whoever had the file before may write into it for a while. Nobody reads that any more.
-    if (held.takenOver || isCut) await replace(joinRows(pieces));
+    if (held.takenOver || isCut || flat) await replace(joinRows(pieces));
+    await flat?.setAside();
     let first: readonly Uint8Array[] | undefined = pieces;
     let isIdRenewed = false;
     let needsSeal = false;

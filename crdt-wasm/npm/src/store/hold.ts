@@ -29,7 +29,12 @@ const LOOK_MS = 250;
 const TRIES_MAX = 1_000;
 
 /** The name of the data while nobody writes it. */
-const CLOSED = "closed";
+export const CLOSED = "closed";
+
+/** Whether this entry of a document's folder is its data. */
+export function isData(entry: string): boolean {
+  return entry === CLOSED || entry.startsWith("open.");
+}
 
 /**
  * Makes this the only writer of the data in a folder.
@@ -67,7 +72,7 @@ export async function hold(folder: string): Promise<Hold> {
     if (takenOver) await rm(join(path, found), { force: true });
     return held(folder, path, sign, takenOver, await isLocal(path));
   }
-  throw new CrdtError("STORAGE", `${folder} does not contain a document`);
+  throw new CrdtError("STORAGE", `${folder} does not contain a document that this version knows: if a newer one wrote it, update crdt-wasm`);
 }
 
 function held(folder: string, path: string, sign: string, takenOver: boolean, local: boolean): Hold {
@@ -111,7 +116,7 @@ async function isLocal(path: string): Promise<boolean> {
 async function find(folder: string): Promise<string | undefined> {
   const look = async () => {
     const entries = await readdir(folder).catch(orNothing([]));
-    return entries.filter((entry) => entry === CLOSED || entry.startsWith("open."));
+    return entries.filter(isData);
   };
   const found = await look();
   if (found.length < 2) return found[0];
@@ -164,7 +169,8 @@ async function thisMachine(): Promise<string> {
   return createHash("sha256").update(`${boot} ${pids}`).digest("hex").slice(0, 16);
 }
 
-function isRunning(pid: number): boolean {
+/** Whether this machine or container has such a process. */
+export function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
@@ -177,7 +183,8 @@ function isMissing(error: unknown): boolean {
   return ["ENOENT", "ESTALE"].includes((error as NodeJS.ErrnoException).code as string);
 }
 
-function orNothing<T>(nothing: T): (error: unknown) => T {
+/** For `catch`: a missing file gives this value. */
+export function orNothing<T>(nothing: T): (error: unknown) => T {
   return (error) => {
     if (isMissing(error)) return nothing;
     throw error;

@@ -16,15 +16,17 @@ export interface Identity {
 /**
  * Chooses the id for the data in a folder, and stores it. It is the one from before, unless the data may lack edits of that one.
  * Also says whether the data is known to lack writes that were confirmed.
+ * @param flatId the id of flat files that join the data. Nothing tells whether they are a backup, so only its rights are kept.
  */
 export async function claimId(
   folder: string,
   { isCut, writes }: Content,
   needs: (id: string) => boolean,
+  flatId?: string,
 ): Promise<[Identity, Witness, rolledBack: boolean]> {
   const known = await readId(folder);
   let rolledBack = false;
-  let former: string | undefined;
+  let former = known ? undefined : flatId;
   if (known) {
     const identity = { id: known.id, isNeeded: known.isNeeded || needs(known.id) };
     const witness = await Witness.of(known.id);

@@ -2,6 +2,7 @@ import { hex, unhex } from "../bytes.js";
 import { CrdtError } from "../errors.js";
 import { freshId } from "./fresh.js";
 import { lendId } from "./locks.js";
+import { newer } from "./newer.js";
 import { type Kept, packRows, splitRows, type Store } from "./store.js";
 
 // What is used of IndexedDB, in its smallest form.
@@ -59,6 +60,11 @@ interface Slot {
 const TRUSTED_MS = 3_600_000;
 const IDS_MAX = 64;
 
+/** The first release kept only a number under the id itself. That id has rights, and may have edits that were not sent. */
+function upgraded(key: string, stored: Slot | undefined): Slot | undefined {
+  return !stored?.ids && /^[0-9a-f]{32}$/.test(key) ? { term: "", ids: [key], sinceMs: 0, run: undefined } : stored;
+}
+
 /** The slot for a new opening. */
 function reopened(before: Slot | undefined, runs: readonly (string | undefined)[], needs: (id: string) => boolean): Slot {
   const [term, now, run] = [freshId(), Date.now(), runs[0]];
@@ -94,7 +100,7 @@ export function indexedDb(): Store {
       });
       // Tabs without locks share one slot, and take no id from it. It only shows them whether the database is still the same.
       const key = lease?.id ?? "";
-      const take = (stored: Slot | undefined) => (lease || !stored ? reopened(stored, lease?.runs ?? [], needs) : stored);
+      const take = (stored: Slot | undefined) => (lease || !stored ? reopened(upgraded(key, stored), lease?.runs ?? [], needs) : stored);
       let slot!: Slot;
       /** Reads the slot as it is stored now. */
       const look = (pool: ObjectStore, then: (stored: Slot | undefined) => unknown) => {
@@ -190,7 +196,7 @@ class Base {
         request.result.createObjectStore(ROWS);
         request.result.createObjectStore(IDS);
       };
-      request.onerror = () => reject(request.error);
+      request.onerror = () => reject((request.error as Error)?.name === "VersionError" ? newer(`the database ${this.name}`) : request.error);
       request.onsuccess = () => {
         const base = request.result;
         this.#wasOpen = true;

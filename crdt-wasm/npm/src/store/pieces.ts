@@ -1,10 +1,11 @@
 /// <reference types="node" />
 import fs, { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { type FileHandle, open, rm } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
 import { CrdtError } from "../errors.js";
-import { countRows } from "./store.js";
+import { newer } from "./newer.js";
+import { countRows, joinRows } from "./store.js";
 
 /**
  * Before each piece of rows in the file: its length, the same with every bit turned, and a check of the rows. If a damaged length
@@ -14,6 +15,12 @@ const HEAD = 12;
 
 /** The length of a seal: it says that it has no rows, and how many writes the store has had. */
 const SEAL = 12;
+
+/**
+ * The length of a piece that only says that it has no rows. All other pieces without rows are kept for newer versions. One that
+ * changes anything in the folder begins the file with such a piece, so that this version leaves the folder alone.
+ */
+const EMPTY = 4;
 
 /** On Linux, a write can wait for the disk by itself, which saves a call. On macOS that would not flush the cache of the drive. */
 const SYNCED = process.platform === "linux" ? constants.O_DSYNC : 0;
@@ -35,7 +42,7 @@ export interface Content {
 
 /**
  * Reads a file of rows.
- * @throws `STORAGE` if anything else is broken. Nothing is changed then.
+ * @throws `STORAGE` if anything else is broken, `UNSUPPORTED_FORMAT` if a newer version wrote it. Nothing is changed then.
  */
 export async function readPieces(file: FileHandle, folder: string): Promise<Content> {
   const { size } = await file.stat();
@@ -52,16 +59,41 @@ export async function readPieces(file: FileHandle, folder: string): Promise<Cont
     if (!isLength || crc32(piece) !== bytes.readUInt32LE(at + 8)) {
       // Only the last write can be cut. What of it did not reach the disk may be there as zeros.
       if (bytes.subarray(isLength ? end : at).every((byte) => byte === 0)) break;
-      const way = "put back a backup, or remove this folder and get the document from other replicas";
-      throw new CrdtError("STORAGE", `the file rows in ${folder} is damaged at byte ${at}: ${way}`);
+      throw damaged(folder, at);
     }
     if (countRows(piece) > 0) {
       pieces.push(piece);
       writes++;
     } else if (length === SEAL) writes = piece.readDoubleLE(4);
+    else if (length !== EMPTY) throw newer(folder);
     at = end;
   }
   return { pieces, isCut: at < size, writes };
+}
+
+/** The error for a file of rows whose check does not fit. */
+export function damaged(folder: string, at: number): CrdtError {
+  const way = "move this folder aside, then put back a backup or get the document from other replicas";
+  return new CrdtError("STORAGE", `the file rows in ${folder} is damaged at byte ${at}: ${way}`);
+}
+
+/** Writes a sealed file with these rows, and reads it back. If that fails, the file is removed: the disk may be full. */
+export async function writeSealed(path: string, rows: Uint8Array, writes: number): Promise<void> {
+  await rm(path, { force: true });
+  const file = await openPieces(path);
+  try {
+    await writePiece(file, rows);
+    await seal(file, writes);
+    const back = await readPieces(file, path).catch(() => undefined);
+    if (!back || back.isCut || Buffer.compare(joinRows(back.pieces), rows) !== 0) {
+      throw new CrdtError("STORAGE", `${path} does not read back as it was written`);
+    }
+  } catch (error) {
+    await rm(path, { force: true });
+    throw error;
+  } finally {
+    await file.close();
+  }
 }
 
 /** Adds a piece at the end of a file from {@link openPieces}, and resolves when it is on the disk. */
