@@ -25,12 +25,22 @@ impl Code {
     pub(crate) fn as_number(self) -> f64 {
         -f64::from(self as u8)
     }
+
+    /// For bytes whose check fits: they are as they were written, so a newer version wrote what makes no sense here.
+    pub(crate) fn of_checked(self) -> Self {
+        if self == Self::BadBytes { Self::UnsupportedFormat } else { self }
+    }
+
+    /// For a row or frame without a check: no newer version writes those, so what makes no sense in it is damage.
+    pub(crate) fn of_unchecked(self) -> Self {
+        if self == Self::UnsupportedFormat { Self::BadBytes } else { self }
+    }
 }
 
 impl From<DecodeError> for Code {
     fn from(error: DecodeError) -> Self {
         match error.kind {
-            DecodeErrorKind::NewerVersion(_) => Self::UnsupportedFormat,
+            DecodeErrorKind::NewerVersion(_) | DecodeErrorKind::NewerKind(_) => Self::UnsupportedFormat,
             DecodeErrorKind::TooLarge => Self::TooLarge,
             _ => Self::BadBytes,
         }

@@ -20,6 +20,7 @@ mod replica;
 mod rows;
 mod seam;
 mod table;
+mod unchecked;
 mod window;
 
 pub use seam::*;

@@ -4,6 +4,7 @@
 //! 0xC1 …                                     a bare state, as any Rust program writes it
 //! 0xD0 · scope 16 · state                    a state that says whose it is
 //! 0xD1 · scope 16 · bytes (dots) · delta     what somebody who has seen those dots lacks
+//! 0xD2 to 0xDF                               kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
 
@@ -14,6 +15,7 @@ use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::replica::Doc;
 use crate::rows::{dots, dots_to_bytes};
+use crate::unchecked;
 
 const STATE: u8 = 0xD0;
 const SINCE: u8 = 0xD1;
@@ -59,7 +61,11 @@ impl Doc {
                 }
                 self.merge_since(delta, seen)?;
             }
-            Some(_) => self.merge_frame(bytes)?,
+            Some(first) if first & 0xF0 == STATE => return Err(Code::UnsupportedFormat),
+            Some(_) => match unchecked::completed(bytes) {
+                Some(frame) => self.merge_frame(&frame).map_err(Code::of_unchecked)?,
+                None => self.merge_frame(bytes)?,
+            },
         }
         self.retry_waiting();
         self.settle();

@@ -10,6 +10,7 @@
 //! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
 //!
 //! A value is stored as `2 · the value · check`, with the check of frames: a store need not notice a flipped bit by itself.
+//! A newer version may take another first byte, but has to keep the check: that tells its rows from damaged ones.
 //!
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
 //! belongs to one writer and is joined by the highest.
@@ -19,6 +20,7 @@ use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId
 
 use crate::code::Code;
 use crate::convert::{In, Out};
+use crate::unchecked::has_check;
 
 /// The version of rows that are not records.
 const FORMAT: u8 = 1;
@@ -26,7 +28,7 @@ const FORMAT: u8 = 1;
 /// The first byte of a row that has only a delta.
 const ONLY_DELTA: u8 = 3;
 
-/// The first byte of a value that ends with a check. Earlier drafts wrote values without, which begin with 1.
+/// The first byte of a value that ends with a check. The first release wrote values without, which begin with 1.
 const CHECKED: u8 = 2;
 
 const RECORD: u8 = b'r';
@@ -81,12 +83,15 @@ impl Stored {
         self.left = None;
         let mut from = In::new(rows);
         for _ in 0..from.u32()? {
-            let (key, row) = (from.bytes()?, verified(from.bytes()?)?);
+            let (key, value) = (from.bytes()?, from.bytes()?);
+            let row = verified(value);
+            let blame = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
             match key {
+                [DELTA, ..] if row.is_err() => return row.map(drop),
                 [DELTA, name @ ..] if self.copied_run.is_some_and(|run| name.starts_with(&run.to_be_bytes())) => {}
-                [RECORD, ..] => self.take_record(row)?,
-                [DELTA | SNAPSHOT, ..] => self.take_delta(row)?,
-                [META, ..] => self.take_meta(row)?,
+                [RECORD, ..] => self.take_record(row?).map_err(blame)?,
+                [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(blame)?,
+                [META, ..] => self.take_meta(row?).map_err(blame)?,
                 _ => return Err(Code::UnsupportedFormat),
             }
         }
@@ -328,6 +333,7 @@ fn verified(value: &[u8]) -> Result<&[u8], Code> {
     match value {
         [FORMAT, ..] => Ok(value),
         [_, row @ .., _, _, _, _] if checked(row) == value => Ok(row),
+        _ if has_check(value) => Err(Code::UnsupportedFormat),
         _ => Err(Code::BadBytes),
     }
 }

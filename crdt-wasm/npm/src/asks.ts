@@ -113,7 +113,12 @@ export class Asks {
   /** One token of two, in its one spelling. */
   join(first: string | Uint8Array, second: string): string {
     const bytes = typeof first === "string" ? utf8(first) : first;
-    return answerOf(seam.join(this.core.doc, bytes, utf8(second))).restText();
+    try {
+      return answerOf(seam.join(this.core.doc, bytes, utf8(second))).restText();
+    } catch (error) {
+      if (!CrdtError.is(error) || error.code !== "BAD_BYTES") throw error;
+      throw new CrdtError("BAD_BYTES", "this is no token, or one of a newer version: go on without it");
+    }
   }
 
   /** What a client has seen that reads now, and has just made all edits of this replica above a counter; with -1, a commit. */

@@ -10,7 +10,7 @@ import type { Acked, Answer, Within } from "./level.js";
  * | `POISONED` | the package crashed (a bug in it): documents with a store reopen by themselves, others are lost; a notice says so |
  * | `WASM_BLOCKED` | the page's security policy forbids wasm: it needs `script-src 'wasm-unsafe-eval'` |
  * | `BAD_BYTES` | the bytes are incomplete, not from this package, or damaged so that they make no sense |
- * | `UNSUPPORTED_FORMAT` | the bytes have a newer format |
+ * | `UNSUPPORTED_FORMAT` | a newer version wrote the bytes or the store. They are unchanged: keep them, and update this package |
  * | `TOO_LARGE` | a value, a key or bytes above a limit |
  * | `BAD_VALUE` | a value that a document cannot hold |
  * | `OUT_OF_RANGE` | a number outside the range that this call takes or returns |

@@ -60,7 +60,7 @@ export class Keeper {
   #fresh: Amount = { rows: 0, bytes: 0 };
   #folded = 0;
   #cancelFold = () => {};
-  /** Folding broke the compiled part: it is not tried again. */
+  /** Folding broke the compiled part, or met rows of a newer version: it is not tried again. */
   #cannotFold = false;
   #folding = false;
   #closed = false;
@@ -212,7 +212,7 @@ export class Keeper {
       this.#folded = folded.length;
     } catch (cause) {
       if (cause === GIVEN_UP) return;
-      if (CrdtError.is(cause) && cause.code === "POISONED") this.#cannotFold = true;
+      if (CrdtError.is(cause) && ["POISONED", "UNSUPPORTED_FORMAT"].includes(cause.code)) this.#cannotFold = true;
       else {
         await this.settled();
         if (!this.#closed) this.#fail(cause);

@@ -19,7 +19,7 @@ export type Notice =
   | { readonly kind: "clockSkew"; readonly replica: string; readonly aheadMs: number }
   /** Two replicas had the same edits but different data, because the memory of one was corrupted. It is being repaired. */
   | { readonly kind: "diverged" }
-  /** Another replica sent an invalid message, which was dropped. */
+  /** Another replica sent a message that is invalid, or that only a newer version can read. It was dropped. */
   | { readonly kind: "badFrame" }
   /**
    * This package crashed because of a bug in it, and the document was opened again from its store. The last edits are lost if

@@ -23,7 +23,7 @@ const CODES: Readonly<Record<number, CrdtErrorCode>> = {
 const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   DISPOSED: "the document was disposed",
   BAD_BYTES: "the bytes are damaged or not from crdt-wasm",
-  UNSUPPORTED_FORMAT: "these bytes were written by a newer version",
+  UNSUPPORTED_FORMAT: "these bytes were written by a newer version: keep them, and update crdt-wasm",
   TOO_LARGE: "too large to be sent",
   BAD_VALUE: "a document cannot hold this",
   OUT_OF_RANGE: "not an integer, too large, beyond the end, or in an item that was removed",

@@ -300,7 +300,7 @@ fn what_is_damaged_or_not_all_there_is_not_opened() {
     // A row that says that something was received which no row has.
     let seen = decode::<Causal<Document>>(&page.state()).unwrap().seen().clone();
     let received = Delta::<Document>::retiring(seen, Default::default()).encode();
-    // Without its check, as earlier drafts wrote it.
+    // Without its check, as the first release wrote it.
     let row =
         [&[1][..], &(received.len() as u32).to_le_bytes(), &received, &Delta::<Document>::new().encode()].concat();
     let key = vec![b's'];
@@ -326,6 +326,17 @@ fn a_row_with_any_flipped_bit_is_refused() {
             assert_eq!(crdt_wasm::load(load, &pack(&[(key.clone(), damaged)].into())), -5.0, "bit {bit}");
             ok(crdt_wasm::load_drop(load));
         }
+    }
+}
+
+#[test]
+fn a_row_whose_check_fits_is_never_called_damaged() {
+    let newer: [&[u8]; 4] = [&[9, 1, 2, 3], &[2, 9], &[2, 1, 0xFF], &[2, 3, 0xCF]];
+    for (key, value) in b"rdsmx".iter().flat_map(|key| newer.map(|value| (*key, value))) {
+        let rows = pack(&[(vec![key], crdt_sync::with_check(value.to_vec()))].into());
+        let load = ok(crdt_wasm::load_begin(3.0));
+        assert_eq!(crdt_wasm::load(load, &rows), -6.0, "{key} {value:?}");
+        ok(crdt_wasm::load_drop(load));
     }
 }
 
