@@ -1,6 +1,10 @@
 // What several tests need.
 import { createDoc, t } from "crdt-wasm";
 
+import { sleep, until } from "./wait.mjs";
+
+export { sleep, until };
+
 export const schema = {
   visits: t.gCounter(),
   stock: t.pnCounter(),
@@ -27,17 +31,6 @@ export function meet(a, b) {
 }
 
 export const hex = (bytes) => Buffer.from(bytes).toString("hex");
-
-/** Waits until something holds, and fails if it does not within a while. */
-export async function until(holds, what = String(holds), ms = 30_000) {
-  const end = performance.now() + ms;
-  while (!(await holds())) {
-    if (performance.now() > end) throw new Error(`never happened: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
-  }
-}
-
-export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** A store whose writes wait until the test lets them through. */
 export function gated(store) {

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { until } from "../help.mjs";
+import { until } from "../wait.mjs";
 
 /** Whether a thread of a process is not stopped. Only Linux tells. */
 function runs(pid) {
@@ -32,9 +32,8 @@ function build() {
   return built.trim().split("\n").map((line) => JSON.parse(line)).find(({ executable }) => executable)?.executable;
 }
 
-/** A relay with these lines in its configuration. It is built, unless `RELAY` names the program. */
-async function makeRelay(settings = "") {
-  const program = process.env.RELAY ?? build();
+/** A relay with these lines in its configuration. It is built, unless `RELAY` or `CRDT_RELAY` names the program. */
+async function makeRelay(settings = "", program = process.env.RELAY ?? process.env.CRDT_RELAY ?? build()) {
   const folder = mkdtempSync(join(tmpdir(), "crdt-relay-"));
   const port = await freePort();
   const config = join(folder, "relay.toml");
@@ -51,13 +50,16 @@ async function makeRelay(settings = "") {
       for (const end = Date.now() + 2_000; runs(running.pid) && Date.now() < end; );
     },
     resume: () => running.kill("SIGCONT"),
-    async start() {
+    /** Starts it, or another program on the same data. */
+    async start(next = program) {
+      program = next;
       running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"] });
       let out = "";
       running.stdout.on("data", (text) => (out += text));
       await until(() => out.includes("listening"), "the relay listens");
     },
     async kill() {
+      if (running.exitCode !== null || running.signalCode !== null) return;
       const gone = new Promise((resolve) => running.on("close", resolve));
       running.kill("SIGKILL");
       await gone;
@@ -71,15 +73,15 @@ async function makeRelay(settings = "") {
 }
 
 /** Builds and starts it, with these lines in its configuration. */
-export async function startRelay(settings) {
-  const relay = await makeRelay(settings);
+export async function startRelay(settings, program) {
+  const relay = await makeRelay(settings, program);
   await relay.start();
   return relay;
 }
 
 /** Three relays that are the voters of all documents, and their ids. */
-export async function startVoters() {
-  const relays = await Promise.all([makeRelay(), makeRelay(), makeRelay()]);
+export async function startVoters(program) {
+  const relays = await Promise.all([0, 1, 2].map(() => makeRelay("", program)));
   const voters = relays.map((relay) => relay.id());
   const peers = relays.map(({ url }) => `[[peers]]\naddress = "${new URL(url).host}"\ntokens = ["a word that only relays know"]\n`);
   relays.forEach((relay, at) => relay.configure(`voters = ${JSON.stringify(voters)}\n${peers.toSpliced(at, 1).join("")}[log]\nlevel = "warn"\n`));

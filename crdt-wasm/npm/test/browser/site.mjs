@@ -6,9 +6,9 @@ import { extname, join } from "node:path";
 
 import { chromium } from "playwright-core";
 
-import { until } from "../help.mjs";
+import { until } from "../wait.mjs";
 
-const dist = new URL("../../dist/", import.meta.url).pathname;
+const DIST = new URL("../../dist/", import.meta.url).pathname;
 const TYPES = { ".js": "text/javascript", ".wasm": "application/wasm" };
 
 /** What every page has. `doc` is opened by the test. */
@@ -28,8 +28,8 @@ const PAGE = `<!doctype html><meta charset="utf-8"><title>test</title><script ty
 
 const POLICY = "default-src 'self'; script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; connect-src *";
 
-/** Serves the package, the page, and these programs besides. */
-export async function startSite(policy = POLICY, programs = {}) {
+/** Serves the package in `dist`, the page, and these programs besides. */
+export async function startSite(policy = POLICY, programs = {}, dist = DIST) {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url, "http://localhost");
     response.setHeader("Content-Security-Policy", policy);

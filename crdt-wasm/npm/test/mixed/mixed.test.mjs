@@ -1,0 +1,142 @@
+// The real package and relay of a release, linked with today's.
+// `RELEASE` is its commit, `RELEASE_CHECKOUT` a checkout in which both are built, and `CRDT_RELAY` today's relay.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+
+import { startRelay, startVoters } from "../browser/relay.mjs";
+import { loadCheckout } from "../releases/checkout.mjs";
+import { UNCHECKED } from "../releases/fixtures.mjs";
+import { dataOf, documentId, editAll, schemaOf } from "../releases/sample.mjs";
+import { until } from "../wait.mjs";
+
+const { RELEASE, RELEASE_CHECKOUT, CRDT_RELAY } = process.env;
+assert.ok(RELEASE && RELEASE_CHECKOUT && CRDT_RELAY, "set RELEASE, RELEASE_CHECKOUT and CRDT_RELAY");
+const old = await loadCheckout(RELEASE_CHECKOUT);
+const today = { ...(await loadCheckout(join(import.meta.dirname, "../../../.."))), relay: CRDT_RELAY };
+
+const LONG = { within: 60_000 };
+const [folder, docs] = [mkdtempSync(join(tmpdir(), "crdt-mixed-")), []];
+afterEach(() => Promise.all(docs.splice(0).map((doc) => doc.dispose())));
+after(() => rmSync(folder, { recursive: true }));
+
+/** A document of one version, with the fields that both know. */
+async function open(version, options) {
+  docs.push(await version.openDoc({ schema: schemaOf(version.t, Object.keys(old.t)), documentId, store: version.memoryStore(), ...options }));
+  return docs.at(-1);
+}
+
+const same = (a, b) => until(() => isDeepStrictEqual(dataOf(a), dataOf(b)), "both have the same data");
+
+test(`a relay of ${RELEASE} is upgraded, then its client, and the edits that were not sent arrive`, async (context) => {
+  const relay = await startRelay("", old.relay);
+  context.after(relay.stop);
+  const doc = await open(old, { store: old.fileStore(folder) });
+  const first = old.link(doc, relay);
+  await editAll(doc, 0).stored;
+  await until(() => doc.status.snapshot().unacked === 0);
+  first.close();
+  await relay.kill();
+  await relay.start(today.relay);
+  const reader = await open(today);
+  today.link(reader, relay);
+  await same(reader, doc);
+
+  await editAll(doc, 1).stored;
+  if (RELEASE === UNCHECKED) {
+    const { status } = old.link(doc, relay);
+    let cause;
+    status.subscribe(() => (cause ??= status.snapshot().cause));
+    await until(() => cause, "the old client is told why it is refused");
+    assert.match(cause.message, /version/);
+    context.diagnostic(cause.message);
+  }
+  const data = dataOf(doc);
+  assert.notDeepEqual(dataOf(reader), data);
+  await doc.dispose();
+  const upgraded = await open(today, { store: today.fileStore(folder) });
+  today.link(upgraded, relay);
+  await same(reader, upgraded);
+  assert.deepEqual(dataOf(reader), data);
+});
+
+const linked = { skip: RELEASE === UNCHECKED && "its frames are refused" };
+
+for (const [name, server] of [["today's relay", today], [`the relay of ${RELEASE}`, old]]) {
+  test(`old and new clients share edits, tokens and presence through ${name}`, linked, async (context) => {
+    const relay = await startRelay("", server.relay);
+    context.after(relay.stop);
+    const [a, b] = [await open(old), await open(today)];
+    // Edits before the link travel in a repair, later ones in pushes.
+    editAll(a, 0);
+    editAll(b, 1);
+    old.link(a, relay);
+    today.link(b, relay);
+    await same(a, b);
+    for (const [from, to, round] of [[a, b, 2], [b, a, 3]]) {
+      const session = from.session();
+      await session.edit(() => void editAll(from, round), LONG);
+      assert.ok((await to.session(await session.token()).read("eventual", LONG, () => to.root.orSet.has(`kept ${round}`))).value);
+    }
+    await same(a, b);
+    const presences = [old.openPresence(a), today.openPresence(b)];
+    for (const presence of presences) presence.set("here");
+    await until(() => presences.every((presence) => presence.snapshot().length === 1));
+  });
+}
+
+test("three voters are upgraded one by one while commits run, and each commit has its own place", linked, async (context) => {
+  const { relays, voters } = await startVoters(old.relay);
+  let isRunning = true;
+  context.after(() => Promise.all(relays.map((relay) => relay.stop())));
+  const [answered, refused, counts] = [new Map(), [], [0, 0, 0]];
+
+  /** Each commit notes how many it has seen before it. */
+  async function commitOn(version, at) {
+    const doc = await open(version, { voters });
+    version.link(doc, relays[at]);
+    for (let round = 0; isRunning; round++) {
+      const name = `${at} ${round}`;
+      const take = () => {
+        doc.root.red.set(name, doc.root.red.size);
+        return doc.root.red.get(name);
+      };
+      try {
+        answered.set(name, await doc.commit(take, { within: 5_000 }));
+        counts[at]++;
+      } catch (error) {
+        if (error.code === "NOT_YET") refused.push(name);
+        else if (error.code !== "UNKNOWN") throw error;
+      }
+    }
+    return doc;
+  }
+
+  /** Waits until each client has made three more commits, except the one whose relay is down. */
+  function progress(down) {
+    const before = [...counts];
+    return until(() => counts.every((count, at) => at === down || count >= before[at] + 3), `commits go on from ${before}`, 120_000);
+  }
+
+  async function upgrade() {
+    await progress();
+    for (const [at, relay] of relays.entries()) {
+      await relay.kill();
+      await progress(at);
+      await relay.start(today.relay);
+      await progress();
+    }
+  }
+
+  const [, ...clients] = await Promise.all([upgrade().finally(() => (isRunning = false)), ...[old, today, old].map(commitOn)]);
+  for (const doc of clients) {
+    const { value: places } = await doc.readAt("linearizable", LONG, doc.root.red.snapshot);
+    assert.deepEqual(Object.values(places).sort((a, b) => a - b), Object.keys(places).map((_, at) => at));
+    for (const [name, place] of answered) assert.equal(places[name], place, name);
+    for (const name of refused) assert.ok(!(name in places), name);
+  }
+  context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
+});

@@ -1,0 +1,118 @@
+// What each release wrote opens whole, and its programs go on working.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+
+import { connect, createDoc, openDoc, openPresence, t } from "crdt-wasm";
+import { memoryStore, splitRows } from "crdt-wasm/store";
+import { fileStore } from "crdt-wasm/store/file";
+import { portPair } from "crdt-wasm/testing";
+
+import { make, until } from "./help.mjs";
+import { bytesOf, fixture, placeFiles, RELEASES } from "./releases/fixtures.mjs";
+import { dataOf, documentId, editAll, FIELDS, schemaOf } from "./releases/sample.mjs";
+
+const folder = mkdtempSync(join(tmpdir(), "crdt-"));
+after(() => rmSync(folder, { recursive: true }));
+
+const optionsOf = ({ data }) => ({ schema: schemaOf(t, Object.keys(data)), documentId });
+
+/** The store has its data and rights, sends them, and keeps them through new edits and a fold. */
+async function worksOn(context, store, expected) {
+  const options = optionsOf(expected);
+  const [doc, peer] = [await openDoc({ ...options, store }), createDoc(options)];
+  context.after(() => Promise.all([doc.dispose(), peer.dispose()]));
+  assert.deepEqual(dataOf(doc), expected.data);
+  assert.equal(doc.root.boundedCounter.rights, expected.rights);
+  const [left, right] = portPair();
+  connect(doc, left);
+  connect(peer, right);
+  await until(() => peer.root.orSet.has("unsent"));
+  assert.deepEqual(dataOf(peer), expected.data);
+  assert.ok(doc.root.boundedCounter.tryDecrement(expected.rights));
+  await editAll(doc, 5).stored;
+  await until(() => peer.root.orSet.has("kept 5"));
+  await doc.inside.keeper.settled();
+  await doc.inside.keeper.fold();
+  await doc.dispose();
+  const again = await openDoc({ ...options, store });
+  assert.deepEqual(dataOf(again), dataOf(peer));
+  await again.dispose();
+}
+
+for (const release of RELEASES) {
+  test(`the fileStore of ${release} opens whole, and sends its unsent edits`, (context) =>
+    worksOn(context, fileStore(placeFiles(release, join(folder, release))), fixture(release, "files")));
+
+  test(`the rows of ${release} in an application's own store do so, too`, async (context) => {
+    const recorded = fixture(release, "rows");
+    const pieces = recorded.pieces.map(bytesOf);
+    assert.deepEqual(new Set(pieces.flatMap((piece) => Array.from(splitRows(piece), ([key]) => String.fromCharCode(key[0])))), new Set("dmrs"));
+    const kept = await memoryStore().open(documentId);
+    for (const piece of pieces) await kept.append(piece);
+    await worksOn(context, { open: async () => ({ ...kept, id: bytesOf(recorded.id) }) }, recorded);
+  });
+
+  const recorded = fixture(release, "bytes");
+  const merged = (...all) => {
+    const doc = createDoc(optionsOf(recorded));
+    for (const bytes of all) doc.merge(bytesOf(bytes));
+    return doc;
+  };
+
+  test(`the bytes of encode, version and deltaSince of ${release} merge`, () => {
+    assert.deepEqual(dataOf(merged(recorded.whole)), recorded.data);
+    assert.deepEqual(dataOf(merged(recorded.since, recorded.half)), recorded.data);
+    const half = merged(recorded.half);
+    half.merge(merged(recorded.whole).deltaSince(bytesOf(recorded.version)));
+    assert.deepEqual(dataOf(half), recorded.data);
+  });
+
+  test(`the bytes of onDelta of ${release} merge, in either order`, () => {
+    for (const deltas of [recorded.deltas, recorded.deltas.toReversed()]) assert.deepEqual(dataOf(merged(recorded.initial, ...deltas)), recorded.data);
+  });
+
+  if (!recorded.token) continue;
+  test(`a token and an anchor of ${release} mean what they meant`, async () => {
+    const doc = merged(recorded.half);
+    const read = (within) => doc.session(recorded.token).read("eventual", { within }, () => dataOf(doc));
+    await assert.rejects(read(10), { code: "NOT_YET" });
+    doc.merge(bytesOf(recorded.whole));
+    assert.deepEqual((await read(30_000)).value, recorded.data);
+    assert.equal(doc.root.text.resolve(bytesOf(recorded.anchor.bytes)), recorded.anchor.at);
+  });
+}
+
+test("the next release will write every type of field", () => {
+  assert.deepEqual(Object.keys(FIELDS).sort(), Object.keys(t).sort());
+});
+
+test("a delta with a flipped bit does not pass for one without a check", async () => {
+  const [doc, other, deltas] = [make(), make(), []];
+  doc.onDelta((bytes) => deltas.push(bytes));
+  // One bit makes this value four bytes longer, so that it takes in the check.
+  doc.root.tags.add(Uint8Array.of(1, 2, 3));
+  await until(() => deltas.length > 0);
+  const delta = deltas.at(-1);
+  for (let bit = 0; bit < 8 * delta.length; bit++) {
+    assert.throws(() => other.merge(delta.with(bit >> 3, delta[bit >> 3] ^ (1 << (bit & 7)))), { code: "BAD_BYTES" }, `bit ${bit}`);
+  }
+  assert.ok(other.merge(delta).grew);
+});
+
+test("doc.connect and doc.presence work beside connect and openPresence, also inside an edit", async (context) => {
+  const [a, b, [left, right]] = [make(), make(), portPair()];
+  context.after(() => [a, b].forEach((doc) => doc.dispose()));
+  a.root.stock.increment(3);
+  const link = a.edit(() => a.connect(left)).value;
+  connect(b, right);
+  const [mine, theirs] = [a.presence({ timeoutMs: 60_000 }), openPresence(b)];
+  mine.set("a");
+  theirs.set("b");
+  await until(() => link.status.snapshot().state === "synced" && b.root.stock.value === 3);
+  await until(() => mine.snapshot()[0]?.state === "b" && theirs.snapshot()[0]?.state === "a");
+  a.dispose();
+  for (const use of [() => a.connect(left), () => a.presence()]) assert.throws(use, { code: "DISPOSED" });
+});

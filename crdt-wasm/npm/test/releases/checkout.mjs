@@ -1,0 +1,20 @@
+// The package and the relay of a checkout in which both are built.
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+
+import WebSocket from "ws";
+
+export async function loadCheckout(checkout) {
+  const folder = resolve(checkout, "crdt-wasm/npm");
+  const crdt = {};
+  for (const entry of ["index", "connect", "store", "store/file"]) Object.assign(crdt, await import(pathToFileURL(join(folder, `dist/${entry}.js`))));
+  // Some releases have only the method, and some only the function.
+  const connect = crdt.connect ?? ((doc, to) => doc.connect(to));
+  return {
+    ...crdt,
+    folder,
+    relay: resolve(checkout, "target/debug/crdt-relay"),
+    connect,
+    link: (doc, relay) => connect(doc, crdt.webSocket(relay.url, { open: (url, protocols) => new WebSocket(url, protocols) })),
+  };
+}

@@ -1,0 +1,90 @@
+// `node record.mjs CHECKOUT RELEASE` lets the built package of a checkout write the fixtures of a release.
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { startVoters } from "../browser/relay.mjs";
+import { startBrowser, startSite } from "../browser/site.mjs";
+import { until } from "../wait.mjs";
+import { apiOf, reportOf } from "./api.mjs";
+import { loadCheckout } from "./checkout.mjs";
+import { PROGRAMS } from "./fixtures.mjs";
+import { dataOf, documentId, editAll, fill, schemaOf } from "./sample.mjs";
+
+const [checkout, release] = process.argv.slice(2);
+const target = join(import.meta.dirname, release);
+if (existsSync(join(target, "api.txt"))) {
+  console.log(`${release} is recorded already, and its fixtures never change`);
+  process.exit();
+}
+const crdt = await loadCheckout(checkout);
+const options = { schema: schemaOf(crdt.t), documentId };
+const base64 = (bytes) => Buffer.from(bytes).toString("base64");
+
+/** A document with a commit, if the release has commits. */
+async function committed() {
+  if (!crdt.t.red) return crdt.createDoc(options).encode();
+  const { relays, voters } = await startVoters(crdt.relay);
+  const doc = crdt.createDoc({ ...options, voters });
+  try {
+    crdt.link(doc, relays[0]);
+    await doc.commit(() => doc.root.red.set("ada", 1), { within: 30_000 });
+    return doc.encode();
+  } finally {
+    doc.dispose();
+    await Promise.all(relays.map((relay) => relay.stop()));
+  }
+}
+
+/** All bytes that an application can keep, and the frames with which a link begins. */
+async function recordBytes(initial) {
+  const doc = crdt.createDoc({ ...options, initial });
+  const [deltas, greeting] = [[], []];
+  doc.onDelta((bytes) => deltas.push(base64(bytes)));
+  editAll(doc, 0);
+  const [half, version] = [doc.encode(), doc.version()];
+  editAll(doc, 1);
+  const session = doc.session?.();
+  await session?.read("eventual", { within: 30_000 }, doc.snapshot);
+  crdt.connect(doc, { ordered: true, server: true, send: (frame) => greeting.push(base64(frame)), open: () => () => {} });
+  await until(() => greeting.length > 0 && deltas.length >= 2);
+  const bytes = { initial, half, version, since: doc.deltaSince(version), whole: doc.encode() };
+  const anchor = doc.root.text && { at: 3, bytes: base64(doc.root.text.anchor(3, "after")) };
+  const recorded = { data: dataOf(doc), deltas: [...deltas], greeting: [...greeting], token: await session?.token(), anchor };
+  doc.dispose();
+  return { ...recorded, ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, base64(value)])) };
+}
+
+async function recordRows(initial) {
+  const store = crdt.memoryStore();
+  const expected = await fill(crdt, store, initial);
+  const kept = await store.open(documentId);
+  return { ...expected, id: base64(kept.id), pieces: (await kept.load()).map(base64) };
+}
+
+async function recordDatabase(initial) {
+  const [site, browser] = [await startSite(undefined, PROGRAMS, join(crdt.folder, "dist")), await startBrowser()];
+  try {
+    return await (await browser.tab(site.url)).evaluate(async (bytes) => {
+      const [sample, { dump }] = [await import("/releases/sample.mjs"), await import("/releases/database.mjs")];
+      const expected = await sample.fill(window.crdt, window.store.indexedDb(), Uint8Array.from(bytes));
+      return { ...expected, database: await dump(`crdt:${sample.documentId}`) };
+    }, [...initial]);
+  } finally {
+    await browser.stop();
+    site.stop();
+  }
+}
+
+// Elsewhere first, so that a failure leaves no half of a release.
+const folder = mkdtempSync(join(tmpdir(), "crdt-release-"));
+const save = (name, value) => writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(value)}\n`);
+const bytes = await recordBytes(await committed());
+const whole = Buffer.from(bytes.whole, "base64");
+save("bytes", bytes);
+save("rows", await recordRows(whole));
+save("files", await fill(crdt, crdt.fileStore(join(folder, "files")), whole));
+save("indexeddb", await recordDatabase(whole));
+writeFileSync(join(folder, "api.txt"), reportOf(apiOf(crdt.folder)));
+cpSync(folder, target, { recursive: true });
+rmSync(folder, { recursive: true });
