@@ -17,7 +17,8 @@
 //! the same data. Integers are varints in their shortest form.
 //!
 //! A decoder encodes again what it has read and compares the bytes. So it accepts only the canonical encoding of a
-//! value.
+//! value. There is one exception: it also reads more than 256 structs with more than 256 fields as release `b7c24c6`
+//! spells them.
 
 mod buffer;
 mod column;
@@ -26,6 +27,7 @@ mod dots;
 mod encode;
 mod error;
 mod extreme;
+mod flagged;
 mod ids;
 mod packed;
 mod parts;

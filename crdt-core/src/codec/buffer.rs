@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind};
+use super::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, flagged};
 use crate::causal::Invalid;
 use crate::entries::Entries;
 use crate::{Causal, Delta, DotSet, DotStore, ReplicaId, Summary, VersionVector};
@@ -56,14 +56,24 @@ pub trait Canonical: Sized {
     /// # Errors
     /// If the bytes are not the canonical encoding of a value of this type, or exceed the limits.
     fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
-        let value = Self::read(bytes, limits)?;
-        // One spelling per value: what is read must be what would be written.
-        check_spelling(&value.encode(), bytes).map(|()| value)
+        decode_canonical(bytes, limits)
     }
 
     /// Reads without checking the spelling.
     #[doc(hidden)]
     fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError>;
+}
+
+fn decode_canonical<T: Canonical>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
+    let value = T::read(bytes, limits)?;
+    // One spelling per value: what is read must be what would be written.
+    check_spelling(&value.encode(), bytes).map(|()| value)
+}
+
+/// Decodes a state or delta of the store `S`, in the spelling of any release.
+fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimits) -> Result<T, DecodeError> {
+    decode_canonical(bytes, limits)
+        .or_else(|error| decode_canonical(&flagged::respell::<S>(bytes, limits).ok_or(error)?, limits))
 }
 
 fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
@@ -203,6 +213,10 @@ impl<S: DotStore> Canonical for Causal<S> {
         })
     }
 
+    fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        decode_with_root::<Self, S>(bytes, limits)
+    }
+
     fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
         read(bytes, limits, &[Form::State], |_, from| {
             let seen = from.dot_set()?;
@@ -260,6 +274,10 @@ impl<S: DotStore> Canonical for Delta<S> {
             to.dot_set(&self.retired);
             self.entries.write(to);
         })
+    }
+
+    fn decode_within(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {
+        decode_with_root::<Self, S>(bytes, limits)
     }
 
     fn read(bytes: &[u8], limits: DecodeLimits) -> Result<Self, DecodeError> {

@@ -23,6 +23,8 @@ pub struct Decoder<'b> {
     pub(super) entries_left: u64,
     /// What copies of names may still take.
     copies_left: u64,
+    /// Whether wide structs are [flagged](super::flagged).
+    pub(crate) is_flagged: bool,
 }
 
 /// Limits on what a decoder accepts, in addition to those that follow from the number of bytes.
@@ -87,7 +89,13 @@ impl<'b> Decoder<'b> {
             limits,
             entries_left: limits.entries_max,
             copies_left: limits.copied_bytes_max,
+            is_flagged: false,
         }
+    }
+
+    /// Another decoder at the same place, with what is left of the limits.
+    pub(super) fn fork(&self) -> Self {
+        Self { ..*self }
     }
 
     /// Returns the position of the next byte.
@@ -280,7 +288,8 @@ impl<'b> Decoder<'b> {
     /// If the kind is unknown.
     pub fn kind(&mut self) -> Result<Kind, DecodeError> {
         let code = self.byte()?;
-        Kind::from_code(code).ok_or_else(|| self.error(DecodeErrorKind::Unknown(code)))
+        let unknown = if code == 0 { DecodeErrorKind::Unknown(code) } else { DecodeErrorKind::NewerKind(code) };
+        Kind::from_code(code).ok_or_else(|| self.error(unknown))
     }
 
     /// The ids of this buffer.

@@ -12,6 +12,8 @@ pub struct Encoder<'t> {
     /// Where columns of dots start.
     pub(super) origin: Option<Origin>,
     pub(crate) has_sequence: bool,
+    /// Wide structs are [flagged](super::flagged) while their flags fit in so many bytes.
+    pub(super) flags_left: usize,
 }
 
 impl<'t> Encoder<'t> {
@@ -25,7 +27,12 @@ impl<'t> Encoder<'t> {
     /// Continues after the bytes in `out`.
     #[must_use]
     pub fn append_to(out: Vec<u8>, ids: &'t Ids) -> Self {
-        Self { out, ids, origin: ids.origin(), has_sequence: false }
+        Self { out, ids, origin: ids.origin(), has_sequence: false, flags_left: 0 }
+    }
+
+    /// Takes room for so many flags of wide structs, if there is any.
+    pub(crate) fn take_flags(&mut self, count: usize) -> bool {
+        self.flags_left.checked_sub(count).inspect(|left| self.flags_left = *left).is_some()
     }
 
     /// Returns the buffer.

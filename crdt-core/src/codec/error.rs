@@ -63,6 +63,16 @@ pub enum DecodeErrorKind {
     TooManyCopies,
     /// The value was not written in its canonical encoding, which is the only one allowed.
     NotCanonical,
+    /// A container is of this kind, which only a newer version knows. Keep the bytes, and update the program.
+    NewerKind(u8),
+}
+
+impl DecodeError {
+    /// Whether the bytes say that a newer version wrote them. Keep them, and update the program.
+    #[must_use]
+    pub fn is_newer(&self) -> bool {
+        matches!(self.kind, DecodeErrorKind::NewerVersion(1..) | DecodeErrorKind::NewerKind(_))
+    }
 }
 
 impl fmt::Display for DecodeErrorKind {
@@ -73,6 +83,9 @@ impl fmt::Display for DecodeErrorKind {
             DecodeErrorKind::NotOurs => "the bytes are not in this format",
             DecodeErrorKind::NewerVersion(version) => {
                 return write!(f, "written in format version {version}, which is newer than this reader");
+            }
+            DecodeErrorKind::NewerKind(kind) => {
+                return write!(f, "holds a data type of kind {kind}, which is newer than this reader");
             }
             DecodeErrorKind::OtherForm => "the buffer holds something other than was asked for",
             DecodeErrorKind::OtherKind => "container is of another kind than the type expects",

@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 
 use super::buffer::{read_root, write_root};
-use super::{DecodeError, DecodeErrorKind, Decoder, Encoder};
+use super::{DecodeError, DecodeErrorKind, Decoder, Encoder, flagged};
 use crate::entries::Entries;
 use crate::indexed::Indexed;
 use crate::{Delta, Dot, DotSet, DotStore};
@@ -40,8 +40,8 @@ impl<S: DotStore> Delta<S> {
             return Err(from.error(DecodeErrorKind::NotCanonical));
         }
         let (entries, live) = match first_of(&own) {
-            Some(first) => from.starting_at(first, Entries::read_canonical)?,
-            None => Entries::read_canonical(from)?,
+            Some(first) => from.starting_at(first, Entries::read_part)?,
+            None => Entries::read_part(from)?,
         };
         if !live.is_subset(&own) {
             return Err(from.error(DecodeErrorKind::NotSeen));
@@ -54,7 +54,7 @@ impl<S: DotStore> Delta<S> {
     /// # Errors
     /// If the bytes are damaged or not canonical.
     pub fn read_entries_from(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        let (entries, own) = Entries::read_canonical(from)?;
+        let (entries, own) = Entries::read_part(from)?;
         Ok(Self { entries, own, retired: DotSet::new() })
     }
 }
@@ -82,7 +82,19 @@ impl<S: DotStore> Entries<S> {
         Self::of(read_root(from)?, from)
     }
 
-    /// The same inside something larger. That the spelling is the canonical one is checked by writing it again.
+    /// The same inside something larger, in the spelling of any release.
+    fn read_part(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
+        if from.remaining() < flagged::BYTES_MIN {
+            return Self::read_canonical(from);
+        }
+        let start = from.fork();
+        Self::read_canonical(from).or_else(|error| {
+            *from = start;
+            Self::of(flagged::root(from).ok_or(error)?, from)
+        })
+    }
+
+    /// That the spelling is the canonical one is checked by writing it again.
     fn read_canonical(from: &mut Decoder<'_>) -> Result<(Self, DotSet), DecodeError> {
         let start = from.position();
         let store: S = read_root(from)?;

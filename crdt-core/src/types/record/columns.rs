@@ -61,7 +61,8 @@ impl<'s> Columns<'s> {
     pub fn write(mut self, to: &mut Encoder<'_>) {
         self.columns.order_by(|left, right| (&left.name, left.kind).cmp(&(&right.name, right.kind)));
         to.varint(self.columns.len() as u64);
-        let is_sparse = is_sparse(self.columns.len(), self.count);
+        let is_sparse =
+            is_sparse(self.columns.len(), self.count) && !to.take_flags(self.columns.len().saturating_mul(self.count));
         for column in self.columns {
             to.bytes(column.name.as_bytes());
             to.byte(column.kind.code());
@@ -92,13 +93,14 @@ pub type TakeField<'t, 'b> = dyn FnMut(&str, Kind, &[usize], &mut Decoder<'b>) -
 pub fn read<'b>(count: usize, from: &mut Decoder<'b>, take: &mut TakeField<'_, 'b>) -> Result<(), DecodeError> {
     let mut last: Option<(&str, Kind)> = None;
     let fields = from.count(2)?;
+    let is_listed = is_sparse(fields, count) && !from.is_flagged;
     for _ in 0..fields {
         let name = core::str::from_utf8(from.bytes()?).map_err(|_| from.error(DecodeErrorKind::NotText))?;
         let field = (name, from.kind()?);
         if last.is_some_and(|last| last >= field) {
             return Err(from.error(DecodeErrorKind::KeyTwice));
         }
-        let present = if is_sparse(fields, count) { read_listed(count, from)? } else { read_flagged(count, from)? };
+        let present = if is_listed { read_listed(count, from)? } else { read_flagged(count, from)? };
         from.deeper(|from| take(name, field.1, &present, from))?;
         last = Some(field);
     }

@@ -118,9 +118,9 @@ fn row_08_another_format_or_version() {
 fn row_09_codes_without_a_meaning() {
     for kind in Kind::ALL.len() as u8 + 1..=255 {
         let bytes = frame(STATE, &[1], &[&seen(1), &[kind, 0x80, 7, 1, b'a']]);
-        assert_eq!(refused::<Texts>(&bytes), DecodeErrorKind::Unknown(kind));
+        assert_eq!(refused::<Texts>(&bytes), DecodeErrorKind::NewerKind(kind));
         let field = frame(STATE, &[1], &[&seen(1), &[RECORD, 1, 1, b'a', kind, 0x80]]);
-        assert_eq!(refused::<Causal<Document>>(&field), DecodeErrorKind::Unknown(kind));
+        assert_eq!(refused::<Causal<Document>>(&field), DecodeErrorKind::NewerKind(kind));
     }
     for tag in 13..=255 {
         assert_eq!(refused::<Values>(&register(&[&[tag, 0]])), DecodeErrorKind::Unknown(tag));
