@@ -4,6 +4,10 @@ use core::fmt;
 
 use crdt_core::DecodeError;
 
+/// Both ends read this. It has to fit the 123 bytes of a WebSocket's close frame.
+pub(crate) const OUTDATED: &str =
+    "the protocol version of release b7c24c6 is too old: update the program that uses it, and its edits will be sent";
+
 /// A received frame was refused. The state did not change. Unless a variant says otherwise, the sender is at fault or
 /// uses another version of the protocol.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -12,7 +16,7 @@ pub enum FrameError {
     /// The checksum does not match: the frame was corrupted in transit. The sender is not at fault. A stream link is
     /// closed and reconnects; a damaged datagram counts as lost.
     Damaged,
-    /// The bytes are not a valid frame.
+    /// The bytes are not a valid frame, or they hold data of a [newer](Self::is_newer) version.
     Malformed(DecodeError),
     /// The frame exceeds a limit.
     TooLarge {
@@ -39,9 +43,22 @@ pub enum FrameError {
     CounterJump,
     /// The replica has closed this link and accepts nothing more from it.
     Closed,
+    /// The peer runs release `b7c24c6`, whose frames have no check. It is told so, and keeps its edits. Update it.
+    Outdated,
 }
 
 impl FrameError {
+    /// Whether the frame needs a newer version than this one. Its sender is not at fault: update this program.
+    #[must_use]
+    pub fn is_newer(&self) -> bool {
+        match self {
+            Self::Malformed(error) => error.is_newer(),
+            Self::Version(version) => *version > crate::Open::VERSION,
+            Self::Unsupported(_) | Self::Extension { .. } => true,
+            _ => false,
+        }
+    }
+
     pub(crate) fn too_large(limit: &'static str, allowed: u64) -> Self {
         Self::TooLarge { limit, allowed }
     }
@@ -51,6 +68,7 @@ impl fmt::Display for FrameError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Damaged => write!(f, "the frame was damaged on its way: its check does not fit"),
+            Self::Malformed(error) if error.is_newer() => write!(f, "the frame is of a newer version: {error}"),
             Self::Malformed(error) => write!(f, "malformed frame: {error}"),
             Self::TooLarge { limit, allowed } => write!(f, "the frame exceeds the limit {limit} of {allowed}"),
             Self::Version(version) => {
@@ -64,6 +82,7 @@ impl fmt::Display for FrameError {
             Self::OutOfTurn(kind) => write!(f, "a message of kind {kind} is not allowed at this point"),
             Self::CounterJump => write!(f, "a counter is implausibly far above the highest known one of its replica"),
             Self::Closed => write!(f, "the link was closed by this replica"),
+            Self::Outdated => f.write_str(OUTDATED),
         }
     }
 }
@@ -152,8 +171,8 @@ impl From<crdt_core::EditError> for EditError {
     }
 }
 
-/// A replica cannot be opened from what its store holds. The store is damaged or belongs to something else. It was not
-/// changed.
+/// A replica cannot be opened from what its store holds. The store is damaged, belongs to something else, or is of a
+/// [newer](Self::is_newer) version. It was not changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum OpenError {
@@ -174,9 +193,20 @@ pub enum OpenError {
     MayNotVote,
 }
 
+impl OpenError {
+    /// Whether a newer version wrote the store. Keep it as it is, and update the program.
+    #[must_use]
+    pub fn is_newer(&self) -> bool {
+        matches!(self, Self::Broken { error, .. } if error.is_newer())
+    }
+}
+
 impl fmt::Display for OpenError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Broken { what, error } if error.is_newer() => {
+                write!(f, "a newer version wrote the stored {what}; keep the store, and update this program: {error}")
+            }
             Self::Broken { what, error } => write!(f, "the stored {what} can't be decoded: {error}"),
             Self::Inconsistent(what) => write!(f, "the store contradicts itself: {what}"),
             Self::OtherScope => write!(f, "the store belongs to another scope"),

@@ -13,7 +13,7 @@ mod error;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
-use crdt_core::{Change, DotSet};
+use crdt_core::{Change, DecodeError, DecodeErrorKind, DotSet};
 
 pub use self::cursor::FeedCursor;
 pub use self::error::FeedError;
@@ -75,11 +75,11 @@ impl Feed {
     /// The oldest entries after a cursor, at most `count_max`.
     ///
     /// # Errors
-    /// [`FeedError::StartAnew`] if the feed can't continue from there.
+    /// [`FeedError::StartAnew`] if the feed can't continue from there, or [`FeedError::Newer`].
     pub fn after(&self, cursor: FeedCursor, count_max: usize) -> Result<Vec<FeedEntry>, FeedError> {
         let entries = self.entries.range(self.count_until(cursor)?..).take(count_max).map(|(cursor, content)| {
-            // A later version may have written a change that this one does not know.
-            let (dots, changes) = postcard::from_bytes(content).map_err(|_| FeedError::StartAnew)?;
+            // It has passed its check, so it holds a change that only a newer version knows.
+            let (dots, changes) = postcard::from_bytes(content).map_err(|_| FeedError::Newer)?;
             Ok(FeedEntry { cursor: *cursor, dots, changes })
         });
         entries.collect()
@@ -98,6 +98,10 @@ impl Feed {
         salt: u64,
         rows: &mut Rows,
     ) -> Result<Self, OpenError> {
+        if let Some(&version) = stored.get(&HEAD).and_then(|head| head.first()).filter(|version| **version > VERSION) {
+            let error = DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(version) };
+            return Err(OpenError::Broken { what: "change feed", error });
+        }
         let nowhere = FeedCursor::default();
         let mut feed = Self { start: nowhere, acknowledged: nowhere, entries: VecDeque::new(), bytes: 0, bytes_max };
         if stored.is_empty() {

@@ -15,6 +15,7 @@
 
 mod body;
 mod check;
+pub(crate) mod outdated;
 mod pack;
 pub(crate) mod pieces;
 #[cfg(not(crdt_small))]
@@ -95,6 +96,8 @@ pub struct FrameWriter {
     bytes_max: usize,
     /// None until a stream pushes an edit of a text or list. Other records repeat too little to pay for it.
     packer: Option<Packer>,
+    /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
+    pub(crate) is_for_outdated: bool,
     /// The postmark for the next frame.
     #[cfg(not(crdt_small))]
     pub(crate) postmark: Option<crate::Opening>,
@@ -112,6 +115,7 @@ impl FrameWriter {
             ids_max: limits.dictionary_ids_max,
             bytes_max: bytes_max(link, limits),
             packer: None,
+            is_for_outdated: false,
             #[cfg(not(crdt_small))]
             postmark: None,
         }
@@ -138,6 +142,9 @@ impl FrameWriter {
 
     /// Packs a frame that will be sent, and adds its check.
     fn finish(&mut self, bare: Vec<u8>) -> Vec<u8> {
+        if self.is_for_outdated && bare[1] == REFUSE {
+            return bare;
+        }
         with_check(match &mut self.packer {
             Some(packer) if bare[1] == PUSH => packer.pack(bare, self.bytes_max.saturating_sub(CHECK_BYTES)),
             _ => bare,
@@ -340,7 +347,8 @@ impl FrameReader {
             Ok(bare) => self.read_bare(bare),
             Err(error) => {
                 self.out_of_step = self.link == LinkKind::Stream;
-                Err(error)
+                let is_first = self.link != LinkKind::Hint && !self.opened;
+                Err(if is_first && outdated::is_open(frame) { FrameError::Outdated } else { error })
             }
         }
     }

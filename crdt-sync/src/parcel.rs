@@ -21,6 +21,7 @@ use core::fmt;
 use crdt_core::DotStore;
 use xxhash_rust::xxh3::xxh3_128;
 
+use crate::frame::outdated;
 use crate::{CancelReason, Config, FrameError, FrameReader, FrameWriter, LinkKind, Message, Open, RefuseReason};
 
 const MAGIC: &[u8; 9] = b"crdt-sync";
@@ -44,7 +45,8 @@ pub enum ParcelError {
     OtherScope,
     /// The parcel belongs to a replica with another data type, [`Mode`](crate::Mode) or version of the protocol.
     Incompatible(RefuseReason),
-    /// A frame in the parcel is invalid. The program that made the parcel is at fault.
+    /// A frame in the parcel is of a [newer](Self::is_newer) version. Or it is invalid, and the program that made the
+    /// parcel is at fault.
     Frame(FrameError),
     /// Parts of the parcel contradict each other. The program that made the parcel is at fault.
     Contradictory,
@@ -64,10 +66,16 @@ impl fmt::Display for ParcelError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Foreign => write!(f, "the bytes are not a parcel of the expected kind"),
+            Self::Version(version) if self.is_newer() => {
+                write!(f, "the parcel is of the newer version {version}; keep it, and update this program")
+            }
             Self::Version(version) => write!(f, "parcels of version {version} are not supported"),
             Self::Damaged => write!(f, "the parcel is incomplete or corrupted"),
             Self::OtherScope => write!(f, "the parcel belongs to another scope"),
             Self::Incompatible(reason) => write!(f, "the parcel was made for incompatible data: {reason:?}"),
+            Self::Frame(error) if error.is_newer() => {
+                write!(f, "a newer version made the parcel; keep it, and update this program: {error}")
+            }
             Self::Frame(error) => write!(f, "the parcel has an invalid frame: {error}"),
             Self::Contradictory => write!(f, "parts of the parcel contradict each other"),
             Self::Gap => write!(f, "the parcel is based on edits that this replica does not have"),
@@ -89,6 +97,17 @@ impl From<FrameError> for ParcelError {
 }
 
 impl ParcelError {
+    /// Whether a newer version made the parcel. Keep it, and update the program.
+    #[must_use]
+    pub fn is_newer(&self) -> bool {
+        match self {
+            Self::Version(version) => *version > VERSION,
+            Self::Incompatible(reason) => *reason == RefuseReason::Version,
+            Self::Frame(error) => error.is_newer(),
+            _ => false,
+        }
+    }
+
     pub(crate) fn of(reason: CancelReason, config: &Config) -> Self {
         match reason {
             CancelReason::TooLarge | CancelReason::Partial => {
@@ -140,6 +159,8 @@ pub(crate) struct Unpacked<'b> {
 pub(crate) struct Messages<'b> {
     rest: &'b [u8],
     frames: FrameReader,
+    /// Whether release `b7c24c6` packed it, whose sums over dots are other ones.
+    pub(crate) is_outdated: bool,
     /// The openings among the messages so far.
     #[cfg(not(crdt_small))]
     pub(crate) openings: Vec<crate::Opening>,
@@ -152,7 +173,9 @@ impl Messages<'_> {
             let length = u32::from_be_bytes(*length) as usize;
             let (frame, after) = after.split_at_checked(length).ok_or(ParcelError::Damaged)?;
             self.rest = after;
-            match self.frames.read_bare::<S>(frame)? {
+            let respelled = outdated::respell_open(frame);
+            self.is_outdated |= respelled.is_some();
+            match self.frames.read_bare::<S>(respelled.as_deref().unwrap_or(frame))? {
                 #[cfg(not(crdt_small))]
                 Some(Message::Heard(opening)) => {
                     self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
@@ -193,6 +216,7 @@ pub(crate) fn unpack<'b, S: DotStore>(
     let mut messages = Messages {
         rest,
         frames,
+        is_outdated: false,
         #[cfg(not(crdt_small))]
         openings: Vec::new(),
     };

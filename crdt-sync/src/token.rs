@@ -129,6 +129,10 @@ impl Token {
         if bytes.len() > Self::BYTES_MAX {
             return Err(TokenError::TooLarge);
         }
+        // Every version begins with its number, which is below 16, and a scope.
+        if bytes.len() > 16 && (VERSION + 1..16).contains(&(bytes[0] & !SAME)) {
+            return Err(TokenError::Newer(bytes[0] & !SAME));
+        }
         let token = Self::read(bytes).ok_or(TokenError::Format)?;
         // Each token has one spelling.
         if token.encode() == bytes { Ok(token) } else { Err(TokenError::Format) }
@@ -218,7 +222,7 @@ impl FromStr for Token {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum TokenError {
-    /// The text or the bytes are no token of a version that this build knows.
+    /// The text or the bytes are no token.
     Format,
     /// The token has more than [`Token::BYTES_MAX`] bytes.
     TooLarge,
@@ -232,6 +236,8 @@ pub enum TokenError {
     /// The token names an edit with an implausibly high counter, above the highest known one of its replica by more than
     /// [`counter_jump_max`](crate::Limits::counter_jump_max). Nobody made such an edit, so nobody should wait for it.
     Corrupt,
+    /// The token is of this newer version. Leave it with the client, and ask a replica that was updated.
+    Newer(u8),
 }
 
 impl fmt::Display for TokenError {
@@ -243,6 +249,7 @@ impl fmt::Display for TokenError {
                 write!(f, "the token is about the scope {found}, and this replica holds {expected}")
             }
             Self::Corrupt => write!(f, "the token names an edit that cannot exist"),
+            Self::Newer(version) => write!(f, "the token is of the newer version {version}; update this program"),
         }
     }
 }
@@ -297,7 +304,10 @@ mod tests {
                         others += 1;
                     }
                     Err(error) => {
-                        assert_eq!(error, TokenError::Format);
+                        assert!(
+                            matches!((bit, &error), (1..4, TokenError::Newer(_)) | (0 | 4.., TokenError::Format)),
+                            "{error}"
+                        );
                         refused += 1;
                     }
                 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use super::backoff::{Backoff, Refusal};
 use super::core::Core;
-use super::stream::{HEAD_BYTES, head, length};
+use super::stream::{HEAD_BYTES, head, place};
 use super::{Data, FAREWELL_WITHIN, GREETING_WITHIN, Node, WRITE_WITHIN};
 use crate::LinkKind;
 
@@ -146,15 +146,16 @@ fn read_frames<S: Data>(
         let mut head = [0; HEAD_BYTES];
         fill(stream, &mut head, stopped, greeting)?;
         // Checked before a byte of the frame is buffered.
-        let Some(length) = length(head, core.limits.frame_bytes_max) else {
+        let Some(place) = place(head, core.limits.frame_bytes_max) else {
             take(&[]);
             return Err(io::ErrorKind::InvalidData.into());
         };
         frame.clear();
-        frame.resize(length, 0);
-        fill(stream, &mut frame, stopped, greeting)?;
+        frame.extend(head);
+        frame.resize(place.end, 0);
+        fill(stream, &mut frame[HEAD_BYTES..], stopped, greeting)?;
         greeting = None;
-        take(&frame);
+        take(&frame[place]);
     }
 }
 

@@ -31,7 +31,7 @@ pub(super) use tls::server as server_tls;
 
 use super::backoff::{Backoff, Refusal};
 use super::core::Core;
-use super::stream::{HEAD_BYTES, head, length};
+use super::stream::{HEAD_BYTES, head, place};
 use super::{Data, FAREWELL_WITHIN, GREETING_WITHIN, Node, WRITE_WITHIN};
 use crate::{Limits, LinkKind, PeerId};
 
@@ -187,16 +187,16 @@ impl Decoder for Frames {
     fn decode(&mut self, from: &mut BytesMut) -> io::Result<Option<Bytes>> {
         let Some(head) = from.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
         // Checked before the frame is buffered.
-        let Some(length) = length(*head, self.bytes_max) else {
+        let Some(place) = place(*head, self.bytes_max) else {
             from.clear();
             return Ok(Some(Bytes::new()));
         };
-        let whole = HEAD_BYTES + length;
+        let whole = place.end;
         if from.len() < whole {
             from.reserve(whole - from.len());
             return Ok(None);
         }
-        Ok(Some(from.split_to(whole).freeze().slice(HEAD_BYTES..)))
+        Ok(Some(from.split_to(whole).freeze().slice(place)))
     }
 }
 

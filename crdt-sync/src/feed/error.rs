@@ -21,6 +21,8 @@ pub enum FeedError {
     Busy,
     /// The node is closed, or its store has failed or hangs. It is safe to repeat the call later.
     Node(NodeError),
+    /// A newer version wrote one of the entries. Keep the cursor, and update the program.
+    Newer,
 }
 
 impl fmt::Display for FeedError {
@@ -30,6 +32,7 @@ impl fmt::Display for FeedError {
             Self::Off => write!(f, "the replica keeps no change feed: set `Config::feed_bytes_max`"),
             Self::Busy => write!(f, "too many calls wait at this node"),
             Self::Node(error) => error.fmt(f),
+            Self::Newer => write!(f, "a newer version wrote this part of the feed; update this program"),
         }
     }
 }

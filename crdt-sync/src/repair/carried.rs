@@ -15,6 +15,10 @@ use crate::{CancelReason, Finish, Message, ParcelError, PeerId, Plan, Record, Re
 /// There is one exchange in a parcel, so its name tells nothing.
 const REPAIR: RepairId = RepairId(0);
 
+/// A sum of release `b7c24c6` costs a hash for each dot, and a few bytes can name billions. Above this, the seal and the
+/// counts alone prove that its parcel is whole.
+const SUMMED_DOTS_MAX: u64 = 1 << 20;
+
 /// What is here apart from the `doubted` dots, for somebody who will tell the rest.
 pub(crate) fn ask<S: DotStore>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
     let mut message = summary(&Told::now(view), Plan::Ask, view);
@@ -156,6 +160,9 @@ pub(crate) fn read<S: DotStore>(messages: &mut Messages<'_>, view: &View<'_, S>)
     while let Some((message, bytes)) = messages.next()? {
         heard.hear(message, bytes, view).map_err(of)?;
     }
+    if messages.is_outdated {
+        heard.convert_sums(view).map_err(of)?;
+    }
     heard.conclude(view).map_err(of)
 }
 
@@ -190,6 +197,21 @@ impl<S: DotStore> Heard<S> {
             }
             (Some(_), Message::Finish(finish)) if finish.kept.is_empty() => leg.finish = Some(*finish),
             _ => return Err(CancelReason::OutOfTurn),
+        }
+        Ok(())
+    }
+
+    /// Verifies the sums of release `b7c24c6`, and puts the present ones in their place.
+    fn convert_sums(&mut self, view: &View<'_, S>) -> Result<(), CancelReason> {
+        let finish = self.leg.finish.as_mut().ok_or(CancelReason::Incomplete)?;
+        let (key, entries) = (view.sketch.key(), self.leg.entries.own());
+        let mut live = self.live.clone();
+        live.union_with(entries);
+        for (sum, dots) in [(&mut finish.entry_hash, entries), (&mut finish.check, &live)] {
+            if dots.len() <= SUMMED_DOTS_MAX && key.outdated_sum(dots) != *sum {
+                return Err(CancelReason::Incomplete);
+            }
+            *sum = key.sum(dots);
         }
         Ok(())
     }

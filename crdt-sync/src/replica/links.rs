@@ -320,6 +320,15 @@ impl<S: DotStore> Replica<S> {
             self.refuse(from, kind, RefuseReason::Version);
             return error;
         }
+        // Data can't be skipped as a message can, so nothing gets through until one end is updated.
+        let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
+        if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
+            peer.writer.is_for_outdated = !is_newer;
+            let reason = RefuseReason::Version;
+            self.send(from, Message::Refuse(Refuse { reason, kind, detail: error.to_string() }));
+            self.close_link(from, reason);
+            return error;
+        }
         // Whoever speaks of what came later does nothing wrong.
         let reason = match error {
             FrameError::Unsupported(_) => RefuseReason::Unsupported,

@@ -1,6 +1,6 @@
 //! The hashes of a sketch.
 
-use crdt_core::{DotSet, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::Config;
@@ -39,22 +39,35 @@ impl SketchKey {
         (xxh3_64_with_seed(bytes, self.0 ^ PLACE) | 1, xxh3_64_with_seed(bytes, self.0) as u32)
     }
 
+    /// What one dot adds to a [`sum`](Self::sum).
+    #[must_use]
+    pub fn dot(self, dot: Dot) -> u64 {
+        self.sum(&DotSet::from_iter([dot]))
+    }
+
     /// The sum of the hashes of these dots. The hash of a dot is `H(counter) − H(counter − 1)`. Within a run all terms
     /// but two cancel out, so the sum costs the runs, however many dots they hold.
     #[must_use]
     pub fn sum(self, dots: &DotSet) -> u64 {
-        let hash = |replica: ReplicaId, counter: u64| {
-            let mut bytes = [0; 24];
-            bytes[..16].copy_from_slice(&replica.to_bytes());
-            bytes[16..].copy_from_slice(&counter.to_le_bytes());
-            xxh3_64_with_seed(&bytes, self.0)
-        };
+        let hash = |replica, counter| self.counter(replica, counter);
         let run = |(replica, first, last)| hash(replica, last).wrapping_sub(hash(replica, first - 1));
         match dots.only_run() {
             Some(only) => run(only),
             None if dots.is_empty() => 0,
             None => dots.runs().map(run).fold(0, u64::wrapping_add),
         }
+    }
+
+    /// The sum of release `b7c24c6`, where the hash of a dot is `H(counter)`. Costs the dots.
+    pub(crate) fn outdated_sum(self, dots: &DotSet) -> u64 {
+        dots.iter().map(|dot| self.counter(dot.replica(), dot.counter())).fold(0, u64::wrapping_add)
+    }
+
+    fn counter(self, replica: ReplicaId, counter: u64) -> u64 {
+        let mut bytes = [0; 24];
+        bytes[..16].copy_from_slice(&replica.to_bytes());
+        bytes[16..].copy_from_slice(&counter.to_le_bytes());
+        xxh3_64_with_seed(&bytes, self.0)
     }
 
     /// A hash of a set. Unlike a [`sum`](Self::sum), it cannot be put together from those of its parts. Costs the runs.

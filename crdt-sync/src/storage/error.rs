@@ -19,7 +19,8 @@ pub enum StorageFault {
     /// The store is damaged: its content differs from what was written. It was refused before any peer saw its content,
     /// so peers do not mistake the missing data for removed data. The message says how to go on.
     Damaged(String),
-    /// The file is not a store, or is a store of another version.
+    /// The file is not a store, or a newer version wrote it. The message says which. Keep a newer store as it is, and
+    /// update the program.
     Foreign(String),
     /// The file is missing or empty, but there was a store before: the marker file next to it still exists.
     Missing {
@@ -34,7 +35,26 @@ pub enum StorageFault {
     Unsupported,
 }
 
+impl StorageFault {
+    /// A newer version wrote the store, as this part of it shows.
+    pub(super) fn newer(part: impl fmt::Display) -> Self {
+        Self::Foreign(format!("a newer version wrote it ({part}); keep it as it is, and update this program"))
+    }
+
+    /// This part of the store can't be decoded.
+    pub(super) fn undecoded(part: &str, error: &crdt_core::DecodeError) -> Self {
+        if error.is_newer() {
+            return Self::newer(format_args!("{part}: {error}"));
+        }
+        Self::Damaged(format!("{part} is broken: {error}"))
+    }
+}
+
 impl StorageError {
+    pub(super) const fn of(fault: StorageFault) -> Self {
+        Self { path: None, fault }
+    }
+
     /// What is wrong.
     #[must_use]
     pub fn fault(&self) -> &StorageFault {
@@ -56,7 +76,7 @@ impl StorageError {
 
 impl From<StorageFault> for StorageError {
     fn from(fault: StorageFault) -> Self {
-        Self { path: None, fault }
+        Self::of(fault)
     }
 }
 

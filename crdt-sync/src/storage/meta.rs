@@ -2,7 +2,8 @@
 //!
 //! ```text
 //! meta := 3 · scope (16) · replica (16) · last · time_hi · marker (8 each) · clean (1) · former · acked · stable · lent
-//!       | 4 · the same · unshown: set
+//!       | 2 · the same without former
+//!       | 4 · the same as 3 · unshown: set
 //!       | 5 · the same as 4 · own: openings · heard: openings
 //! openings := count (4) · (replica · nonce (8) · last (8))*
 //! former := count, 0 or 1 (4) · (replica · last (8) · three times count (4) · replica*: witnesses, since, met)*
@@ -17,7 +18,7 @@ use crdt_core::{Canonical as _, DotSet, ReplicaId};
 use super::{FormerId, Meta, Opening, StorageFault};
 use crate::ScopeId;
 
-const OLDEST: u8 = 3;
+const OLDEST: u8 = 2;
 const VERSION: u8 = 5;
 
 impl Meta {
@@ -66,11 +67,15 @@ impl Meta {
     /// Decodes metadata from these bytes.
     ///
     /// # Errors
-    /// If the bytes are not valid metadata. The message names the field.
+    /// If the bytes are not valid metadata. The message names the field. [`StorageFault::Foreign`] if a newer
+    /// version wrote them.
     pub fn decode(bytes: &[u8]) -> Result<Self, StorageFault> {
         let mut from = Reader { rest: bytes };
         let [version] = from.take("version")?;
-        if !(OLDEST..=VERSION).contains(&version) {
+        if version > VERSION {
+            return Err(StorageFault::newer(format_args!("metadata of version {version}")));
+        }
+        if version < OLDEST {
             return Err(StorageFault::Damaged(format!(
                 "an identity of version {version}, but {OLDEST} to {VERSION} are known here"
             )));
@@ -82,7 +87,7 @@ impl Meta {
             time_hi: from.number("time_hi")?,
             marker: from.number("marker")?,
             clean: from.take("clean")? == [1],
-            former: from.list("former", 36, Reader::former)?.pop(),
+            former: if version >= 3 { from.list("former", 36, Reader::former)?.pop() } else { None },
             acked: from.list("acked", 20, |from| Ok((from.replica("acked")?, from.set("acked")?)))?,
             stable: from.set("stable")?,
             lent: from.list("lent", 25, |from| {
@@ -167,7 +172,7 @@ impl Reader<'_> {
         let length = self.count(field, 1)?;
         let (bytes, rest) = self.rest.split_at(length);
         self.rest = rest;
-        DotSet::decode(bytes).map_err(|error| StorageFault::Damaged(format!("the set {field} is broken: {error}")))
+        DotSet::decode(bytes).map_err(|error| StorageFault::undecoded(&format!("the set {field}"), &error))
     }
 }
 

@@ -7,10 +7,13 @@ mod crash;
 mod damage;
 mod delete;
 mod fault;
+mod format;
+mod intact;
 mod key;
 mod look;
 mod marker;
 mod memo;
+mod migrate;
 mod rescue;
 mod runs;
 mod seal;
@@ -46,6 +49,10 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// **Damaged files.** A damaged store is refused before any peer sees its content, so peers never mistake missing data
 /// for removed data. [`check`](Self::check) verifies a store without opening it. [`rescue`](Self::rescue) replaces a
 /// damaged store by one that peers fill, and [`salvage`](Self::salvage) adds the intact entries that no peer had.
+///
+/// **Other versions.** Opening migrates a store of an earlier release, and needs room for a second copy of its entries. A
+/// kill or a full disk leaves the store whole, in one format or the other. The earlier release can't open it afterwards.
+/// A store of a newer version is refused with [`StorageFault::Foreign`], and is never rescued.
 ///
 /// **Copied and restored files.** A second file, `NAME.marker`, reveals whether the store was copied or replaced by an
 /// older one. The replica then takes a fresh id, so that it never reuses the identifiers of edits that peers already
@@ -86,10 +93,10 @@ impl RedbStorage {
     /// # Errors
     /// * [`StorageFault::InUse`] if the store is already open, here or in another process;
     /// * [`StorageFault::Damaged`] if the file is damaged;
-    /// * [`StorageFault::Foreign`] if the file is not a store of this version;
+    /// * [`StorageFault::Foreign`] if the file is not a store, or a newer version wrote it;
     /// * [`StorageFault::Missing`] if the file is missing or empty, but a marker file shows that there was a store.
     ///
-    /// The file is not changed.
+    /// The content of the file is not changed.
     pub fn open(path: impl AsRef<Path>) -> Result<Self, StorageError> {
         let path = path.as_ref();
         in_store(path, || {
@@ -111,6 +118,7 @@ impl RedbStorage {
 
     fn with_database(path: &Path, database: Database, marker: Marker) -> Result<Self, StorageFault> {
         let commits = look::commits(&database.begin_read()?)?.unwrap_or(0);
+        migrate::migrate(&database, commits)?;
         Ok(Self {
             path: path.to_owned(),
             database: Some(database),

@@ -49,11 +49,15 @@ pub(crate) fn delete(config: &RelayConfig, called: &str) -> Outcome {
 pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
     let documents =
         called.map_or_else(|| kept(config), |called| find(config, called).map(|document| vec![document]))?;
-    let (mut good, mut damaged) = (0, 0);
+    let (mut good, mut damaged, mut unread) = (0, 0, 0);
     for document in documents {
         match document.check() {
             Ok(()) => good += 1,
             Err(error) if is_in_use(&error) => say!("{}: not checked: {IN_USE}", document.id)?,
+            Err(error) if matches!(error.fault(), StorageFault::Foreign(_)) => {
+                unread += 1;
+                say!("{}: not checked: {error}", document.id)?;
+            }
             Err(error) => {
                 damaged += 1;
                 say!("{}: {error}", document.id)?;
@@ -61,7 +65,11 @@ pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
         }
     }
     say!("{good} good, {damaged} damaged")?;
-    if damaged == 0 { Ok(()) } else { Err("some documents are damaged".into()) }
+    match (damaged, unread) {
+        (0, 0) => Ok(()),
+        (0, _) => Err("this version can't read some documents".into()),
+        _ => Err("some documents are damaged".into()),
+    }
 }
 
 /// Sets a damaged document aside.

@@ -21,8 +21,8 @@ pub(super) struct Ledger<S: DotStore> {
     pub(super) wanted: DotSet,
     /// The last message that the node has missed, and when it noticed the first one.
     pub(super) missed: Option<(u64, Instant)>,
-    /// The last message of a note that was too large for this node. The node must neither delete nor skip that note.
-    pub(super) too_large: Option<u64>,
+    /// The last message that was too large or too new for this node. The node must neither delete nor skip it.
+    pub(super) unread: Option<u64>,
     /// Records whose causes the log has not brought yet.
     waiting: Inbox<S>,
 }
@@ -30,7 +30,7 @@ pub(super) struct Ledger<S: DotStore> {
 impl<S: DotStore> Ledger<S> {
     pub(super) fn new(cursor: Cursor, config: &Config) -> Self {
         let pieces = Pieces::new(config.limits.staged_bytes_max.saturating_mul(2));
-        Self { cursor, pieces, wanted: DotSet::new(), missed: None, too_large: None, waiting: Inbox::new() }
+        Self { cursor, pieces, wanted: DotSet::new(), missed: None, unread: None, waiting: Inbox::new() }
     }
 
     /// Moves on to this message.
@@ -80,7 +80,7 @@ impl<S: DotStore> Ledger<S> {
         self.cursor.logged = DotSet::new();
         self.cursor.log_bytes = bytes;
         self.missed.take_if(|(last, _)| *last <= replaces);
-        self.too_large.take_if(|last| *last <= replaces);
+        self.unread.take_if(|last| *last <= replaces);
     }
 
     /// Some node could get only these dots from the log, so the others must be appended again.
@@ -103,7 +103,7 @@ impl<S: DotStore> Ledger<S> {
 
     /// Whether the node needs none of the messages up to the cursor any more.
     pub(super) fn is_settled(&self) -> bool {
-        self.wanted.is_empty() && self.missed.is_none() && self.too_large.is_none() && self.pieces.is_empty()
+        self.wanted.is_empty() && self.missed.is_none() && self.unread.is_none() && self.pieces.is_empty()
     }
 
     fn count(&mut self, dots: DotSet, config: &Config) {

@@ -10,7 +10,7 @@ use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
 use crate::drive::Data;
-use crate::{Now, ParcelError, Replica};
+use crate::{FrameError, Now, ParcelError, Replica};
 
 impl<S: Data> Rider<S> {
     /// Many small messages share one turn at the node's lock and one batch, as a batch costs more than a record.
@@ -54,12 +54,20 @@ impl<S: Data> Rider<S> {
         let is_intact = match Message::read(message) {
             Some(Message::Frames(frames)) => frames.into_iter().all(|frame| {
                 let records = replica.take_hint(self.hint.peer, frame, now);
+                if records.as_ref().is_err_and(FrameError::is_newer) {
+                    self.note_newer(ledger);
+                }
                 records.map(|all| all.into_iter().for_each(|record| ledger.record(record, &self.config))).is_ok()
             }),
             Some(Message::Piece(piece)) => match ledger.pieces.add(&piece) {
                 Joined::Whole(note) => {
+                    let Some(note) = Note::read(&note) else {
+                        // It fits its hash, so it was meant as it is.
+                        self.note_newer(ledger);
+                        return false;
+                    };
                     // To ask again for a note that is intact and of no use would only bring the same.
-                    let is_used = Note::read(&note).is_some_and(|note| self.take_note(note, replica, progress, now));
+                    let is_used = self.take_note(note, replica, progress, now);
                     if is_used {
                         progress.repair.read_back(piece.note);
                     }
@@ -72,6 +80,10 @@ impl<S: Data> Rider<S> {
                     false
                 }
             },
+            Some(Message::Newer) => {
+                self.note_newer(ledger);
+                false
+            }
             None => false,
         };
         if !is_intact {
@@ -106,6 +118,10 @@ impl<S: Data> Rider<S> {
                         self.note_too_large(ledger);
                         return false;
                     }
+                    Err(error) if error.is_newer() => {
+                        self.note_newer(ledger);
+                        return false;
+                    }
                     Err(_) => return false,
                 }
             }
@@ -113,8 +129,13 @@ impl<S: Data> Rider<S> {
         true
     }
 
+    fn note_newer(&self, ledger: &mut Ledger<S>) {
+        ledger.unread = Some(ledger.cursor.number);
+        self.report.failed(EngineError::new("a newer version wrote a message in the log: update this node"));
+    }
+
     fn note_too_large(&self, ledger: &mut Ledger<S>) {
-        ledger.too_large = Some(ledger.cursor.number);
+        ledger.unread = Some(ledger.cursor.number);
         self.report
             .failed(EngineError::new("a parcel in the log is too large for this node: raise `staged_bytes_max`"));
     }

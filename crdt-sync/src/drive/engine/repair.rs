@@ -83,8 +83,8 @@ impl<S: Data> Rider<S> {
         }
         let cursor = &ledger.cursor;
         let gaps = [repair.wanted.since, ledger.missed.map(|(_, since)| since)];
-        // After a note that was too large, the answer would be too large again.
-        let has_gap = ledger.too_large.is_none() && gaps.into_iter().any(|since| is_older(since, REQUEST_AFTER));
+        // After a message that was too large or too new, the answer would be so again.
+        let has_gap = ledger.unread.is_none() && gaps.into_iter().any(|since| is_older(since, REQUEST_AFTER));
         if is_older(repair.unsent.since, 1) {
             self.append_parcel(&cursor.logged, 0, repair).await?;
             self.report.count(Count::Parcels, 1);

@@ -9,6 +9,8 @@ pub(super) enum Message<'b> {
     /// Frames of a hint link.
     Frames(Vec<&'b [u8]>),
     Piece(Piece<'b>),
+    /// One of a newer version.
+    Newer,
 }
 
 /// A part of a note.
@@ -47,6 +49,8 @@ impl<'b> Message<'b> {
                 let (index, count) = (u32::from_be_bytes(from.take()?), u32::from_be_bytes(from.take()?));
                 (index < count).then_some(Self::Piece(Piece { note, index, count, bytes: from.0 }))
             }
+            // No check covers this byte. So versions leave out the numbers that one turned bit makes of 1.
+            [version @ 2..16, _] if (version ^ VERSION).count_ones() > 1 => Some(Self::Newer),
             _ => None,
         }
     }

@@ -23,6 +23,8 @@ pub(super) struct Asked {
     pub(super) name: Option<String>,
     /// It says that it is another relay, and for whom it comes.
     pub(super) relay: Option<Who>,
+    /// It offers the subprotocol, as the JavaScript package does.
+    pub(super) has_protocol: bool,
 }
 
 /// Checks the page's origin. A browser always names it, and a page can't choose it; whoever names none is no browser
@@ -51,7 +53,8 @@ pub(super) fn check<'a>(
         asked.name = name.and_then(|name| percent_decode_str(name).decode_utf8().ok()).map(String::from);
         let offered = headers.get_all(header::SEC_WEBSOCKET_PROTOCOL).iter();
         let mut offered = offered.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
-        if offered.any(|protocol| protocol.trim() == PROTOCOL) {
+        asked.has_protocol = offered.any(|protocol| protocol.trim() == PROTOCOL);
+        if asked.has_protocol {
             response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
         }
         Ok(response)

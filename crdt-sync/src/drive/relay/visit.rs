@@ -30,7 +30,7 @@ use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
 use crate::drive::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
 use crate::drive::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
-use crate::frame::scope_opened;
+use crate::frame::{outdated, scope_opened};
 use crate::{PeerId, ScopeId};
 
 /// A client that is in a document.
@@ -87,6 +87,7 @@ impl Relay {
         };
         let (mut outgoing, mut incoming) = Alive::new(socket, PACE).split();
         let address = asked.forwarded_for.unwrap_or(peer);
+        let is_javascript = asked.has_protocol;
         let client = async {
             let farewell = match self.admit(&mut incoming, &mut seat, address, asked, &now).await {
                 Ok(visit) => self.stay(&visit, &seat, settings, &mut outgoing, &mut incoming).await,
@@ -95,6 +96,10 @@ impl Relay {
                     Some(refused)
                 }
             };
+            // In Rust, that release reports only a refusal. In JavaScript it shows only the close frame, if nothing came first.
+            if farewell == Some(Farewell::OUTDATED) && !is_javascript {
+                let _ = timeout(FAREWELL_WITHIN, outgoing.send(Message::Binary(outdated::refusal().into()))).await;
+            }
             if let Some(farewell) = farewell {
                 count_refused(farewell.why);
                 let _ = timeout(FAREWELL_WITHIN, say(farewell, &mut outgoing, &mut incoming)).await;
@@ -276,7 +281,8 @@ async fn listen(
         match incoming.next().await {
             Some(Ok(Message::Text(text))) if token.is_none() => token = Some(text.as_str().to_owned()),
             Some(Ok(Message::Binary(frame))) => {
-                let document = scope_opened(&frame).ok_or(Farewell::NOT_OURS)?;
+                let refusal = || if outdated::is_open(&frame) { Farewell::OUTDATED } else { Farewell::NOT_OURS };
+                let document = scope_opened(&frame).ok_or_else(refusal)?;
                 return Ok((token, document, frame));
             }
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}

@@ -35,14 +35,18 @@ impl<S: DotStore> Entry<S> {
 
     pub(super) fn decode(bytes: &[u8], limits: &Limits) -> Result<Self, SequencerError> {
         let checked = bytes.split_last_chunk().filter(|(body, check)| xxh3_64(body).to_le_bytes() == **check);
-        let Some(([VERSION, rest @ ..], _)) = checked else {
-            return Err(SequencerError::damaged("an entry fails its check, or is of a newer version"));
+        let rest = match checked {
+            Some(([VERSION, rest @ ..], _)) => rest,
+            Some(([version, ..], _)) if *version > VERSION => {
+                return Err(SequencerError::Newer(format!("it is of version {version}")));
+            }
+            _ => return Err(SequencerError::damaged("an entry fails its check")),
         };
         let (record, rest) = split_part(rest)?;
         let (past, causes) = split_part(rest)?;
         Ok(Self {
-            record: Arc::new(Record::decode_within(record, limits).map_err(SequencerError::damaged)?),
-            past: DotSet::decode(past).map_err(SequencerError::damaged)?,
+            record: Arc::new(Record::decode_within(record, limits).map_err(SequencerError::undecoded)?),
+            past: DotSet::decode(past).map_err(SequencerError::undecoded)?,
             causes: causes.to_vec(),
         })
     }

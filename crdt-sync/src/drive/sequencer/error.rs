@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crdt_core::{DecodeError, DecodeErrorKind};
+
 /// Why a node can't use its [`Sequencer`](super::Sequencer) at the moment. The node keeps trying.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -23,11 +25,19 @@ pub enum SequencerError {
     NeedsPeer,
     /// A commit is based on more new edits than an entry can carry. It waits until a linked replica has them on disk.
     CausesUnshared,
+    /// A newer version wrote an entry. Leave the log as it is, and update this node.
+    Newer(String),
 }
 
 impl SequencerError {
     pub(crate) fn damaged(why: impl fmt::Display) -> Self {
         Self::Damaged(why.to_string())
+    }
+
+    /// A part of an entry that has passed its check can't be decoded. So an unknown code in it was meant.
+    pub(super) fn undecoded(error: DecodeError) -> Self {
+        let is_newer = error.is_newer() || matches!(error.kind, DecodeErrorKind::Unknown(_));
+        if is_newer { Self::Newer(error.to_string()) } else { Self::damaged(error) }
     }
 
     pub(super) fn unavailable(why: impl fmt::Display) -> Self {
@@ -44,6 +54,7 @@ impl fmt::Display for SequencerError {
             Self::Behind { head, here } => {
                 write!(f, "the sequencer lacks commits: its head is {head}, and this node is at {here}")
             }
+            Self::Newer(why) => write!(f, "a newer version wrote an entry of the sequencer; update this node: {why}"),
             Self::NeedsPeer => write!(f, "this node lacks data that only other replicas have"),
             Self::CausesUnshared => write!(f, "a commit waits until another replica has the edits that it is based on"),
         }

@@ -104,6 +104,7 @@ impl<S: DotStore> Replica<S> {
         if !entry.causes.is_empty() && (!record.after.is_subset(&self.received) || self.names_unshown(record)) {
             match self.import(&entry.causes, now) {
                 Ok(_) | Err(ParcelError::Gap) => {}
+                Err(error) if error.is_newer() => return Err(SequencerError::Newer(error.to_string())),
                 Err(error) => return Err(SequencerError::damaged(error)),
             }
         }

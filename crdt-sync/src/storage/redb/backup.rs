@@ -40,7 +40,7 @@ impl RedbStorage {
     /// You may also copy a backup by hand to the place of a store. The replica takes a fresh id in that case, too.
     ///
     /// # Errors
-    /// If a file exists at `store`, or the backup is damaged or has another format. An existing file is not changed.
+    /// If a file exists at `store`, or the backup is damaged or of a newer version. An existing file is not changed.
     pub fn restore(backup: impl AsRef<Path>, store: impl AsRef<Path>) -> Result<(), StorageError> {
         let (backup, store) = (backup.as_ref(), store.as_ref());
         refuse_existing(store)?;
@@ -54,6 +54,8 @@ impl RedbStorage {
             Ok(fs::File::open(&copy.0)?.sync_all()?)
         })?;
         in_store(store, || {
+            // The marker of a newer version is refused: its store may lie in other files.
+            Marker::look(Marker::path_of(store))?;
             // One that was left here by a store that is gone must not vouch for this one.
             remove_if_there(&Marker::path_of(store))?;
             Ok(copy.take_name(store)?)

@@ -21,7 +21,7 @@ use crate::{Config, Event, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Stea
 
 /// What a stopped disk keeps of the writes that were not flushed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Kept {
+pub(super) enum Kept {
     Nothing,
     Everything,
     /// Some of the writes, drawn from the seed, and the last of them only in part.
@@ -37,6 +37,8 @@ struct Image {
     operations: u64,
     stop_at: Option<u64>,
     stopped: bool,
+    /// Only the operation at `stop_at` fails, as on a disk that has no room for it.
+    goes_on: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -64,6 +66,9 @@ impl Image {
     /// One operation that changes the disk; an error from the one at which it stops.
     fn step(&mut self) -> io::Result<()> {
         self.operations += 1;
+        if self.goes_on && self.stop_at == Some(self.operations) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         self.stopped |= self.stop_at == Some(self.operations);
         if self.stopped { Err(io::Error::other("the disk was stopped")) } else { Ok(()) }
     }
@@ -118,6 +123,22 @@ impl Disk {
     pub(super) fn new(bytes: Vec<u8>, stop_at: Option<u64>) -> Self {
         let image = Image { flushed: bytes.clone(), current: bytes, stop_at, ..Image::default() };
         Self(Arc::new(Mutex::new(image)))
+    }
+
+    /// A disk that has no room for one operation.
+    pub(super) fn full_at(bytes: Vec<u8>, operation: u64) -> Self {
+        let disk = Self::new(bytes, Some(operation));
+        disk.image().goes_on = true;
+        disk
+    }
+
+    pub(super) fn operations(&self) -> u64 {
+        self.image().operations
+    }
+
+    /// The disk when it runs again.
+    pub(super) fn restarted(&self, kept: Kept) -> Self {
+        Self::new(self.image().survives(kept), None)
     }
 
     fn image(&self) -> std::sync::MutexGuard<'_, Image> {

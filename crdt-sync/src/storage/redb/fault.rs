@@ -6,6 +6,7 @@ use std::path::Path;
 
 use redb::{CommitError, DatabaseError, TableError, TransactionError};
 
+use super::format::of_newer_database;
 use super::marker::Marker;
 use crate::StorageError;
 use crate::storage::StorageFault;
@@ -21,15 +22,22 @@ pub(super) fn in_store<R>(path: &Path, f: impl FnOnce() -> Result<R, StorageFaul
     outcome.map_err(|fault| StorageError::from(advised(recognised(fault, path))).at(path))
 }
 
-/// A file that does not begin like a database is another file, unless its marker shows that it was a store.
+/// What redb can't read may be of a newer version. Otherwise, a file that does not begin like a database is another file,
+/// unless its marker shows that it was a store.
 fn recognised(fault: StorageFault, path: &Path) -> StorageFault {
-    match fault {
-        StorageFault::Io(error) if error.kind() == ErrorKind::InvalidData => {
-            let was_store = Marker::look(Marker::path_of(path)).is_ok_and(|marker| marker.commits() > 0);
-            if was_store { StorageFault::Damaged(error.to_string()) } else { StorageFault::Foreign(error.to_string()) }
-        }
-        other => other,
+    let (what, is_database) = match fault {
+        StorageFault::Io(error) if error.kind() == ErrorKind::InvalidData => (error.to_string(), false),
+        StorageFault::Damaged(what) => (what, true),
+        other => return other,
+    };
+    if let Some(version) = of_newer_database(path) {
+        return StorageFault::newer(format_args!("file format {version} of redb"));
     }
+    let was_store = match Marker::look(Marker::path_of(path)) {
+        Err(newer @ StorageFault::Foreign(_)) => return newer,
+        marker => marker.is_ok_and(|marker| marker.commits() > 0),
+    };
+    if is_database || was_store { StorageFault::Damaged(what) } else { StorageFault::Foreign(what) }
 }
 
 /// Says how to go on with a damaged store.

@@ -6,19 +6,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crdt_core::{Canonical as _, DotSet, ReplicaId};
 use redb::{
-    Database, DatabaseError, Key as RedbKey, ReadOnlyDatabase, ReadOnlyTable, ReadTransaction, ReadableDatabase,
-    ReadableTable, TableDefinition, TableError, TableHandle, Value,
+    DatabaseError, Key as RedbKey, ReadOnlyDatabase, ReadOnlyTable, ReadTransaction, ReadableDatabase, ReadableTable,
+    TableDefinition, TableError, TableHandle, Value,
 };
 
 use super::backup::Unnamed;
 use super::fault::in_store;
+use super::format::Format;
 use super::key::{Key, dot, parse};
 use super::marker::Marker;
 use super::seal::unseal;
 use super::sum::{self, Sum};
 use super::tables::{
-    CHECKPOINTS, COMMITS, FEED, FORMAT, FORMAT_VERSION, FRONTIER, LOG, LOG_INDEX, META, RECEIVED, RETIRED, ROWS, SEEN,
-    SLOT, SMALL, STAGED, SUM,
+    CHECKPOINTS, COMMITS, FEED, FRONTIER, LOG, LOG_INDEX, META, RECEIVED, RETIRED, ROWS, SEEN, SLOT, SMALL, STAGED, SUM,
 };
 use super::{RedbStorage, checking, runs};
 use crate::storage::StorageFault;
@@ -26,11 +26,12 @@ use crate::{Loaded, LogEntry, LogRecord, Meta, Own, StorageError};
 
 impl RedbStorage {
     /// Reads the content of a store for inspection. Neither the file nor its marker is changed. If the last process
-    /// that used the store was killed, the store is recovered in a temporary copy.
+    /// that used the store was killed, the store is recovered in a temporary copy. A store in the format of an earlier
+    /// release is verified in such a copy, too.
     ///
     /// # Errors
-    /// If there is no such file, if a replica has it open ([`StorageFault::InUse`]), if it is damaged, or if it is not
-    /// a store of this version.
+    /// If there is no such file, if a replica has it open ([`StorageFault::InUse`]), if it is damaged, if it is not
+    /// a store, or if a newer version wrote it.
     pub fn look(path: impl AsRef<Path>) -> Result<Loaded, StorageError> {
         let path = path.as_ref();
         in_store(path, || read_only(path, |read| load(read, &Marker::look(Marker::path_of(path))?)))
@@ -65,15 +66,27 @@ impl RedbStorage {
     }
 }
 
-fn read_only<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
-    match ReadOnlyDatabase::open(path) {
-        Ok(database) => f(&database.begin_read()?),
-        Err(DatabaseError::RepairAborted) => {
-            let copy = temporary_copy(path)?;
-            f(&Database::open(copy.path())?.begin_read()?)
-        }
-        Err(error) => Err(error.into()),
+fn read_only<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
+    let database = match ReadOnlyDatabase::open(path) {
+        Err(DatabaseError::RepairAborted) => return read_checked(path, f),
+        database => database?,
+    };
+    let read = database.begin_read()?;
+    // These pages are not checked. Only the current format shows damage by itself, and a turned bit may name a newer one.
+    if !matches!(Format::of(&read), Ok(Some(Format::Current))) {
+        return read_checked(path, f);
     }
+    match f(&read) {
+        Err(StorageFault::Foreign(_)) => read_checked(path, f),
+        outcome => outcome,
+    }
+}
+
+/// Reads a temporary copy, all of whose pages fit their checksums.
+fn read_checked<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
+    let copy = temporary_copy(path)?;
+    let database = checking().open(copy.path())?;
+    f(&database.begin_read()?)
 }
 
 fn temporary_copy(path: &Path) -> io::Result<Unnamed> {
@@ -81,17 +94,19 @@ fn temporary_copy(path: &Path) -> io::Result<Unnamed> {
     let name = format!("crdt-sync-look-{}", COPIES.fetch_add(1, Ordering::Relaxed));
     let copy = Unnamed::beside(&std::env::temp_dir().join(name));
     std::fs::copy(path, copy.path())?;
+    // A backup is often kept read-only, and checking writes.
+    let mut rights = std::fs::metadata(copy.path())?.permissions();
+    #[cfg(unix)]
+    std::os::unix::fs::PermissionsExt::set_mode(&mut rights, 0o600);
+    #[cfg(not(unix))]
+    rights.set_readonly(false);
+    std::fs::set_permissions(copy.path(), rights)?;
     Ok(copy)
 }
 
 /// How often a store was committed; none if it never was. Checks the format.
 pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, StorageFault> {
-    // The format is written with the first commit.
-    let Some(small) = table(read, SMALL)? else { return Ok(None) };
-    match small.get(FORMAT)? {
-        Some(format) if format.value() == FORMAT_VERSION => {}
-        _ => return Err(StorageFault::Foreign("another version wrote it".to_owned())),
-    }
+    let (Some(_), Some(small)) = (Format::of(read)?, table(read, SMALL)?) else { return Ok(None) };
     let commits = small.get(COMMITS)?;
     let commits = commits.and_then(|bytes| bytes.value().try_into().ok()).map(u64::from_le_bytes);
     commits.map(Some).ok_or_else(|| StorageFault::Damaged("the count of commits is missing".to_owned()))
@@ -99,12 +114,35 @@ pub(super) fn commits(read: &ReadTransaction) -> Result<Option<u64>, StorageFaul
 
 /// Everything but the bytes of the log.
 pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, StorageFault> {
-    let Some(commits) = commits(read)? else { return Ok(Loaded { is_newest: true, ..Loaded::default() }) };
+    let Some((format, commits)) = Format::of(read)?.zip(commits(read)?) else {
+        return Ok(Loaded { is_newest: true, ..Loaded::default() });
+    };
+    let (mut loaded, sum) = content(read, ROWS, format)?;
+    let written = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
+    match written {
+        Some(written) => sum.check(Sum::from_row(written.value()))?,
+        None if format == Format::Unsealed => {}
+        None => return Err(StorageFault::Damaged("the sum over its rows is missing".to_owned())),
+    }
+    let inside = loaded.meta.as_ref().map(|meta| meta.marker);
+    loaded.marker = marker.number(commits, inside);
+    loaded.is_newest = !marker.restarted();
+    loaded.commits_missing = marker.commits_missing(commits);
+    Ok(loaded)
+}
+
+/// What the tables hold, and its sum, with `rows` as the table of entries.
+pub(super) fn content(
+    read: &ReadTransaction,
+    rows: TableDefinition<'_, &'static Key, &'static [u8]>,
+    format: Format,
+) -> Result<(Loaded, Sum), StorageFault> {
     let mut sum = Sum::default();
     let mut loaded = Loaded::default();
-    each(read, ROWS, &mut sum, |at, row| {
+    each_as(read, rows, ROWS.name(), &mut sum, |at, row| {
         let dot = dot(*at)?;
-        let bytes = unseal(at, row).ok_or_else(|| StorageFault::Damaged(format!("the entry of {dot} was changed")))?;
+        let bytes = if format == Format::Unsealed { Some(row) } else { unseal(at, row) };
+        let bytes = bytes.ok_or_else(|| StorageFault::Damaged(format!("the entry of {dot} was changed")))?;
         loaded.rows.push((dot, bytes.to_vec()));
         Ok(())
     })?;
@@ -137,18 +175,11 @@ pub(super) fn load(read: &ReadTransaction, marker: &Marker) -> Result<Loaded, St
         }
         Ok(())
     })?;
-    let written = table(read, SUM)?.map(|table| table.get(())).transpose()?.flatten();
-    let written = written.ok_or_else(|| StorageFault::Damaged("the sum over its rows is missing".to_owned()))?;
-    sum.check(Sum::from_row(written.value()))?;
-    let inside = loaded.meta.as_ref().map(|meta| meta.marker);
-    loaded.marker = marker.number(commits, inside);
-    loaded.is_newest = !marker.restarted();
-    loaded.commits_missing = marker.commits_missing(commits);
-    Ok(loaded)
+    Ok((loaded, sum))
 }
 
 fn frontier(bytes: &[u8]) -> Result<DotSet, StorageFault> {
-    DotSet::decode(bytes).map_err(|error| StorageFault::Damaged(format!("the frontier is broken: {error}")))
+    DotSet::decode(bytes).map_err(|error| StorageFault::undecoded("the frontier", &error))
 }
 
 /// A table, if anything was ever put into it.
@@ -168,10 +199,21 @@ fn each<K: RedbKey + 'static, V: Value + 'static>(
     read: &ReadTransaction,
     name: TableDefinition<'_, K, V>,
     sum: &mut Sum,
+    take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), StorageFault>,
+) -> Result<(), StorageFault> {
+    each_as(read, name, name.name(), sum, take)
+}
+
+/// The same, as if the table had the name `summed_as`.
+fn each_as<K: RedbKey + 'static, V: Value + 'static>(
+    read: &ReadTransaction,
+    name: TableDefinition<'_, K, V>,
+    summed_as: &str,
+    sum: &mut Sum,
     mut take: impl FnMut(K::SelfType<'_>, V::SelfType<'_>) -> Result<(), StorageFault>,
 ) -> Result<(), StorageFault> {
     let Some(table) = table(read, name)? else { return Ok(()) };
-    let seed = sum::seed_of(name.name());
+    let seed = sum::seed_of(summed_as);
     for row in table.iter()? {
         let (key, value) = row?;
         let (key, value) = (key.value(), value.value());

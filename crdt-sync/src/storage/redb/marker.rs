@@ -12,6 +12,8 @@
 //! It is written anew and flushed before a commit that changes the marker; if a crash falls between the two, the one
 //! before still fits. The count of commits is overwritten after each commit, without a flush: after a power failure it
 //! may lag behind the store, but it never leads.
+//!
+//! A marker with further numbers, or with a version such as `v2` in front of them, is of a newer version and is refused.
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -20,6 +22,11 @@ use std::sync::LazyLock;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use xxhash_rust::xxh3::xxh3_64;
+
+use crate::storage::StorageFault;
+
+/// What the marker of every version begins with.
+const PREFIX: &str = "crdt-sync marker ";
 
 /// The open file, and what it says.
 #[derive(Debug)]
@@ -63,29 +70,31 @@ impl Marker {
         PathBuf::from(name)
     }
 
-    pub(super) fn open(path: PathBuf) -> io::Result<Self> {
+    pub(super) fn open(path: PathBuf) -> Result<Self, StorageFault> {
         Self::with(path, OpenOptions::new().read(true).write(true))
     }
 
     /// For one that will not be written to.
-    pub(super) fn look(path: PathBuf) -> io::Result<Self> {
+    pub(super) fn look(path: PathBuf) -> Result<Self, StorageFault> {
         Self::with(path, OpenOptions::new().read(true))
     }
 
-    fn with(path: PathBuf, options: &OpenOptions) -> io::Result<Self> {
+    fn with(path: PathBuf, options: &OpenOptions) -> Result<Self, StorageFault> {
         let (mut is_original, mut restarted) = (false, false);
         let file = match options.open(&path) {
             Ok(mut file) => {
-                let mut text = String::new();
+                let (mut text, data) = (String::new(), file.metadata()?);
                 // Bytes that are no text are a broken marker, not a broken store.
-                let lines = file.read_to_string(&mut text).ok().and_then(|_| Lines::parse(&text));
-                let data = file.metadata()?;
+                let lines = file.read_to_string(&mut text).ok().and_then(|_| Lines::parse(&text, FileId::of(&data)));
+                if is_newer(&text) {
+                    return Err(StorageFault::newer("its marker file"));
+                }
                 is_original = lines.is_some_and(|lines| lines.are_of(&data));
                 restarted = lines.is_some_and(Lines::may_be_of_another_start);
                 lines.map(|lines| (file, lines))
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(error),
+            Err(error) => return Err(error.into()),
         };
         Ok(Self { path, file, is_original, restarted })
     }
@@ -167,21 +176,39 @@ impl Lines {
 
     fn text(self) -> String {
         let Self { number, before, file: FileId { inode, made }, boot, written, commits } = self;
-        let numbers = [number, before, inode, made, boot, written, commits].map(|number| format!(" {number:016x}"));
-        format!("crdt-sync marker{}\n", numbers.concat())
+        text_of(&[number, before, inode, made, boot, written, commits])
     }
 
-    fn parse(text: &str) -> Option<Self> {
-        let mut numbers = text.strip_prefix("crdt-sync marker ")?.split_whitespace().map(|word| {
-            let whole = word.len() == 16;
-            whole.then(|| u64::from_str_radix(word, 16).ok()).flatten()
-        });
-        let mut next = || numbers.next().flatten();
-        let (number, before) = (next()?, next()?);
-        let file = FileId { inode: next()?, made: next()? };
-        let lines = Self { number, before, file, boot: next()?, written: next()?, commits: next()? };
-        (lines.text() == text).then_some(lines)
+    /// Reads the text of the file `from`.
+    fn parse(text: &str, from: FileId) -> Option<Self> {
+        match numbers_of(text)?[..] {
+            [number, before, inode, made, boot, written, commits] => {
+                Some(Self { number, before, file: FileId { inode, made }, boot, written, commits })
+            }
+            // Release `b7c24c6` tells a copy by the inode alone. So its store is in doubt, as after a start of the machine.
+            [number, before, inode, commits] => {
+                Some(Self { number, before, file: FileId { inode, ..from }, boot: 0, written: 0, commits })
+            }
+            _ => None,
+        }
     }
+}
+
+fn text_of(numbers: &[u64]) -> String {
+    let words: Vec<String> = numbers.iter().map(|number| format!("{number:016x}")).collect();
+    format!("{PREFIX}{}\n", words.join(" "))
+}
+
+/// The numbers of a marker that is whole.
+fn numbers_of(text: &str) -> Option<Vec<u64>> {
+    let words = text.strip_prefix(PREFIX)?.split_whitespace();
+    let numbers: Vec<u64> = words.map(|word| u64::from_str_radix(word, 16).ok()).collect::<Option<_>>()?;
+    (text_of(&numbers) == text).then_some(numbers)
+}
+
+fn is_newer(text: &str) -> bool {
+    let version = || text.strip_prefix(PREFIX)?.strip_prefix('v')?.split_whitespace().next()?.parse::<u8>().ok();
+    version().is_some() || numbers_of(text).is_some_and(|numbers| numbers.len() > 7)
 }
 
 impl FileId {

@@ -3,29 +3,22 @@
 //! Tokens and answers name a few dots, and stand for all their causes. Intact entries have lost theirs. So they stay out of
 //! the store until the peers have sent those causes.
 
-use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crdt_core::{Causal, Dot, DotStore, Merge as _};
-use redb::{Builder, ConcurrencyMode, Database, ReadTransaction, ReadableDatabase, ReadableTable as _};
+use crdt_core::{Causal, DotStore};
+use redb::Database;
 
 use super::RedbStorage;
 use super::backup::Unnamed;
 use super::fault::in_store;
-use super::key::dot;
-use super::look::table;
+use super::intact::Intact;
 use super::marker::Marker;
-use super::seal::unseal;
-use super::tables::{META, ROWS, SMALL, Tables};
+use super::tables::Tables;
 use crate::repair::join_frontiers;
-use crate::rows::{self, Rows};
+use crate::rows::Rows;
 use crate::storage::StorageFault;
-use crate::{Batch, Meta, ScopeId, Storage as _, StorageError};
-
-/// A row takes at least this many bytes of its file: pages that lead in a circle have no more.
-const ROW_BYTES_MIN: u64 = 32;
+use crate::{Batch, ScopeId, Storage as _, StorageError};
 
 /// The result of [`RedbStorage::rescue`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -43,10 +36,11 @@ impl RedbStorage {
     ///
     /// The replica takes a fresh id, and its peers send it the data. Nothing counts as removed. Afterwards,
     /// [`salvage`](Self::salvage) adds the entries that no peer had. It finds none if the header of the file is damaged.
+    /// In a file of release `b7c24c6` with damaged pages, it finds only the entries that the log still has.
     ///
     /// # Errors
-    /// If the store is open, the file is not a store, or the new store can't be written. The damaged file keeps its
-    /// name.
+    /// If the store is open, the file is not a store, a newer version wrote it, or the new store can't be written.
+    /// The file keeps its name.
     pub fn rescue(path: impl AsRef<Path>) -> Result<Option<Rescued>, StorageError> {
         let path = path.as_ref();
         match Self::check(path) {
@@ -55,7 +49,8 @@ impl RedbStorage {
             Err(error) => return Err(error),
         }
         in_store(path, || {
-            let (entries, meta) = intact(path);
+            let intact = Intact::of(path)?;
+            let (meta, entries) = (intact.meta.clone(), intact.count());
             let new = Unnamed::beside(path);
             let database = Database::create(new.path())?;
             let write = database.begin_write()?;
@@ -73,7 +68,6 @@ impl RedbStorage {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                 _ => {}
             }
-            let entries = rows::dots_of(&Vec::from_iter(entries)).len() as usize;
             Ok(Some(Rescued { entries, set_aside }))
         })
     }
@@ -113,58 +107,11 @@ impl RedbStorage {
 
 /// The intact entries of a damaged file, unless it says that it is of another scope.
 fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) -> Result<Causal<S>, StorageFault> {
-    fs::metadata(damaged)?;
-    let (entries, meta) = intact(damaged);
-    if meta.zip(scope).is_some_and(|(meta, scope)| meta.scope != scope) {
+    let intact = Intact::of(damaged)?;
+    if intact.meta.as_ref().zip(scope).is_some_and(|(meta, scope)| meta.scope != scope) {
         return Err(StorageFault::Foreign("it holds another scope".to_owned()));
     }
-    let mut state = Causal::<S>::new();
-    for (dot, row) in entries {
-        state.merge(rows::read::<S>(dot, &row, 0).map_err(|error| StorageFault::Foreign(error.to_string()))?);
-    }
-    Ok(state)
-}
-
-/// Whatever proves to be as it was written. Pages are read unchecked, so anything may come out of them, and redb may
-/// panic over it.
-fn intact(path: &Path) -> (BTreeMap<Dot, Vec<u8>>, Option<Meta>) {
-    let (mut entries, mut meta) = (BTreeMap::new(), None);
-    // A reader of this kind does not care which pages are free.
-    let open = || Builder::new().set_concurrency_mode(ConcurrencyMode::SingleWriter).open_read_only(path);
-    let rows_max = fs::metadata(path).map_or(0, |data| data.len() / ROW_BYTES_MIN);
-    for backwards in [false, true] {
-        let _ = catch_unwind(AssertUnwindSafe(|| -> Result<(), StorageFault> {
-            let database = open()?;
-            read_entries(&database.begin_read()?, backwards, rows_max, &mut entries)
-        }));
-    }
-    let _ = catch_unwind(AssertUnwindSafe(|| -> Result<(), StorageFault> {
-        let database = open()?;
-        let small = table(&database.begin_read()?, SMALL)?;
-        let bytes = small.map(|small| small.get(META)).transpose()?.flatten();
-        meta = bytes.map(|bytes| Meta::decode(bytes.value())).transpose()?;
-        Ok(())
-    }));
-    (entries, meta)
-}
-
-/// From one end up to where nothing more can be read.
-fn read_entries(
-    read: &ReadTransaction,
-    backwards: bool,
-    rows_max: u64,
-    entries: &mut BTreeMap<Dot, Vec<u8>>,
-) -> Result<(), StorageFault> {
-    let Some(table) = table(read, ROWS)? else { return Ok(()) };
-    let mut rows = table.iter()?;
-    for _ in 0..rows_max {
-        let Some(row) = (if backwards { rows.next_back() } else { rows.next() }) else { break };
-        let (at, row) = row?;
-        if let (Ok(dot), Some(bytes)) = (dot(*at.value()), unseal(at.value(), row.value())) {
-            entries.insert(dot, bytes.to_vec());
-        }
-    }
-    Ok(())
+    intact.state()
 }
 
 /// Beside the store, where nothing is yet.
