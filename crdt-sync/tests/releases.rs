@@ -1,0 +1,17 @@
+//! Opens what each release in `xtask/releases.txt` wrote, and keeps what a newer one may write.
+//!
+//! The samples in `releases/COMMIT/` come from `releases/writer/`, built against that commit. They never change: if a test
+//! fails here, a change has locked users out of their data.
+#![cfg(all(feature = "relay", feature = "feed", feature = "engine"))]
+
+mod releases {
+    mod bytes;
+    mod common;
+    mod links;
+    mod logs;
+    mod newer;
+    mod nodes;
+    mod parcels;
+    mod samples;
+    mod stores;
+}

@@ -1,0 +1,67 @@
+//! Writes a sample of all that a release stores and sends. `cargo xtask release add COMMIT native` builds it against that
+//! release. The feature `later` stands for what `b7c24c6` lacks.
+//!
+//! Each file is packed with zlib.
+
+#[path = "../common.rs"]
+mod common;
+mod data;
+#[cfg(feature = "later")]
+#[path = "../logs.rs"]
+mod logs;
+#[cfg(feature = "later")]
+mod nodes;
+mod replicas;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crdt_sync::drive::relay::{Relay, RelayConfig};
+
+#[tokio::main]
+async fn main() {
+    let arguments: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
+    let [checkout, to] = &arguments[..] else { panic!("usage: writer CHECKOUT FOLDER") };
+    let folder = tempfile::tempdir().unwrap();
+    std::env::set_current_dir(&folder).unwrap();
+    data::write();
+    replicas::write();
+    relay().await;
+    #[cfg(feature = "later")]
+    nodes::write().await;
+    // The release's own tests prove that it writes these: a frame of every kind.
+    for (link, _) in common::LINKS {
+        fs::copy(checkout.join(format!("crdt-sync/tests/golden/{link}.v1.txt")), format!("{link}.kinds")).unwrap();
+    }
+    pack(folder.path(), to);
+}
+
+async fn relay() {
+    let relay = Relay::new(RelayConfig::parse("data = 'relay'").unwrap()).unwrap();
+    let guest = relay.document(common::NAME).await.unwrap();
+    guest.node().import(&fs::read("whole.parcel").unwrap()).unwrap().await.unwrap();
+    relay.close().await.unwrap();
+}
+
+fn save(name: &str, bytes: impl AsRef<[u8]>) {
+    fs::write(name, bytes).unwrap();
+}
+
+/// Saves each item behind its length.
+fn save_list(name: &str, items: impl IntoIterator<Item = Vec<u8>>) {
+    let sized = |item: Vec<u8>| (item.len() as u32).to_be_bytes().into_iter().chain(item);
+    save(name, items.into_iter().flat_map(sized).collect::<Vec<u8>>());
+}
+
+fn pack(from: &Path, to: &Path) {
+    fs::create_dir(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let (path, name) = (entry.path(), entry.file_name());
+        if path.is_dir() {
+            pack(&path, &to.join(name));
+        } else {
+            let packed = miniz_oxide::deflate::compress_to_vec_zlib(&fs::read(path).unwrap(), 9);
+            fs::write(to.join(format!("{}.z", name.display())), packed).unwrap();
+        }
+    }
+}
