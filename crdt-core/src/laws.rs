@@ -120,9 +120,11 @@
 pub mod check;
 pub mod color;
 mod enrol;
+mod erased;
 pub mod execution;
 pub mod exhaustive;
 pub mod history;
+mod lattice;
 pub mod law;
 pub mod op;
 pub mod plain;

@@ -3,10 +3,12 @@
 //! Random histories are long but leave gaps. This search leaves no gap among the short ones. If two orders of steps
 //! lead to the same edits, each knowing the same others, only one of them is followed.
 
+use super::erased::{Opaque, State};
 use super::execution::EventSet;
+use super::lattice::{check_pair, check_triple};
 use super::law::Broken;
 use super::op::Operation;
-use super::subject::{OpOf, Subject, check_pair, check_triple};
+use super::subject::{OpOf, Subject};
 use super::world::World;
 use std::collections::{HashMap, HashSet};
 use std::fmt;
@@ -42,43 +44,43 @@ const EVENTS_PER_REPLICA: u32 = 16;
 const REPLICAS_MAX: usize = 4;
 
 /// A point of the search: the world, what was asked in it, and every state that somebody has been in on the way here.
-struct Point<T: Subject> {
-    world: World<T>,
+struct Point {
+    world: World,
     /// The letters of the edits, oldest first.
     edits: Vec<u8>,
     /// By number, as two states of different histories may not be mixed: they may give one name to two edits.
-    trail: Vec<Numbered<T>>,
+    trail: Vec<Numbered>,
 }
 
-impl<T: Subject> Point<T> {
+impl Point {
     fn branch(&self) -> Self {
         Self { world: self.world.branch(), edits: self.edits.clone(), trail: self.trail.clone() }
     }
 }
 
 /// A state with its number.
-type Numbered<T> = (usize, Rc<<T as Subject>::State>);
+type Numbered = (usize, Rc<State>);
 
 /// The states met, each once, and the combinations of them that were checked.
-struct Met<T: Subject> {
-    states: HashMap<Vec<u8>, Vec<Numbered<T>>>,
+struct Met {
+    states: HashMap<Vec<u8>, Vec<Numbered>>,
     count: usize,
     pairs: HashSet<[usize; 2]>,
     triples: HashSet<[usize; 3]>,
 }
 
-impl<T: Subject> Met<T> {
+impl Met {
     fn new() -> Self {
         Self { states: Default::default(), count: 0, pairs: HashSet::new(), triples: HashSet::new() }
     }
 
     /// The number of a state; a new one is asked for the laws of one.
-    fn number(&mut self, state: &T::State) -> Result<Numbered<T>, Broken> {
-        let alike = self.states.entry(T::encode(state)).or_default();
+    fn number(&mut self, state: &State) -> Result<Numbered, Broken> {
+        let alike = self.states.entry(state.encode()).or_default();
         if let Some(known) = alike.iter().find(|(_, other)| **other == *state) {
             return Ok(known.clone());
         }
-        T::check_parts(state)?;
+        state.check_parts()?;
         let new = (self.count, Rc::new(state.clone()));
         alike.push(new.clone());
         self.count += 1;
@@ -86,15 +88,15 @@ impl<T: Subject> Met<T> {
     }
 
     /// Adds the state that a replica is in to a trail, and asks for the laws of two and three on all that is new there.
-    fn arrive(&mut self, at: usize, point: &mut Point<T>) -> Result<(), Broken> {
+    fn arrive(&mut self, at: usize, point: &mut Point) -> Result<(), Broken> {
         let (newest, state) = self.number(&point.world.replicas[at].state)?;
         for (older, other) in &point.trail {
             if self.pairs.insert([newest, *older]) {
-                check_pair::<T>(&state, other)?;
+                check_pair(&state, other)?;
             }
             for (third, last) in &point.trail {
                 if self.triples.len() < TRIPLES_MAX && self.triples.insert([newest, *older, *third]) {
-                    check_triple::<T>(&state, other, last)?;
+                    check_triple(&state, other, last)?;
                 }
             }
         }
@@ -116,17 +118,21 @@ impl<T: Subject> Met<T> {
 /// # Panics
 /// With more than four replicas or more than sixteen steps.
 pub fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Broken> {
+    let letters: Vec<Opaque> = OpOf::<T>::alphabet().into_iter().map(Opaque::new).collect();
+    explore_from(State::bottom::<T>(), &letters, replicas, depth)
+}
+
+fn explore_from(bottom: State, letters: &[Opaque], replicas: usize, depth: usize) -> Result<Covered, Broken> {
     assert!((1..=REPLICAS_MAX).contains(&replicas), "one to four replicas, not {replicas}");
     assert!(depth <= EVENTS_PER_REPLICA as usize, "at most sixteen steps, not {depth}");
-    let letters = OpOf::<T>::alphabet();
     let mut known = HashSet::new();
-    let mut met = Met::<T>::new();
-    let mut first = Point { world: World::new(replicas), edits: Vec::new(), trail: Vec::new() };
+    let mut met = Met::new();
+    let mut first = Point { world: World::new(bottom, replicas), edits: Vec::new(), trail: Vec::new() };
     met.arrive(0, &mut first)?;
     let mut frontier = std::vec![first];
     for step in 1..=depth {
         let mut next = Vec::new();
-        let mut follow = |mut after: Point<T>, at: usize| -> Result<(), Broken> {
+        let mut follow = |mut after: Point, at: usize| -> Result<(), Broken> {
             met.arrive(at, &mut after)?;
             if known.insert(name(&after.world, &after.edits)) && step < depth {
                 next.push(after);
@@ -170,7 +176,7 @@ pub fn explore<T: Subject>(replicas: usize, depth: usize) -> Result<Covered, Bro
 }
 
 /// A configuration by what was asked where and what was known, whatever the order of steps that led there.
-fn name<T: Subject>(world: &World<T>, edits: &[u8]) -> Vec<u64> {
+fn name(world: &World, edits: &[u8]) -> Vec<u64> {
     // Events are named by writer and place among that writer's edits.
     let mut places = [0u32; REPLICAS_MAX];
     let mut bits = Vec::new();

@@ -78,6 +78,24 @@ pub enum Step<Op> {
     },
 }
 
+impl<Op> Step<Op> {
+    pub(super) fn map<Other>(&self, convert: impl FnOnce(&Op) -> Other) -> Step<Other> {
+        match *self {
+            Self::Edit(at, ref op) => Step::Edit(at, convert(op)),
+            Self::Deliver { back, to } => Step::Deliver { back, to },
+            Self::Resend { to } => Step::Resend { to },
+            Self::DeliverGroup { back, count, to } => Step::DeliverGroup { back, count, to },
+            Self::Copy(of) => Step::Copy(of),
+            Self::MergeCopy { back, to } => Step::MergeCopy { back, to },
+            Self::Meet { from, to } => Step::Meet { from, to },
+            Self::Repair { from, to } => Step::Repair { from, to },
+            Self::Difference { from, to } => Step::Difference { from, to },
+            Self::Reencode(at) => Step::Reencode(at),
+            Self::Restore { replica, back } => Step::Restore { replica, back },
+        }
+    }
+}
+
 impl<Op: Operation> Arbitrary for Step<Op> {
     fn arbitrary(g: &mut Gen) -> Self {
         let replica = below(g, 12) as u8;

@@ -1,5 +1,6 @@
 //! Testing types that live inside a [`Causal`].
 
+use super::erased::Comparable;
 use super::law::{Broken, Law};
 use super::spec::Specification;
 use super::subject::{Refused, Subject, join_delta, reencoded};
@@ -58,16 +59,21 @@ pub(super) fn author_of<S: DotStore>(id: ReplicaId, last: u64) -> Writer {
 #[derive(Debug)]
 pub struct Store<S>(PhantomData<S>);
 
-type Entries<S> = BTreeMap<Dot, <S as DotStore>::Entry>;
+type Entries = BTreeMap<Dot, Comparable>;
 
 /// All entries, found by walking the store: what the index of a state must agree with.
-fn entries<S: DotStore>(store: &S) -> Entries<S> {
+fn entries<S: DotStore>(store: &S) -> Entries {
     let mut entries = BTreeMap::new();
     store.visit(&mut |dots, place| {
         for dot in dots.iter() {
-            entries.insert(dot, store.entry(dot, &place));
+            entries.insert(dot, Comparable::new(store.entry(dot, &place)));
         }
     });
+    entries
+}
+
+fn without(mut entries: Entries, dots: &DotSet) -> Entries {
+    entries.retain(|dot, _| !dots.contains(*dot));
     entries
 }
 
@@ -155,17 +161,17 @@ impl<S: Enrolled> Subject for Store<S> {
         live(delta.is_empty() == (before == after), "a delta is empty iff its edit changed nothing")?;
         live(delta.is_empty() == delta.own().is_empty(), "an edit that changes anything takes a dot of its own")?;
         live(before.seen().intersection(delta.own()).is_empty(), "an edit's own dots are new")?;
-        let writers: BTreeSet<ReplicaId> = delta.own().iter().map(|dot| dot.replica()).collect();
-        live(writers.len() <= 1, "an edit's own dots are one writer's")?;
+        let mut writers = delta.own().iter().map(|dot| dot.replica());
+        let first = writers.next();
+        live(writers.all(|writer| Some(writer) == first), "an edit's own dots are one writer's")?;
         live(delta.retired().is_subset(&before.live()), "an edit retires what was live")?;
         let mut seen = before.seen().clone();
         seen.union_with(delta.own());
         live(seen == *after.seen(), "an edit has then seen its own dots beside the old ones")?;
-        let mut expected = entries::<S>(before);
-        expected.retain(|dot, _| !delta.retired().contains(*dot));
+        let mut expected = without(entries::<S>(before), delta.retired());
         for (dot, entry) in delta.entries() {
             live(delta.own().contains(dot), "a delta's entries stand under its own dots")?;
-            expected.insert(dot, entry);
+            expected.insert(dot, Comparable::new(entry));
         }
         live(expected == entries::<S>(after), "old entries - retired + the delta's = new entries")
     }
@@ -216,12 +222,16 @@ impl<S: Enrolled> Subject for Store<S> {
         let effect = merged.merge_effect(delta);
         same(Law::Effect, "merging with and without an effect", &merged, after)?;
         let mut expected = entries::<S>(before);
-        for (dot, entry) in &effect.removed {
-            let had = expected.remove(dot);
-            Law::Effect.equal("what an effect says it removed, and what was there", &had.as_ref(), &Some(entry))?;
+        for (dot, entry) in effect.removed {
+            let had = expected.remove(&dot);
+            Law::Effect.equal(
+                "what an effect says it removed, and what was there",
+                &had,
+                &Some(Comparable::new(entry)),
+            )?;
         }
-        for (dot, entry) in &effect.added {
-            let had = expected.insert(*dot, entry.clone());
+        for (dot, entry) in effect.added {
+            let had = expected.insert(dot, Comparable::new(entry));
             Law::Effect.equal("what stood where an effect adds", &had, &None)?;
         }
         Law::Effect.equal("old - removed + added and new", &expected, &entries::<S>(after))?;
@@ -268,7 +278,7 @@ impl<S: Enrolled> Subject for Store<S> {
         let mut store = S::with_seed(11);
         let mut places = Vec::new();
         for (dot, entry) in entries::<S>(state).into_iter().rev() {
-            let place = store.graft(dot, entry);
+            let place = store.graft(dot, entry.0.get::<S::Entry>().clone());
             places.push((dot, place));
         }
         let regrafted = Causal::from_parts(store.clone(), state.seen().clone(), 0)
@@ -277,10 +287,7 @@ impl<S: Enrolled> Subject for Store<S> {
         Law::L10.equal("bytes, whatever the order of grafting", &regrafted.encode(), &state.encode())?;
         Law::L15.equal("what a reader sees, whatever the order of grafting", &store.read(), &state.read())?;
         let middle = places.len() / 2;
-        let rest: Entries<S> = entries::<S>(&store)
-            .into_iter()
-            .filter(|(dot, _)| places[middle..].iter().any(|(kept, _)| kept == dot))
-            .collect();
+        let rest = without(entries::<S>(&store), &places[..middle].iter().map(|(dot, _)| *dot).collect());
         for (dot, place) in &places[..middle] {
             store.prune(*dot, place);
         }
@@ -323,7 +330,7 @@ impl<S: Enrolled> Subject for Store<S> {
 
 /// A delta without the entries of texts and lists, but with their dots. A sequence remembers the places that it has left,
 /// also in a failed edit. So the next edit may give the same position another name.
-fn but_for_places<S: DotStore>(delta: &Delta<S>) -> (&DotSet, &DotSet, Entries<S>) {
+fn but_for_places<S: DotStore>(delta: &Delta<S>) -> (&DotSet, &DotSet, Vec<(Dot, S::Entry)>) {
     let is_outside = |(_, entry): &(Dot, S::Entry)| {
         let mut kinds = Vec::new();
         S::kinds_of(entry, &mut kinds);

@@ -1,5 +1,7 @@
 //! The trait for anything that can be tested: how to edit, merge, read and encode it.
 
+use super::erased::State;
+use super::lattice;
 use super::law::{Broken, Law};
 use super::spec::Specification;
 use std::fmt::Debug;
@@ -127,62 +129,17 @@ pub fn is_below<T: Subject>(one: &T::State, other: &T::State) -> bool {
 
 /// Checks L1, L4 and the return value of `merge`, for two states.
 pub fn check_pair<T: Subject>(a: &T::State, b: &T::State) -> Result<(), Broken> {
-    let mut ab = a.clone();
-    let grew = T::merge(&mut ab, b);
-    Law::Truthful
-        .holds(grew == (ab != *a), || std::format!("answered {grew}\n  self: {a:?}\n other: {b:?}\n  join: {ab:?}"))?;
-    let ba = join::<T>(b, a);
-    Law::L1.equal("a ⊔ b and b ⊔ a", &ab, &ba)?;
-    Law::L4.equal("a ⊔ (a ⊔ b) and a ⊔ b", &join::<T>(a, &ab), &ab)?;
-    Law::L4.equal("b ⊔ (a ⊔ b) and a ⊔ b", &join::<T>(b, &ab), &ab)?;
-    let (below, above) = (is_below::<T>(a, b), is_below::<T>(b, a));
-    Law::L4.holds((below && above) == (a == b), || {
-        std::format!("each is below the other, yet they differ\n   one: {a:?}\n other: {b:?}")
-    })?;
-    for (giver, receiver) in [(a, b), (b, a)] {
-        if let Some(delta) = T::since(giver, receiver) {
-            Law::Since.equal("x ⊔ since and x ⊔ all", &join_delta::<T>(receiver, &delta), &ab)?;
-        }
-        if let Some(delta) = T::difference(giver, receiver) {
-            Law::L8.equal("b ⊔ diff(a, b) and b ⊔ a", &join_delta::<T>(receiver, &delta), &ab)?;
-        }
-    }
-    T::check_pair(a, b)
+    lattice::check_pair(&State::new::<T>(a.clone()), &State::new::<T>(b.clone()))
 }
 
 /// Checks L2, and that the join is the least upper bound, for three states.
 pub fn check_triple<T: Subject>(a: &T::State, b: &T::State, c: &T::State) -> Result<(), Broken> {
-    let ab = join::<T>(a, b);
-    let left = join::<T>(&ab, c);
-    let right = join::<T>(a, &join::<T>(b, c));
-    Law::L2.equal("(a ⊔ b) ⊔ c and a ⊔ (b ⊔ c)", &left, &right)?;
-    if is_below::<T>(a, c) && is_below::<T>(b, c) {
-        Law::L4.holds(is_below::<T>(&ab, c), || {
-            std::format!("c is above a and b, but not above their join\n a: {a:?}\n b: {b:?}\n c: {c:?}")
-        })?;
-    }
-    // What b lacks of a serves any later state of b as well.
-    if let Some(delta) = T::since(a, b) {
-        let later = join::<T>(b, c);
-        Law::Since.equal(
-            "y ⊔ since(x) and y ⊔ all, for y above x",
-            &join_delta::<T>(&later, &delta),
-            &join::<T>(&later, a),
-        )?;
-    }
-    Ok(())
+    lattice::check_triple(&State::new::<T>(a.clone()), &State::new::<T>(b.clone()), &State::new::<T>(c.clone()))
 }
 
 /// Checks L3, L10, L13 and L15 for one state.
 pub fn check_state<T: Subject>(state: &T::State) -> Result<(), Broken> {
-    let mut again = state.clone();
-    let grew = T::merge(&mut again, state);
-    Law::L3.equal("a ⊔ a and a", &again, state)?;
-    Law::Truthful.holds(!grew, || std::format!("merging a state with itself answered true\n state: {state:?}"))?;
-    let decoded = reencoded::<T>(state)?;
-    Law::L10.equal("decode(encode(x)) and x", &decoded, state)?;
-    Law::L10.equal("bytes, encoded again", &T::encode(&decoded), &T::encode(state))?;
-    T::check_state(state)
+    lattice::check_state(&State::new::<T>(state.clone()))
 }
 
 /// Encodes and decodes a state.

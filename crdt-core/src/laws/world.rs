@@ -5,12 +5,13 @@
 //! and whatever is missing (L9). And if the causes of all of these edits are in the set, the value is what the
 //! specification says (L11).
 
+use super::erased::{Author, Opaque, State};
 use super::execution::{EventId, EventSet, Execution};
 use super::history::{History, Step};
+use super::lattice::{check_pair, check_state, check_triple};
 use super::law::{Broken, Law};
-use super::op::{Operation, Removal};
-use super::spec::Specification;
-use super::subject::{OpOf, Subject, check_pair, check_state, check_triple, join, join_delta, reencoded};
+use super::op::Removal;
+use super::subject::{OpOf, Subject};
 use super::tally::Tally;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -19,7 +20,12 @@ use std::prelude::rust_2024::*;
 
 /// Runs `history` on subject `T` and checks every law on the way.
 pub fn run<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
-    let mut world = World::<T>::new(usize::from(history.replicas.max(1)));
+    let steps = history.steps.iter().map(|step| step.map(|op| Opaque::new(op.clone()))).collect();
+    run_from(State::bottom::<T>(), &History { replicas: history.replicas, causes_first: history.causes_first, steps })
+}
+
+fn run_from(bottom: State, history: &History<Opaque>) -> Result<Tally, Broken> {
+    let mut world = World::new(bottom, usize::from(history.replicas.max(1)));
     for step in &history.steps {
         world.take(step, history.causes_first)?;
     }
@@ -27,59 +33,62 @@ pub fn run<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> {
     Ok(world.tally)
 }
 
-pub(super) struct Replica<T: Subject> {
+pub(super) struct Replica {
     writer: usize,
-    author: T::Author,
-    pub(super) state: T::State,
+    author: Author,
+    pub(super) state: State,
     pub(super) known: EventSet,
 }
 
-impl<T: Subject> Replica<T> {
-    fn new(writer: usize, state: T::State, known: EventSet) -> Self {
-        Self { writer, author: T::author(writer), state, known }
+impl Replica {
+    fn new(writer: usize, state: State, known: EventSet) -> Self {
+        Self { writer, author: state.author(writer), state, known }
     }
 }
 
-pub(super) struct World<T: Subject> {
-    pub(super) execution: Execution<OpOf<T>>,
+pub(super) struct World {
+    bottom: State,
+    pub(super) execution: Execution<Opaque>,
     /// By event.
-    deltas: Vec<T::Delta>,
+    deltas: Vec<Opaque>,
     /// Events whose edit changed nothing: there is nothing of them to send, so they travel with what follows them.
     idle: EventSet,
     /// All others, oldest first.
     pub(super) sent: Vec<EventId>,
-    pub(super) replicas: Vec<Replica<T>>,
+    pub(super) replicas: Vec<Replica>,
     writers: usize,
-    copies: Vec<(T::State, EventSet)>,
+    copies: Vec<(State, EventSet)>,
     /// The join of the deltas of each set of events met so far, with its bytes.
-    joins: HashMap<EventSet, (T::State, Vec<u8>)>,
+    joins: HashMap<EventSet, (State, Vec<u8>)>,
     pub(super) tally: Tally,
 }
 
-impl<T: Subject> World<T> {
-    pub(super) fn new(replicas: usize) -> Self {
+impl World {
+    pub(super) fn new(bottom: State, replicas: usize) -> Self {
         Self {
             execution: Execution::default(),
             deltas: Vec::new(),
             idle: EventSet::new(),
             sent: Vec::new(),
-            replicas: (0..replicas).map(|writer| Replica::new(writer, T::State::default(), EventSet::new())).collect(),
+            replicas: (0..replicas).map(|writer| Replica::new(writer, bottom.clone(), EventSet::new())).collect(),
             writers: replicas,
             copies: Vec::new(),
             joins: HashMap::new(),
             tally: Tally { histories: 1, ..Tally::default() },
+            bottom,
         }
     }
 
     /// The same world, to go on in another way.
     pub(super) fn branch(&self) -> Self {
-        let replica = |replica: &Replica<T>| Replica {
+        let replica = |replica: &Replica| Replica {
             writer: replica.writer,
-            author: T::branch(&replica.author),
+            author: replica.state.branch(&replica.author),
             state: replica.state.clone(),
             known: replica.known.clone(),
         };
         Self {
+            bottom: self.bottom.clone(),
             execution: self.execution.clone(),
             deltas: self.deltas.clone(),
             idle: self.idle.clone(),
@@ -93,7 +102,7 @@ impl<T: Subject> World<T> {
         }
     }
 
-    fn take(&mut self, step: &Step<OpOf<T>>, causes_first: bool) -> Result<(), Broken> {
+    fn take(&mut self, step: &Step<Opaque>, causes_first: bool) -> Result<(), Broken> {
         let replica = |number: &u8| usize::from(*number) % self.replicas.len();
         match step {
             Step::Edit(at, op) => self.edit(replica(at), op),
@@ -136,17 +145,17 @@ impl<T: Subject> World<T> {
             }
             Step::Repair { from, to } => {
                 let (from, to) = (replica(from), replica(to));
-                let delta = T::since(&self.replicas[from].state, &self.replicas[to].state);
+                let delta = self.replicas[from].state.since(&self.replicas[to].state);
                 self.merge_answer(from, to, delta, Law::Since)
             }
             Step::Difference { from, to } => {
                 let (from, to) = (replica(from), replica(to));
-                let delta = T::difference(&self.replicas[from].state, &self.replicas[to].state);
+                let delta = self.replicas[from].state.difference(&self.replicas[to].state);
                 self.merge_answer(from, to, delta, Law::L8)
             }
             Step::Reencode(at) => {
                 let at = replica(at);
-                self.replicas[at].state = reencoded::<T>(&self.replicas[at].state)?;
+                self.replicas[at].state = self.replicas[at].state.reencoded()?;
                 self.check(at)
             }
             Step::Restore { replica: lost, back } => {
@@ -160,45 +169,45 @@ impl<T: Subject> World<T> {
         }
     }
 
-    pub(super) fn edit(&mut self, at: usize, op: &OpOf<T>) -> Result<(), Broken> {
+    pub(super) fn edit(&mut self, at: usize, op: &Opaque) -> Result<(), Broken> {
         let Replica { writer, author, state, known } = &mut self.replicas[at];
         let before = state.clone();
         // It takes longer than all other checks of an edit together, so a part of them is asked for it.
         if self.execution.len().is_multiple_of(3) {
-            T::check_failed_edit(&before, op)?;
+            before.check_failed_edit(op)?;
         }
         let grounded = self.execution.is_grounded(known);
-        let delta = match T::edit(state, author, op) {
+        let delta = match state.edit(author, op) {
             Ok(delta) => delta,
             Err(refused) => {
                 self.tally.refusals += 1;
                 Law::L17.equal("the state before and after a refused edit", &before, state)?;
-                let expected = !grounded || T::Spec::refuses(&self.execution.view(known), *writer, op);
+                let expected = !grounded || state.refuses(&self.execution.view(known), *writer, op);
                 return Law::L11.holds(expected, || format!("{op:?} was refused without need: {refused:?}"));
             }
         };
         if grounded {
-            let refuses = T::Spec::refuses(&self.execution.view(known), *writer, op);
+            let refuses = state.refuses(&self.execution.view(known), *writer, op);
             Law::L11.holds(!refuses, || format!("{op:?} was not refused by writer {writer} at {before:?}"))?;
         }
-        let story = |what: &str, other: &T::State, state: &T::State| {
+        let story = |what: &str, other: &State, state: &State| {
             format!(
                 "{what}, after {op:?} by writer {writer}\nbefore: {before:?}\n delta: {delta:?}\n after: {state:?}\n other: {other:?}"
             )
         };
-        let grown = join::<T>(&before, state);
+        let grown = before.join(state);
         Law::L5.holds(grown == *state, || story("x ⊔ m(x) is not m(x)", &grown, state))?;
         let mut merged = before.clone();
-        let grew = T::merge_delta(&mut merged, &delta);
+        let grew = merged.merge_delta(&delta);
         Law::L6.holds(merged == *state, || story("x ⊔ δ is not m(x)", &merged, state))?;
         Law::Truthful
             .holds(grew == (before != *state), || story("merging the delta answered wrongly", &merged, state))?;
-        T::check_edit(&before, &delta, state)?;
-        T::check_merge(&before, &delta, state)?;
+        before.check_edit(&delta, state)?;
+        before.check_merge(&delta, state)?;
 
         let changed = before != *state;
-        let removal = op.removal();
-        if removal != Removal::None && T::value(&before) != T::value(state) {
+        let removal = state.removal(op);
+        if removal != Removal::None && before.value() != state.value() {
             self.tally.removals += 1;
             self.tally.nested_removals += u64::from(removal == Removal::Nested);
         }
@@ -211,7 +220,7 @@ impl<T: Subject> World<T> {
             self.tally.idle_edits += 1;
             self.idle.insert(event);
         }
-        let sent = T::reencode_delta(&delta).map_err(|error| Broken {
+        let sent = state.reencode_delta(&delta).map_err(|error| Broken {
             law: Law::L10,
             story: format!("own delta is refused: {error}\n delta: {delta:?}"),
         })?;
@@ -228,12 +237,9 @@ impl<T: Subject> World<T> {
 
     pub(super) fn deliver_group(&mut self, to: usize, group: &EventSet, causes_first: bool) -> Result<(), Broken> {
         // Newest first, as the order must not matter.
-        let mut members: Vec<EventId> = group.iter().collect();
-        let Some(newest) = members.pop() else { return Ok(()) };
-        let mut delta = self.deltas[newest].clone();
-        for older in members {
-            T::group(&mut delta, &self.deltas[older]);
-        }
+        let mut members: Vec<&Opaque> = group.iter().map(|event| &self.deltas[event]).collect();
+        let newest = members.pop();
+        let Some(delta) = self.bottom.group(&mut newest.into_iter().chain(members)) else { return Ok(()) };
         let mut known = self.replicas[to].known.clone();
         self.tally.repeats += u64::from(group.is_subset(&known));
         self.learn(&mut known, group);
@@ -258,27 +264,27 @@ impl<T: Subject> World<T> {
         }
     }
 
-    fn merge_delta(&mut self, to: usize, delta: &T::Delta, known: EventSet) -> Result<(), Broken> {
+    fn merge_delta(&mut self, to: usize, delta: &Opaque, known: EventSet) -> Result<(), Broken> {
         let Replica { state, known: knew, .. } = &mut self.replicas[to];
         let before = state.clone();
-        let grew = T::merge_delta(state, delta);
+        let grew = state.merge_delta(delta);
         let story =
             || format!("merging a delta answered {grew}\nbefore: {before:?}\n delta: {delta:?}\n after: {state:?}");
         Law::Truthful.holds(grew == (before != *state), story)?;
-        let again = join_delta::<T>(state, delta);
+        let again = state.join_delta(delta);
         Law::L3.holds(again == *state, || {
             format!("a delta merged twice\n delta: {delta:?}\n  once: {state:?}\n twice: {again:?}")
         })?;
-        T::check_merge(&before, delta, state)?;
+        before.check_merge(delta, state)?;
         *knew = known;
         self.check_after(to, grew)
     }
 
-    pub(super) fn merge_state(&mut self, to: usize, other: &T::State, theirs: &EventSet) -> Result<(), Broken> {
+    pub(super) fn merge_state(&mut self, to: usize, other: &State, theirs: &EventSet) -> Result<(), Broken> {
         let had_gap = !self.execution.is_closed(&self.replicas[to].known);
         let Replica { state, known, .. } = &mut self.replicas[to];
         let before = state.clone();
-        let grew = T::merge(state, other);
+        let grew = state.merge(other);
         known.union_with(theirs);
         Law::Truthful.holds(grew == (before != *state), || {
             format!("merging a state answered {grew}\nbefore: {before:?}\n other: {other:?}\n after: {state:?}")
@@ -288,10 +294,10 @@ impl<T: Subject> World<T> {
     }
 
     /// Merges what `from` answered to `to`: then `to` knows what `from` knows.
-    fn merge_answer(&mut self, from: usize, to: usize, delta: Option<T::Delta>, law: Law) -> Result<(), Broken> {
+    fn merge_answer(&mut self, from: usize, to: usize, delta: Option<Opaque>, law: Law) -> Result<(), Broken> {
         let Some(delta) = delta else { return Ok(()) };
-        let whole = join::<T>(&self.replicas[to].state, &self.replicas[from].state);
-        let by_delta = join_delta::<T>(&self.replicas[to].state, &delta);
+        let whole = self.replicas[to].state.join(&self.replicas[from].state);
+        let by_delta = self.replicas[to].state.join_delta(&delta);
         law.equal("the receiver after the answer and after the whole state", &by_delta, &whole)?;
         let mut known = self.replicas[to].known.clone();
         known.union_with(&self.replicas[from].known);
@@ -299,16 +305,16 @@ impl<T: Subject> World<T> {
     }
 
     /// The join of the deltas of `known`, oldest first, with its bytes.
-    fn join_of(&mut self, known: &EventSet) -> &(T::State, Vec<u8>) {
+    fn join_of(&mut self, known: &EventSet) -> &(State, Vec<u8>) {
         match self.joins.entry(known.clone()) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => {
-                let mut state = T::State::default();
+                let mut state = self.bottom.clone();
                 // A lattice may say again what is known where an edit changed nothing; that was never sent.
                 for event in known.iter().filter(|event| !self.idle.contains(*event)) {
-                    T::merge_delta(&mut state, &self.deltas[event]);
+                    state.merge_delta(&self.deltas[event]);
                 }
-                let bytes = T::encode(&state);
+                let bytes = state.encode();
                 entry.insert((state, bytes))
             }
         }
@@ -327,14 +333,14 @@ impl<T: Subject> World<T> {
         Law::L9.holds(*state == expected, || {
             format!("the state of one who knows {known:?} is not the join of their deltas\n state: {state:?}\n  join: {expected:?}")
         })?;
-        Law::L10.equal("bytes of equal states", &T::encode(state), &expected_bytes)?;
+        Law::L10.equal("bytes of equal states", &state.encode(), &expected_bytes)?;
         if changed {
-            check_state::<T>(state)?;
+            check_state(state)?;
         }
         if self.execution.is_grounded(&known) {
             self.tally.compared += 1;
-            let specified = T::Spec::value(&self.execution.view(&known));
-            let shown = T::value(state);
+            let specified = state.specified(&self.execution.view(&known));
+            let shown = state.value();
             Law::L11.holds(shown == specified, || {
                 format!("one who knows {known:?} sees {shown:?}, specified is {specified:?}\n state: {state:?}")
             })?;
@@ -359,14 +365,14 @@ impl<T: Subject> World<T> {
         // In order of the events known, as the table has no order of its own.
         let mut sets: Vec<&EventSet> = self.joins.keys().collect();
         sets.sort();
-        let pool: Vec<&T::State> = sets.iter().map(|set| &self.joins[*set].0).collect();
+        let pool: Vec<&State> = sets.iter().map(|set| &self.joins[*set].0).collect();
         let size = pool.len();
         if size <= 3 {
             for a in &pool {
                 for b in &pool {
-                    check_pair::<T>(a, b)?;
+                    check_pair(a, b)?;
                     for c in &pool {
-                        check_triple::<T>(a, b, c)?;
+                        check_triple(a, b, c)?;
                     }
                 }
             }
@@ -375,13 +381,13 @@ impl<T: Subject> World<T> {
             for round in 0..4 {
                 let [a, b, c] =
                     [round * 7 + size, round * 11 + size / 2, round * 13 + size / 3].map(|index| pool[index % size]);
-                check_pair::<T>(a, b)?;
-                check_triple::<T>(a, b, c)?;
-                check_triple::<T>(a, b, &join::<T>(&join::<T>(a, b), c))?;
+                check_pair(a, b)?;
+                check_triple(a, b, c)?;
+                check_triple(a, b, &a.join(b).join(c))?;
             }
         }
         for state in pool.iter().rev().take(2) {
-            T::check_parts(state)?;
+            state.check_parts()?;
         }
         Ok(())
     }
@@ -389,21 +395,16 @@ impl<T: Subject> World<T> {
     /// L9: newest first, everything twice, and in groups, gives the same state; L15: a group at once, or one by one.
     fn check_orders(&mut self, events: &EventSet) -> Result<(), Broken> {
         let expected = self.join_of(events).0.clone();
-        let mut backwards = T::State::default();
+        let mut backwards = self.bottom.clone();
         for event in (0..self.deltas.len()).rev() {
-            T::merge_delta(&mut backwards, &self.deltas[event]);
-            T::merge_delta(&mut backwards, &self.deltas[event / 2]);
+            backwards.merge_delta(&self.deltas[event]);
+            backwards.merge_delta(&self.deltas[event / 2]);
         }
         Law::L9.equal("all deltas newest first and oldest first", &backwards, &expected)?;
-        let by_parity = |parity: EventId| {
-            let mut chosen = self.deltas.iter().skip(parity).step_by(2);
-            let mut group = chosen.next()?.clone();
-            chosen.for_each(|delta| T::group(&mut group, delta));
-            Some(group)
-        };
-        let mut grouped = T::State::default();
+        let by_parity = |parity: EventId| self.bottom.group(&mut self.deltas.iter().skip(parity).step_by(2));
+        let mut grouped = self.bottom.clone();
         for group in [by_parity(1), by_parity(0)].into_iter().flatten() {
-            T::merge_delta(&mut grouped, &group);
+            grouped.merge_delta(&group);
         }
         Law::L15.equal("all deltas in two groups and one by one", &grouped, &expected)
     }
@@ -414,15 +415,15 @@ impl<T: Subject> World<T> {
         for from in 0..=last {
             let Replica { state, known, .. } = &self.replicas[from];
             let (state, known) = (state.clone(), known.clone());
-            T::merge(&mut self.replicas[last].state, &state);
+            self.replicas[last].state.merge(&state);
             self.replicas[last].known.union_with(&known);
         }
         let (everything, all_known) = (self.replicas[last].state.clone(), self.replicas[last].known.clone());
-        let bytes = T::encode(&everything);
+        let bytes = everything.encode();
         for to in 0..=last {
-            T::merge(&mut self.replicas[to].state, &everything);
+            self.replicas[to].state.merge(&everything);
             self.replicas[to].known = all_known.clone();
-            Law::L12.equal("bytes after everybody heard everything", &T::encode(&self.replicas[to].state), &bytes)?;
+            Law::L12.equal("bytes after everybody heard everything", &self.replicas[to].state.encode(), &bytes)?;
         }
         self.check(0)
     }
