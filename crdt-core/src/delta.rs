@@ -101,8 +101,9 @@ impl<S: DotStore> Delta<S> {
 
     /// Iterates over copies of the entries, ordered by dot. Every copy is complete: a key that several entries share is
     /// copied for each of them.
-    pub fn entries(&self) -> impl Iterator<Item = (Dot, S::Entry)> + '_ {
-        self.entries.iter()
+    pub fn entries(&self) -> impl ExactSizeIterator<Item = (Dot, S::Entry)> + '_ {
+        let mut entries = self.entries.iter();
+        (0..self.entries.len()).map(move |_| entries.next().expect("each entry is counted once"))
     }
 
     /// Estimates the bytes that the entries take when each is encoded by itself. Returns their sum and the largest one.

@@ -1,5 +1,7 @@
 //! Sets of dots, such as all dots that a replica has seen.
 
+use alloc::boxed::Box;
+use alloc::vec::Vec;
 use core::fmt;
 use core::hash::{Hash, Hasher};
 
@@ -327,6 +329,17 @@ impl FromIterator<DotRun> for DotSet {
         let mut set = Self::new();
         runs.into_iter().for_each(|dots| _ = set.insert_dots(dots));
         set
+    }
+}
+
+/// Every dot, as in [`DotSet::iter`].
+impl IntoIterator for DotSet {
+    type Item = Dot;
+    type IntoIter = Box<dyn Iterator<Item = Dot> + Send + Sync>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        let dots = |(replica, first, last): (_, u64, u64)| (first..=last).map(move |at| Dot::known(replica, at));
+        Box::new(self.runs().collect::<Vec<_>>().into_iter().flat_map(dots))
     }
 }
 

@@ -185,6 +185,12 @@ impl fmt::Display for NodeError {
 
 impl std::error::Error for NodeError {}
 
+impl From<OpenError> for NodeError {
+    fn from(error: OpenError) -> Self {
+        Self::Open { store: None, error }
+    }
+}
+
 impl From<StorageError> for NodeError {
     fn from(error: StorageError) -> Self {
         Self::Store(error)

@@ -55,7 +55,11 @@ pub trait LogIndex {
     fn bytes_of(&self, dots: &DotSet) -> usize;
 
     /// The size of the largest of these records, in bytes.
-    fn largest_of(&self, dots: &DotSet) -> usize;
+    ///
+    /// The default is an upper bound: the bytes of all of them.
+    fn largest_of(&self, dots: &DotSet) -> usize {
+        self.bytes_of(dots)
+    }
 }
 
 /// The replica, as a repair sees it at one moment. The open record must be closed.

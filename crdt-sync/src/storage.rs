@@ -4,6 +4,7 @@
 //! then calls `durable`. Messages that contain an edit wait for that.
 
 mod error;
+mod forms;
 mod memory;
 mod meta;
 #[cfg(feature = "redb")]

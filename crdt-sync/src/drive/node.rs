@@ -42,6 +42,10 @@ pub struct Node<S: Data> {
     threads: Arc<Threads<S>>,
 }
 
+// An edit whose closure panics is undone, so a panic leaves a node as it was.
+impl<S: Data> std::panic::UnwindSafe for Node<S> {}
+impl<S: Data> std::panic::RefUnwindSafe for Node<S> {}
+
 impl<S: Data> Clone for Node<S> {
     fn clone(&self) -> Self {
         Self { core: Arc::clone(&self.core), threads: Arc::clone(&self.threads) }

@@ -70,6 +70,16 @@ impl LiveSketch {
         self.is_asleep
     }
 
+    /// A dot that was not live came to life.
+    pub fn add(&mut self, dot: Dot) {
+        self.change(&DotSet::from_iter([dot]), &DotSet::new());
+    }
+
+    /// A dot that was live is retired.
+    pub fn remove(&mut self, dot: Dot) {
+        self.change(&DotSet::new(), &DotSet::from_iter([dot]));
+    }
+
     /// Some dots came to life, and others that were live are retired.
     pub fn change(&mut self, added: &DotSet, removed: &DotSet) {
         if self.is_asleep {

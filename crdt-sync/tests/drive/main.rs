@@ -29,6 +29,7 @@ mod levels;
 #[cfg(all(feature = "relay", unix))]
 mod load;
 mod members;
+mod old_forms;
 #[cfg(all(feature = "relay", unix))]
 mod operator;
 #[cfg(feature = "relay")]

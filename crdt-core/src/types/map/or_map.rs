@@ -65,6 +65,51 @@ pub struct OrMap<K: Element, V: Removable> {
     values: GMap<K, V>,
 }
 
+// `Deref` alone would not give paths such as `OrMap::len`.
+impl<K: Element, V: Removable> OrMap<K, V> {
+    /// As [`GMap::get`].
+    #[must_use]
+    pub fn get<Q>(&self, key: &Q) -> Option<&V>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.values.get(key)
+    }
+
+    /// As [`GMap::contains_key`].
+    #[must_use]
+    pub fn contains_key<Q>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.values.contains_key(key)
+    }
+
+    /// As [`GMap::len`].
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.values.len()
+    }
+
+    /// As [`GMap::is_empty`].
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.values.is_empty()
+    }
+
+    /// As [`GMap::iter`].
+    pub fn iter(&self) -> impl ExactSizeIterator<Item = (&K, &V)> {
+        self.values.iter()
+    }
+
+    /// As [`GMap::keys`].
+    pub fn keys(&self) -> impl ExactSizeIterator<Item = &K> {
+        self.values.keys()
+    }
+}
+
 impl<K: Element, V: Removable> Deref for OrMap<K, V> {
     type Target = GMap<K, V>;
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
+use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 
 use crdt_core::ReplicaId;
@@ -127,6 +128,20 @@ impl From<Vec<String>> for Tokens {
     }
 }
 
+impl Deref for Tokens {
+    type Target = Vec<String>;
+
+    fn deref(&self) -> &Vec<String> {
+        &self.0
+    }
+}
+
+impl DerefMut for Tokens {
+    fn deref_mut(&mut self) -> &mut Vec<String> {
+        &mut self.0
+    }
+}
+
 impl fmt::Debug for Tokens {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} tokens", self.0.len())
@@ -134,10 +149,6 @@ impl fmt::Debug for Tokens {
 }
 
 impl Tokens {
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     /// The one to show to others.
     pub(super) fn first(&self) -> &str {
         self.0.first().map_or("", String::as_str)
