@@ -41,6 +41,7 @@ async function makeRelay(settings = "", program = process.env.RELAY ?? process.e
   let running;
   const relay = {
     url: `ws://127.0.0.1:${port}`,
+    config,
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
     configure: (lines) => appendFileSync(config, lines),
     /** It stands still, and its connections stay open. */
