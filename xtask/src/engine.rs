@@ -1,8 +1,10 @@
 //! `cargo xtask engine [nats|sequencers]`: the tests that need real servers. Each test starts its own, on free ports and in a
 //! temporary folder. If a program is missing, one line says how to install it.
 
-use crate::run::{self, Failure, Outcome};
+use crate::run::{Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};
+use crate::test;
+use crate::watchdog::watch;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -28,16 +30,18 @@ type Server = (&'static str, &'static str);
 
 pub(crate) const NATS: Server = ("nats-server", "nats-server");
 
-/// With the packages and features of the step `tests`, cargo has nothing more to build. Some tests measure time, so they run
-/// one at a time.
+/// Some tests measure time, so they run one at a time.
 fn tests(module: &str, servers: &[Server]) -> Result<Verdict, Failure> {
     let path = match path_with(servers) {
         Ok(path) => path,
         Err(missing) => return Ok(Verdict::Skipped(missing)),
     };
-    let mut command = run::cargo(["test", "--locked", "--workspace", "--all-features"]);
-    command.args(["--test", "drive", "--test", "storm", "--test", "market", "--"]);
-    run::run_tests(command.args(["--include-ignored", "--show-output", "--test-threads=1", module]).env("PATH", path))?;
+    let mut command = test::built(&["--test", "drive", "--test", "storm", "--test", "market"])?;
+    watch(
+        command
+            .args(["--", "--include-ignored", "--show-output", "--test-threads=1", "--skip=side_by_side", module])
+            .env("PATH", path),
+    )?;
     Ok(Verdict::Passed)
 }
 

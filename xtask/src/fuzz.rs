@@ -10,19 +10,16 @@ use std::process::Command;
 
 const SECONDS: u64 = 60;
 
-/// Options of a build for a short run, which is hardly optimised. Core and sync forbid unsafe code, so the address sanitizer is left to long runs.
-pub(crate) const QUICK: &[&str] = &["--sanitizer", "none", "--dev"];
-
 pub(crate) fn fuzz(arguments: &[String]) -> Outcome {
     let wanted = Wanted::parse(arguments)?;
-    match fuzz_each(wanted.target.as_deref(), wanted.seconds, &[])? {
-        Verdict::Passed => Ok(()),
+    match fuzz_each(wanted.target.as_deref(), wanted.seconds)? {
+        Verdict::Passed | Verdict::PassedAhead(_) => Ok(()),
         Verdict::Skipped(missing) => Err(Failure::new(format!("cannot fuzz here: {missing}"))),
     }
 }
 
 /// Fuzzes one target, or each, for so many seconds.
-pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64, options: &[&str]) -> Result<Verdict, Failure> {
+pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64) -> Result<Verdict, Failure> {
     let folder = run::root().join("fuzz");
     let targets = targets(&folder)?;
     if let Some(name) = target
@@ -33,7 +30,7 @@ pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64, options: &[&str]) ->
     for name in targets.iter().filter(|name| target.is_none_or(|only| *name == only)) {
         let corpus = folder.join("corpus").join(name);
         std::fs::create_dir_all(&corpus).map_err(|error| Failure::file(&corpus, &error))?;
-        let mut command = match cargo_fuzz("run", options) {
+        let mut command = match cargo_fuzz() {
             Ok(command) => command,
             Err(missing) => return Ok(Verdict::Skipped(missing)),
         };
@@ -51,13 +48,13 @@ pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64, options: &[&str]) ->
 }
 
 /// A command of cargo-fuzz, or what is missing for it.
-pub(crate) fn cargo_fuzz(verb: &str, options: &[&str]) -> Result<Command, String> {
+fn cargo_fuzz() -> Result<Command, String> {
     if !tools::toolchain_runs("nightly") {
         return Err("no nightly toolchain: `rustup toolchain install nightly --profile minimal`".into());
     }
     let path = tools::CARGO_FUZZ.path().map_err(|_| tools::CARGO_FUZZ.missing())?;
-    let mut command = run::cargo_of("nightly", ["fuzz", verb, "--fuzz-dir", "fuzz"]);
-    command.args(options).env("PATH", path);
+    let mut command = run::cargo_of("nightly", ["fuzz", "run", "--fuzz-dir", "fuzz"]);
+    command.env("PATH", path);
     Ok(command)
 }
 

@@ -8,17 +8,22 @@
 
 mod ahead;
 mod bench;
+mod builds;
 mod costs;
 mod demo;
+mod dist;
 mod engine;
 mod figures;
 mod fuzz;
 mod history;
 mod mutants;
 mod new_user;
+mod oxlint;
 mod page;
+mod passes;
 mod programs;
 mod quick;
+mod release;
 mod run;
 mod soak;
 mod steps;
@@ -26,6 +31,7 @@ mod test;
 mod third_party;
 mod tools;
 mod wasm;
+mod watchdog;
 mod web;
 
 use run::{Failure, Outcome};
@@ -53,13 +59,18 @@ usage: cargo xtask COMMAND
   bench --readme                 write the newest stored figures into the README
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
-  soak [--minutes N]             the long checks: laws, schedules, models, Miri, the storm, fuzzing, mutation (several hours)
+  soak [filter] [--minutes N]    the long checks: laws, schedules, models, Miri, the storm, fuzzing, mutation (several hours)
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
-  wasm --third-party             write down whose code is in it";
+  wasm --third-party             write down whose code is in it
+  dist                           build the crates, the npm tarball and the relay into target/dist
+  release add COMMIT             record the API and the stored data of a release, which test then holds each change to";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
+    if let Some(code) = passes::wrap(&arguments) {
+        return code;
+    }
     match dispatch(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
@@ -84,6 +95,8 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "fuzz" => fuzz::fuzz(rest),
         "soak" => soak::soak(rest),
         "mutants" => mutants::mutants(rest),
+        "dist" => dist::dist(rest),
+        "release" => release::release(rest),
         "wasm" => wasm::wasm(rest),
         "help" | "--help" | "-h" => {
             println!("{USAGE}");

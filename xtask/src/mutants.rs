@@ -108,7 +108,7 @@ impl Tree {
         if tree.folder.exists() {
             std::fs::remove_dir_all(&tree.folder).map_err(|error| Failure::file(&tree.folder, &error))?;
         }
-        copy_folder(root, &tree.folder)?;
+        run::copy_sources(root, &tree.folder)?;
         Ok(tree)
     }
 
@@ -187,27 +187,6 @@ impl Tree {
         }
         color_of(&run::read(&log)?, &test.name).ok_or_else(|| Failure::new(format!("{test} did not run to a verdict")))
     }
-}
-
-/// Copies the sources, and leaves out version control and what was built or downloaded.
-fn copy_folder(from: &Path, to: &Path) -> Outcome {
-    const LEFT_OUT: [&str; 4] = [".git", "target", "node_modules", "corpus"];
-    std::fs::create_dir_all(to).map_err(|error| Failure::file(to, &error))?;
-    let entries = std::fs::read_dir(from).map_err(|error| Failure::file(from, &error))?;
-    for entry in entries {
-        let entry = entry.map_err(|error| Failure::file(from, &error))?;
-        let name = entry.file_name();
-        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
-            continue;
-        }
-        let (source, copy) = (entry.path(), to.join(&name));
-        if source.is_dir() {
-            copy_folder(&source, &copy)?;
-        } else {
-            std::fs::copy(&source, &copy).map_err(|error| Failure::file(&source, &error))?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

@@ -33,6 +33,10 @@ fn sources() -> PathBuf {
 /// The package, and the page on it: checked by the compiler, bundled into one script.
 pub(crate) fn build(fast: bool) -> Outcome {
     wasm::build(fast)?;
+    build_page()
+}
+
+fn build_page() -> Outcome {
     run::run(&mut wasm::node(&["node_modules/typescript/bin/tsc", "-p", "../../examples/page"]))?;
     for file in PLAIN {
         run::write(&folder().join(file), &run::read(&sources().join(file))?)?;
@@ -79,11 +83,14 @@ fn run_tests(programs: Programs, is_wanted: fn(&str) -> bool) -> Outcome {
     let Some(chromium) = tools::chromium() else {
         return Err(Failure::new("no Chromium: install the package chromium, or name the program in CHROME"));
     };
-    build(false)?;
+    if programs == Programs::Build {
+        wasm::build(false)?;
+    }
+    build_page()?;
     wasm::install(&sources())?;
     // One after the other: a tab that waits for its turn is as slow as one that is broken.
-    let mut tests = wasm::node(&["--test", "--test-concurrency=1", "--test-reporter=spec"]);
-    tests.args(tests_in(&sources().join("test"), is_wanted)?);
+    let mut tests = wasm::node(&wasm::NODE_TESTS);
+    tests.arg("--test-concurrency=1").args(tests_in(&sources().join("test"), is_wanted)?);
     tests.env("MARKET", programs.market()?).env("RELAY", programs.relay()?).env("CHROME", chromium);
     tests.env("PAGE", folder()).env("SCREENSHOTS", run::target_dir().join("screenshots"));
     run::run_tests(&mut tests)

@@ -3,7 +3,6 @@
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};
-use std::process::Command;
 
 /// The packages by their folders, and which of their tests say much in a short time.
 const PACKAGES: [(&str, &str, &[&str]); 5] = [
@@ -18,9 +17,9 @@ pub(crate) fn quick(arguments: &[String]) -> Outcome {
     if !arguments.is_empty() {
         return Err(Failure::new("quick takes no arguments"));
     }
-    let mut files = run::output(&mut git(&["status", "--porcelain", "--no-renames"]))?;
+    let mut files = run::output(&mut run::git(["status", "--porcelain", "--no-renames"]))?;
     if files.is_empty() {
-        files = run::output(&mut git(&["show", "--name-status", "--no-renames", "--format="]))?;
+        files = run::output(&mut run::git(["show", "--name-status", "--no-renames", "--format="]))?;
     }
     let mut steps = vec![Step::new("format", || {
         run::run(&mut run::cargo(["fmt", "--all"]))?;
@@ -39,12 +38,6 @@ fn check(package: &str, tests: &[&str]) -> Result<Verdict, Failure> {
     run::run(lints.args(["--", "-Dwarnings"]))?;
     run::run_tests(run::cargo(["test", "--package", package, "--all-features"]).args(tests))?;
     Ok(Verdict::Passed)
-}
-
-fn git(arguments: &[&str]) -> Command {
-    let mut command = Command::new("git");
-    command.args(arguments).current_dir(run::root());
-    command
 }
 
 /// Whether a line of git, a few letters and a path, names something in the folder.

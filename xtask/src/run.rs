@@ -3,9 +3,9 @@
 
 use std::ffi::{OsStr, OsString};
 use std::fmt;
-use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 /// Why a command of ours did not do what it promises, in words for the reader.
 #[derive(Debug)]
@@ -59,13 +59,57 @@ pub(crate) fn write(path: &Path, text: &str) -> Outcome {
     std::fs::write(path, text).map_err(|error| Failure::file(path, &error))
 }
 
+pub(crate) fn copy(from: &Path, to: &Path) -> Outcome {
+    std::fs::copy(from, to).map_err(|error| Failure::file(from, &error))?;
+    Ok(())
+}
+
+/// Copies the sources, and leaves out version control and what was built or downloaded.
+pub(crate) fn copy_sources(from: &Path, to: &Path) -> Outcome {
+    const LEFT_OUT: [&str; 4] = [".git", "target", "node_modules", "corpus"];
+    std::fs::create_dir_all(to).map_err(|error| Failure::file(to, &error))?;
+    let entries = std::fs::read_dir(from).map_err(|error| Failure::file(from, &error))?;
+    for entry in entries {
+        let entry = entry.map_err(|error| Failure::file(from, &error))?;
+        let name = entry.file_name();
+        if LEFT_OUT.iter().any(|left_out| name == *left_out) {
+            continue;
+        }
+        let (source, copy) = (entry.path(), to.join(&name));
+        if source.is_dir() {
+            copy_sources(&source, &copy)?;
+        } else {
+            self::copy(&source, &copy)?;
+        }
+    }
+    Ok(())
+}
+
+/// Git, in the workspace.
+pub(crate) fn git<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Command {
+    let mut command = Command::new("git");
+    command.args(arguments).current_dir(root());
+    command
+}
+
 /// The cargo that runs us, in the workspace.
 pub(crate) fn cargo<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Command {
     let program = std::env::var_os("CARGO").unwrap_or(OsString::from("cargo"));
     let mut command = Command::new(program);
-    command.args(arguments).current_dir(root());
-    // Cargo has set these for xtask. The build script of ring watches them, so passing them on would rebuild all that
-    // depends on it, each time that somebody changes between `cargo xtask` and plain `cargo`.
+    forget_xtask(command.args(arguments).current_dir(root()));
+    command
+}
+
+/// Cargo for one of the workspaces under `xtask`.
+pub(crate) fn cargo_of_tool(tool: &str, verb: &str) -> Command {
+    let mut command = cargo([verb, "--quiet", "--locked", "--manifest-path", &format!("xtask/{tool}/Cargo.toml")]);
+    command.env("CARGO_TARGET_DIR", target_dir().join(tool));
+    command
+}
+
+/// Removes the variables that cargo has set for xtask. The build script of ring watches them, so passing them on would
+/// rebuild all that depends on it, each time that somebody changes between `cargo xtask` and plain `cargo`.
+pub(crate) fn forget_xtask(command: &mut Command) -> &mut Command {
     let is_about_xtask = |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_about_xtask)) {
         command.env_remove(name);
@@ -93,33 +137,7 @@ pub(crate) fn run(command: &mut Command) -> Outcome {
 /// Runs a command that runs tests, with our output, and names in its failure the tests that failed and where they
 /// panicked: a long run prints far more after them, and what is said last is what is read.
 pub(crate) fn run_tests(command: &mut Command) -> Outcome {
-    println!("$ {}", spelled(command));
-    command.stdin(Stdio::null()).stdout(Stdio::piped());
-    let mut child = command.spawn().map_err(|error| could_not_start(command, &error))?;
-    let output = BufReader::new(child.stdout.take().expect("the output was piped"));
-    let mut told = Vec::new();
-    for line in output.split(b'\n').map_while(Result::ok) {
-        let line = String::from_utf8_lossy(&line);
-        println!("{line}");
-        if tells_of_failure(&line) {
-            told.push(line.into_owned());
-        }
-    }
-    let status = child.wait().map_err(|error| could_not_start(command, &error))?;
-    if status.success() {
-        return Ok(());
-    }
-    told.insert(0, format!("`{}` failed: {status}", spelled(command)));
-    Err(Failure(told.join("\n    ")))
-}
-
-/// Lines of Rust's or Node's test harness that say which test failed, where, and what it had to say.
-fn tells_of_failure(line: &str) -> bool {
-    let text = line.trim_start();
-    let is_error = text.split([' ', ':']).next().is_some_and(|word| word.ends_with("Error"));
-    let in_node = text.starts_with('✖') || is_error || text.starts_with("at ") && text.contains(".test.mjs:");
-    let named = in_node || line.starts_with("test ") && line.ends_with("FAILED");
-    named || line.contains("panicked at") || line.starts_with("assertion ") || line.starts_with("again: ")
+    crate::watchdog::watch_for(command, Duration::MAX)
 }
 
 /// Whether the command runs and succeeds; its output is not shown.
@@ -170,7 +188,7 @@ fn quoted(word: &str) -> String {
     if word.is_empty() || word.contains(char::is_whitespace) { format!("'{word}'") } else { word.to_owned() }
 }
 
-fn could_not_start(command: &Command, error: &std::io::Error) -> Failure {
+pub(crate) fn could_not_start(command: &Command, error: &std::io::Error) -> Failure {
     Failure(format!("could not start `{}`: {error}", command.get_program().to_string_lossy()))
 }
 
@@ -189,19 +207,6 @@ mod tests {
     fn a_failing_command_is_named() {
         let failure = run(&mut cargo(["no-such-subcommand"])).unwrap_err();
         assert!(failure.to_string().contains("cargo no-such-subcommand"));
-    }
-
-    #[test]
-    fn a_failed_test_is_named_with_its_place() {
-        assert!(tells_of_failure("test a_word_stays ... FAILED"));
-        assert!(tells_of_failure("thread 'a_word_stays' (7) panicked at tests/words.rs:7:5:"));
-        assert!(tells_of_failure("✖ a word stays (12.5ms)") && tells_of_failure("  Error: still 7"));
-        assert!(tells_of_failure("      at TestContext.<anonymous> (file:///test/words.test.mjs:7:5)"));
-        assert!(!tells_of_failure("test a_word_stays ... ok") && !tells_of_failure("✔ an Error is told (1ms)"));
-        let mut command = Command::new("sh");
-        command.args(["-c", "echo test one ... ok; echo test two ... FAILED; exit 101"]);
-        let failure = run_tests(&mut command).unwrap_err().to_string();
-        assert!(failure.ends_with("\n    test two ... FAILED"), "{failure}");
     }
 
     #[test]

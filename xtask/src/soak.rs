@@ -1,13 +1,12 @@
-//! `cargo xtask soak [--minutes N]`: the checks that take too long for every change.
+//! `cargo xtask soak [filter] [--minutes N]`: the checks that take too long for every change.
 //!
 //! The law suite and the fuzzer get a quarter of the minutes each, and the storm gets half. Texts and lists, and each of the two
 //! simulations, run a million histories, or a quarter of the minutes if these are given. All other checks run to their end.
 
 use crate::fuzz::{fuzz_each, number};
 use crate::run::{self, Failure, Outcome};
-use crate::steps::{Step, Verdict, run_steps, seconds};
-use crate::test::storm_with;
-use crate::{bench, costs, mutants, page, test, tools, web};
+use crate::steps::{Step, Verdict, run_steps, seconds, select};
+use crate::{bench, builds, costs, dist, mutants, page, release, test, tools, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -19,49 +18,55 @@ const HISTORIES: u64 = 1_000_000;
 const HISTORIES_TRIAL: u64 = 10_000;
 
 pub(crate) fn soak(arguments: &[String]) -> Outcome {
+    let (filter, arguments) = match arguments {
+        [filter, rest @ ..] if !filter.starts_with('-') => (filter.as_str(), rest),
+        all => ("", all),
+    };
     let minutes = match arguments {
         [] => MINUTES,
         [option, value] if option == "--minutes" => number(option, Some(value))?,
-        _ => return Err(Failure::new("soak takes one option, --minutes N")),
+        _ => return Err(Failure::new("soak takes a filter and one option, --minutes N")),
     };
     let share = minutes * 60 / 4;
     let of_a_million = if arguments.is_empty() { u64::MAX } else { share };
-    run_steps(
-        "soak",
-        &[
-            Step::new("laws", move || laws(share)),
-            Step::new("laws: every short history", short_histories),
-            Step::new("laws: long histories", long_histories),
-            Step::new("texts and lists", move || sequences(of_a_million)),
-            Step::new("recorded editing", traces),
-            Step::new("codec", codec),
-            Step::new("counted costs", costs::count),
-            Step::new("schedules", move || schedules("no_schedule", of_a_million)),
-            Step::new("schedules: roaming sessions", move || schedules("sessions", of_a_million)),
-            Step::new("schedules: stores that are put back", put_back),
-            Step::new("schedules: rare faults", rare_faults),
-            Step::new("schedules: the judge of histories", linear),
-            Step::new("changing voters", voters),
-            Step::new("relay: greedy and roaming clients", relay),
-            Step::new("relay: container image", container),
-            Step::new("rides on a failing engine", rides),
-            Step::new("storm", move || {
-                storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")
-            }),
-            Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
-            Step::new("model", model),
-            Step::new("miri", miri),
-            Step::new("each feature alone", test::each_feature),
-            Step::new("benches compile", test::benches),
-            Step::new("the whole demo page", || page::check().map(|()| Verdict::Passed)),
-            Step::new("wasm: golden bytes", web::golden),
-            Step::new("wasm: other engines", web::engines),
-            Step::new("wasm: a slow line", web::slow_line),
-            Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1), &[])),
-            Step::new("faults", || mutants::mutants(&[]).map(|()| Verdict::Passed)),
-            Step::new("mutation", mutation),
-        ],
-    )
+    let steps = vec![
+        Step::new("all tests", test::all_tests),
+        Step::new("wasm: all tests", web::all_tests),
+        Step::new("laws", move || laws(share)),
+        Step::new("laws: every short history", short_histories),
+        Step::new("laws: long histories", long_histories),
+        Step::new("texts and lists", move || sequences(of_a_million)),
+        Step::new("recorded editing", traces),
+        Step::new("codec", codec),
+        Step::new("counted costs", costs::count),
+        Step::new("schedules", move || schedules("no_schedule", of_a_million)),
+        Step::new("schedules: roaming sessions", move || schedules("sessions", of_a_million)),
+        Step::new("schedules: stores that are put back", put_back),
+        Step::new("schedules: rare faults", rare_faults),
+        Step::new("schedules: the judge of histories", linear),
+        Step::new("changing voters", voters),
+        Step::new("relay: greedy and roaming clients", relay),
+        Step::new("relay: container image", container),
+        Step::new("rides on a failing engine", rides),
+        Step::new("storm", move || storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")),
+        Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
+        Step::new("model", model),
+        Step::new("miri", miri),
+        Step::new("each feature alone", builds::each_feature),
+        Step::new("oldest compiler", || builds::oldest_compiler("--all-features")),
+        Step::new("other systems", builds::other_systems),
+        Step::new("mixed versions", release::mixed),
+        Step::new("installation", dist::install),
+        Step::new("benches compile", test::benches),
+        Step::new("the whole demo page", || page::check().map(|()| Verdict::Passed)),
+        Step::new("wasm: golden bytes", web::golden),
+        Step::new("wasm: other engines", web::engines),
+        Step::new("wasm: a slow line", web::slow_line),
+        Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1))),
+        Step::new("faults", || mutants::mutants(&[]).map(|()| Verdict::Passed)),
+        Step::new("mutation", mutation),
+    ];
+    run_steps("soak", &select(steps, filter)?)
 }
 
 /// A million histories for each type, or as many as fit into the time.
@@ -132,6 +137,15 @@ fn schedules(test: &str, seconds_max: u64) -> Result<Verdict, Failure> {
         command
     };
     as_many_as_fit(suite, seconds_max, "schedules")
+}
+
+/// Has this `cargo test` run the tests of the storm whose names contain `filter`.
+fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict, Failure> {
+    if !cfg!(target_os = "linux") {
+        return Ok(Verdict::Skipped("the storm needs Linux".into()));
+    }
+    run::run_tests(command.args(["--test", "storm", "--", "--ignored", "--show-output", filter]))?;
+    Ok(Verdict::Passed)
 }
 
 /// Builds the image of `examples/deploy`, and lets the relay in it check its configuration.

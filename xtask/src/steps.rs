@@ -8,11 +8,17 @@ use std::time::{Duration, Instant};
 pub(crate) struct Step {
     pub(crate) name: &'static str,
     pub(crate) check: Box<dyn Fn() -> Result<Verdict, Failure>>,
+    pub(crate) may_run_ahead: bool,
 }
 
 impl Step {
     pub(crate) fn new(name: &'static str, check: impl Fn() -> Result<Verdict, Failure> + 'static) -> Self {
-        Self { name, check: Box::new(check) }
+        Self { name, check: Box::new(check), may_run_ahead: false }
+    }
+
+    /// Marks a step that measures no time and builds in folders of its own, so that it can run beside the others.
+    pub(crate) fn ahead(self) -> Self {
+        Self { may_run_ahead: true, ..self }
     }
 }
 
@@ -21,8 +27,20 @@ impl Step {
 pub(crate) enum Verdict {
     /// It was done.
     Passed,
+    /// It was done beside other steps, and took so long there.
+    PassedAhead(Duration),
     /// It could not be done here; the text says what is missing.
     Skipped(String),
+}
+
+/// The steps whose names contain `filter`: at least one.
+pub(crate) fn select(mut steps: Vec<Step>, filter: &str) -> Result<Vec<Step>, Failure> {
+    let names: Vec<_> = steps.iter().map(|step| step.name).collect();
+    steps.retain(|step| step.name.contains(filter));
+    if steps.is_empty() {
+        return Err(Failure::new(format!("no step's name contains {filter:?}; there are: {}", names.join(", "))));
+    }
+    Ok(steps)
 }
 
 /// Runs every step and sums up; fails if any failed, or if none was done.
@@ -39,6 +57,10 @@ pub(crate) fn run_steps(title: &str, steps: &[Step]) -> Outcome {
             Ok(Verdict::Passed) => {
                 passed += 1;
                 format!("passed   {:<32} {took:>8}", step.name)
+            }
+            Ok(Verdict::PassedAhead(beside)) => {
+                passed += 1;
+                format!("passed   {:<32} {took:>8}  {} at low priority", step.name, seconds(beside))
             }
             Ok(Verdict::Skipped(missing)) => {
                 skipped += 1;

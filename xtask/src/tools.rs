@@ -63,11 +63,14 @@ pub(crate) fn ensure_target(target: &str) -> Outcome {
     })
 }
 
-/// A browser of the kind that is tested: the one that `CHROME` names, or the first of the usual names on the path.
 pub(crate) fn chromium() -> Option<PathBuf> {
+    browser("CHROME", &["chromium", "chromium-browser", "google-chrome"])
+}
+
+/// The browser that the variable names, or the first of the usual names on the path.
+pub(crate) fn browser(variable: &str, usual: &[&str]) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
-    let usual = ["chromium", "chromium-browser", "google-chrome"];
     let found = usual.iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
-    std::env::var_os("CHROME").map(PathBuf::from).into_iter().chain(found).find(|program| program.is_file())
+    std::env::var_os(variable).map(PathBuf::from).into_iter().chain(found).find(|program| program.is_file())
 }

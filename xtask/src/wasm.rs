@@ -16,16 +16,16 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::run::{self, Failure, Outcome};
+use crate::run::{self, Failure, Outcome, copy};
 use crate::{third_party, tools};
 
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
-/// What the default entry may load, in bytes of brotli: the wasm as text, the code that unpacks it, and the glue.
-const PAYLOAD_BYTES_MAX: u64 = 202_000;
+/// All that a page may load of the package, in bytes of brotli: half of what Automerge or Loro take.
+const BYTES_MAX: u64 = 400_000;
 
-/// The same for the slim entry: the file `crdt.wasm` and the glue.
-const FILE_BYTES_MAX: u64 = 236_500;
+/// How Node runs test files: a test that hangs is ended and named.
+pub(crate) const NODE_TESTS: [&str; 3] = ["--import=./test/watchdog.mjs", "--test", "--test-reporter=spec"];
 
 /// What all builds share, so that they behave alike.
 const COMPILER: [&str; 3] = [
@@ -164,14 +164,8 @@ fn cargo_home() -> Option<PathBuf> {
 
 /// The tool that writes glue and measures.
 fn wasm_tools<const N: usize>(arguments: [&str; N]) -> Command {
-    let mut command = wasm_tools_cargo("run");
+    let mut command = run::cargo_of_tool("wasm-tools", "run");
     command.arg("--").args(arguments);
-    command
-}
-
-pub(crate) fn wasm_tools_cargo(verb: &str) -> Command {
-    let mut command = run::cargo([verb, "--quiet", "--locked", "--manifest-path", "xtask/wasm-tools/Cargo.toml"]);
-    command.env("CARGO_TARGET_DIR", run::target_dir().join("wasm-tools"));
     command
 }
 
@@ -207,10 +201,16 @@ pub(crate) fn node(arguments: &[&str]) -> Command {
     command
 }
 
+pub(crate) fn npm(folder: &Path) -> Command {
+    let mut command = Command::new(if cfg!(windows) { "npm.cmd" } else { "npm" });
+    command.current_dir(folder);
+    command
+}
+
 /// What is missing to build the package, and how to get it.
 pub(crate) fn missing() -> Option<String> {
-    let runs = |program: &str| run::succeeds(Command::new(program).arg("--version"));
-    (!runs("node") || !runs("npm")).then(|| "no Node: install Node 20.19 or later, with npm".to_owned())
+    let runs = |mut program: Command| run::succeeds(program.arg("--version"));
+    (!runs(node(&[])) || !runs(npm(&package()))).then(|| "no Node: install Node 20.19 or later, with npm".to_owned())
 }
 
 /// The package's own tools.
@@ -228,9 +228,9 @@ pub(crate) fn install(folder: &Path) -> Outcome {
     if age(&installed).is_some_and(|installed| age(&folder.join("package-lock.json")) <= Some(installed)) {
         return Ok(());
     }
-    let mut install = Command::new("npm");
-    install.args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(folder);
-    run::run(&mut install)
+    // An installation from git passes its own settings on, which may leave out the tools.
+    let all = ["--include=dev", "--include=optional", "--global=false"];
+    run::run(npm(folder).args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).args(all))
 }
 
 /// Makes the wasm faster, and its download smaller.
@@ -249,29 +249,30 @@ fn optimise(from: &Path, to: &Path) -> Outcome {
     run::run(wasm_tools(["arrange"]).arg(&result).arg(to))
 }
 
-fn copy(from: &Path, to: &Path) -> Outcome {
-    std::fs::copy(from, to).map_err(|error| Failure::file(from, &error))?;
-    Ok(())
-}
-
-/// Measures what a page has to load with each entry, and fails if it grew.
+/// Measures what a page loads with each entry, if it also uses all stores and links.
 pub(crate) fn check_size() -> Outcome {
-    let minified = run::target_dir().join("wasm-glue").join("minified");
-    let scripts = ["inline.js", "unpack.js", "raw.js"];
-    let mut bundle =
-        node(&["node_modules/esbuild/bin/esbuild", "--bundle", "--minify", "--format=esm", "--log-level=error"]);
-    run::run(bundle.args(scripts.map(|name| dist().join(name))).arg(format!("--outdir={}", minified.display())))?;
-    weigh("default", &scripts.map(|name| minified.join(name)), PAYLOAD_BYTES_MAX)?;
-    weigh("slim", &[dist().join("crdt.wasm"), minified.join("raw.js")], FILE_BYTES_MAX)
+    weigh("default", &[bundle("index")?])?;
+    weigh("slim", &[dist().join("crdt.wasm"), bundle("slim")?])
 }
 
-fn weigh(entry: &str, files: &[PathBuf], bytes_max: u64) -> Outcome {
+fn bundle(entry: &str) -> Result<PathBuf, Failure> {
+    let folder = run::target_dir().join("wasm-glue");
+    let (page, bundled) = (folder.join("page.js"), folder.join(format!("{entry}.min.js")));
+    let export = |name| format!("export * from {:?};\n", dist().join(name).with_extension("js"));
+    run::write(&page, &[entry, "store", "connect"].map(export).concat())?;
+    let mut esbuild =
+        node(&["node_modules/esbuild/bin/esbuild", "--bundle", "--minify", "--format=esm", "--log-level=error"]);
+    run::run(esbuild.arg(page).arg(format!("--outfile={}", bundled.display())))?;
+    Ok(bundled)
+}
+
+fn weigh(entry: &str, files: &[PathBuf]) -> Outcome {
     let sizes = run::output(wasm_tools(["size"]).args(files))?;
     print!("the {entry} entry in bytes: as they are, gzip -9, brotli 11\n{sizes}");
     let total = sizes.lines().last().and_then(|line| line.split(' ').nth(2)).and_then(|size| size.parse::<u64>().ok());
     match total {
-        Some(total) if total <= bytes_max => Ok(()),
-        Some(total) => Err(Failure::new(format!("the {entry} entry loads {total} bytes, above {bytes_max}"))),
+        Some(total) if total <= BYTES_MAX => Ok(()),
+        Some(total) => Err(Failure::new(format!("the {entry} entry loads {total} bytes, above {BYTES_MAX}"))),
         None => Err(Failure::new(format!("could not read the sizes:\n{sizes}"))),
     }
 }

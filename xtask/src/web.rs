@@ -8,12 +8,15 @@ use std::process::Command;
 use crate::programs::Programs;
 use crate::run::{self, Failure};
 use crate::steps::Verdict;
+use crate::watchdog::watch;
 use crate::{third_party, tools, wasm};
+
+const SEAM_TESTS: [&str; 3] = ["parity", "hostile", "leak"];
 
 /// Histories that are replayed: seed and steps.
 const HISTORIES: [(u64, u64); 3] = [(1, 2_000), (2, 2_000), (3, 2_000)];
 
-/// Builds the package, and fails if what a page loads grew.
+/// Builds the package, and fails if a page would load too much.
 pub(crate) fn build() -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
@@ -25,14 +28,18 @@ pub(crate) fn build() -> Result<Verdict, Failure> {
 
 /// The seam of both builds, driven from Node.
 pub(crate) fn seam(programs: Programs) -> Result<Verdict, Failure> {
+    seam_with(programs, &["parity"])
+}
+
+fn seam_with(programs: Programs, for_pages: &[&str]) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    let tests = ["parity", "hostile", "leak"].map(|name| format!("../tests/node/{name}.test.mjs"));
     let transcripts = transcripts(programs)?;
-    for build in [wasm::package().join("dist").join("crdt.wasm"), wasm::for_node()] {
-        let mut command = wasm::node(&["--test", "--test-reporter=spec"]);
-        run::run(command.args(&tests).env("TRANSCRIPTS", &transcripts).env("WASM", build))?;
+    for (build, names) in [(wasm::package().join("dist/crdt.wasm"), for_pages), (wasm::for_node(), &SEAM_TESTS[..])] {
+        let tests = names.iter().map(|name| format!("../tests/node/{name}.test.mjs"));
+        let mut command = wasm::node(&wasm::NODE_TESTS);
+        run::run(command.args(tests).env("TRANSCRIPTS", &transcripts).env("WASM", build))?;
     }
     Ok(Verdict::Passed)
 }
@@ -43,7 +50,18 @@ pub(crate) fn package() -> Result<Verdict, Failure> {
         return Ok(Verdict::Skipped(missing));
     }
     third_party::check()?;
-    run::run(&mut wasm::node(&["test/run.mjs", "node"]))?;
+    watch(wasm::node(&["test/run.mjs", "node"]).env("SHORT", "1"))?;
+    Ok(Verdict::Passed)
+}
+
+/// The step of `soak`: the tests of the package with all their repetitions.
+pub(crate) fn all_tests() -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    wasm::build(false)?;
+    seam_with(Programs::Build, &SEAM_TESTS)?;
+    run::run_tests(wasm::node(&["test/run.mjs"]).env("CHROME", chromium()?).env("EDITOR_SEEDS", "200"))?;
     Ok(Verdict::Passed)
 }
 
@@ -77,7 +95,24 @@ pub(crate) fn package_in_browser(programs: Programs) -> Result<Verdict, Failure>
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    run::run(wasm::node(&["test/run.mjs", "browser"]).env("CHROME", chromium()?).env("RELAY", programs.relay()?))?;
+    watch(
+        wasm::node(&["test/run.mjs", "browser"])
+            .env("SHORT", "1")
+            .env("CHROME", chromium()?)
+            .env("RELAY", programs.relay()?),
+    )?;
+    Ok(Verdict::Passed)
+}
+
+/// A short set of the same in Firefox.
+pub(crate) fn package_in_firefox(programs: Programs) -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let Some(firefox) = tools::browser("FIREFOX", &["firefox-esr", "firefox"]) else {
+        return Ok(Verdict::Skipped("no Firefox: install the package firefox-esr, or name it in FIREFOX".into()));
+    };
+    watch(wasm::node(&["test/run.mjs", "firefox"]).env("FIREFOX", firefox).env("RELAY", programs.relay()?))?;
     Ok(Verdict::Passed)
 }
 
@@ -88,7 +123,7 @@ pub(crate) fn browser(programs: Programs) -> Result<Verdict, Failure> {
     }
     let chrome = chromium()?;
     let mut command = wasm::node(&["../tests/node/chromium.mjs"]);
-    run::run(command.env("TRANSCRIPTS", transcripts(programs)?).env("CHROME", chrome))?;
+    watch(command.env("TRANSCRIPTS", transcripts(programs)?).env("CHROME", chrome))?;
     Ok(Verdict::Passed)
 }
 

@@ -323,6 +323,11 @@ fn what_is_reserved_is_refused_as_unsupported() {
 }
 
 #[test]
+fn the_first_faults_turn_their_checks_red() {
+    turn_red(&rows()[..12]);
+}
+
+#[test]
 fn each_fault_turns_its_check_red() {
     turn_red(&rows());
 }
@@ -334,8 +339,6 @@ fn each_rare_fault_turns_its_check_red() {
 }
 
 fn turn_red(rows: &[Row]) {
-    // A panic that is caught is one more way to go red; its words are in the table.
-    std::panic::set_hook(Box::new(|_| ()));
     // Some take a hundred times as long as others, so each thread takes the next when it is ready.
     let next = AtomicUsize::new(0);
     let results: Vec<OnceLock<_>> = rows.iter().map(|_| OnceLock::new()).collect();
@@ -349,7 +352,6 @@ fn turn_red(rows: &[Row]) {
             });
         }
     });
-    let _ = std::panic::take_hook();
     let mut missed = Vec::new();
     eprintln!(
         "{:<32} {:<20} {:<14} {:<40} {:>6} {:>6} {:>6}",

@@ -1,24 +1,36 @@
-// All tests of the package, over what was built: `npm test`. With an argument only those in Node (`node`), or only those in a
-// real browser (`browser`), which build the relay, too. `hosts` are those in other engines, which are large: only by that name.
-// Any other word runs the files, for Node or a browser, whose names contain it.
+// All tests of the package, over what was built: `npm test`. With an argument only those in Node (`node`), or only those in
+// Chromium (`browser`), which build the relay, too. The folders in APART need more, and run only by their names.
+// Any other word runs the files, for Node or a browser, whose names contain it. With SHORT=1, repetitions are left out.
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
+const APART = ["firefox", "hosts", "install", "mixed"];
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(bundle|controls|cost|file|frameworks|leak|link|pack|prosemirror|react|textarea)\./;
+const ONCE = /^(api|bundle|controls|cost|file|frameworks|leak|link|pack|prosemirror|react|textarea|upgrade|watchdog)\./;
+/** In a short run, only these run on both builds. */
+const TWICE = /^(doc|golden|newer|releases|stack|trap|values)\./;
+/** A short run leaves these out. It has a bundler in `readme`, editors in `conformance`, and restores in `image`. */
+const LONG = /^(backup|bundlers|editors|examples)\./;
+/** These measure time, so nothing runs beside them. */
+const TIMED = /^(cost|leaf|shapes|store|text)\./;
 
+const short = Boolean(process.env.SHORT);
 const here = new URL(".", import.meta.url);
 const run = (...args) => {
   const { status } = spawnSync(process.execPath, args, { cwd: new URL("..", here), stdio: "inherit" });
-  if (status !== 0) process.exit(status ?? 1);
+  if (status !== 0) process.exitCode = status ?? 1;
 };
 const which = process.argv[2];
-const word = [undefined, "node", "browser", "hosts"].includes(which) ? "" : which;
+const word = [undefined, "node", "browser", ...APART].includes(which) ? "" : which;
 const testsIn = (folder) => readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs") && name.includes(word));
-const runTests = (folder, flags = [], tests = testsIn(folder)) => {
+const runTests = (folder, tests, atOnce = 1, flags = []) => {
   if (tests.length === 0) return;
-  // One after the other: several measure memory and time.
-  run(...flags, "--expose-gc", "--test", "--test-concurrency=1", "--test-timeout=600000", ...tests.map((name) => `test/${folder}${name}`));
+  const options = ["--import=./test/watchdog.mjs", "--expose-gc", "--test", `--test-concurrency=${atOnce}`, "--test-reporter=spec"];
+  run(...flags, ...options, ...tests.map((name) => `test/${folder}${name}`));
+};
+const runInNode = (tests, flags) => {
+  runTests("", tests.filter((name) => !TIMED.test(name)), 2, flags);
+  runTests("", tests.filter((name) => TIMED.test(name)), 1, flags);
 };
 if (["", "browser/"].flatMap(testsIn).length === 0) {
   console.error(`no test file has "${word}" in its name`);
@@ -27,14 +39,17 @@ if (["", "browser/"].flatMap(testsIn).length === 0) {
 if (which === "hosts") {
   const { status } = spawnSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: new URL("hosts/", here), stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
-  runTests("hosts/");
+}
+if (APART.includes(which)) {
+  runTests(`${which}/`, testsIn(`${which}/`));
   process.exit();
 }
 if (which !== "browser") {
   if (!word) for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
-  runTests("");
+  runInNode(testsIn(""));
   // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
-  runTests("", ["--import=./dist/index.js"], testsIn("").filter((name) => !ONCE.test(name)));
+  runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);
 }
 // Node 20 has a WebSocket only with this flag.
-if (which !== "node") runTests("browser/", globalThis.WebSocket ? [] : ["--experimental-websocket"]);
+const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
+if (which !== "node") runTests("browser/", testsIn("browser/").filter((name) => !(short && LONG.test(name))), 1, sockets);

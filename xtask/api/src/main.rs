@@ -1,0 +1,139 @@
+//! Prints the public API of the libraries in the current folder, one fact a line. A program that compiled against one
+//! version compiles against another if no line is gone.
+
+use std::collections::BTreeSet;
+use std::error::Error;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use public_api::tokens::Token;
+use public_api::{Builder, PublicItem};
+use rustdoc_types::{Attribute, Crate, Id, ItemEnum, StructKind, VariantKind};
+use serde_json::Value;
+
+const LIBRARIES: [&str; 2] = ["crdt-core", "crdt-sync"];
+const AS_RUSTDOC: &str = "API_AS_RUSTDOC";
+
+/// No program on a stable compiler can name these.
+const UNSTABLE_TRAITS: [&str; 4] = ["Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"];
+
+type Fallible<T> = Result<T, Box<dyn Error>>;
+
+fn main() -> Fallible<()> {
+    // Rustdoc writes JSON only with this variable. If cargo saw it, it would compile all dependencies again.
+    if std::env::var_os(AS_RUSTDOC).is_some() {
+        let status = Command::new("rustdoc").args(std::env::args_os().skip(1)).env("RUSTC_BOOTSTRAP", "1").status()?;
+        std::process::exit(status.code().unwrap_or(1));
+    }
+    let mut doc = Command::new("cargo");
+    doc.args(["doc", "--locked", "--workspace", "--all-features", "--no-deps", "--lib"]);
+    doc.env("RUSTDOC", std::env::current_exe()?).env(AS_RUSTDOC, "1");
+    output(doc.env("RUSTDOCFLAGS", "-Zunstable-options --output-format=json"))?;
+
+    let metadata = output(Command::new("cargo").args(["metadata", "--no-deps", "--format-version=1"]))?;
+    let metadata: Value = serde_json::from_slice(&metadata)?;
+    let folder = Path::new(metadata["target_directory"].as_str().ok_or("cargo names no target folder")?).join("doc");
+    let mut lines = BTreeSet::new();
+    for package in metadata["packages"].as_array().into_iter().flatten() {
+        let Some(name) = package["name"].as_str().filter(|name| LIBRARIES.contains(name)) else { continue };
+        lines.extend(features(name, package));
+        lines.extend(items(&folder.join(name.replace('-', "_")).with_extension("json"))?);
+    }
+    lines.iter().for_each(|line| println!("{line}"));
+    Ok(())
+}
+
+fn output(command: &mut Command) -> Fallible<Vec<u8>> {
+    let output = command.stderr(Stdio::inherit()).output()?;
+    if output.status.success() { Ok(output.stdout) } else { Err(format!("{command:?} failed").into()) }
+}
+
+/// Each feature, and each other one of the package that it switches on.
+fn features(name: &str, package: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (feature, implied) in package["features"].as_object().into_iter().flatten() {
+        lines.push(format!("feature {name}/{feature}"));
+        let implied = implied.as_array().into_iter().flatten().filter_map(Value::as_str);
+        let own = implied.filter(|other| !other.contains([':', '/']));
+        lines.extend(own.map(|other| format!("feature {name}/{feature} implies {other}")));
+    }
+    lines
+}
+
+fn items(json: &Path) -> Fallible<Vec<String>> {
+    let api = Builder::from_rustdoc_json(json).omit_blanket_impls(true).include_function_parameter_names(false).build();
+    let api = api.map_err(|error| format!("{error}: update public-api in xtask/api to suit this rustdoc"))?;
+    let library: Crate = serde_json::from_slice(&std::fs::read(json)?)?;
+    let mut lines = Vec::new();
+    for item in api.items() {
+        let parent = item.parent_id().and_then(|id| library.index.get(&id)).map(|parent| &parent.inner);
+        let is_in_trait_impl = matches!(parent, Some(ItemEnum::Impl(block)) if block.trait_.is_some());
+        let is_promise = match &library.index[&item.id()].inner {
+            // The line of the `impl` stands for its methods.
+            ItemEnum::Function(_) => !is_in_trait_impl,
+            ItemEnum::Impl(block) => {
+                !block.is_negative && !item.tokens().any(|token| UNSTABLE_TRAITS.contains(&token.text()))
+            }
+            _ => true,
+        };
+        if is_promise {
+            let line = spell(item);
+            lines.extend(closed(&library, item.id()).map(|members| format!("{line} {members}")));
+            lines.push(line);
+        }
+    }
+    Ok(lines)
+}
+
+/// An item under its full path. The types that it mentions lose theirs, as these lead through private modules.
+fn spell(item: &PublicItem) -> String {
+    let tokens: Vec<&Token> = item.tokens().collect();
+    let is_module = |at: usize| {
+        tokens[at].text().starts_with(char::is_lowercase) && tokens.get(at + 1).is_some_and(|next| next.text() == "::")
+    };
+    let mut keeps_path = tokens.iter().any(|token| token.text() == "pub");
+    let (mut line, mut at) = (String::new(), 0);
+    while at < tokens.len() {
+        if is_module(at) && !keeps_path {
+            at += 2;
+            continue;
+        }
+        keeps_path &= !["<", "(", ":", "="].contains(&tokens[at].text());
+        line.push_str(tokens[at].text());
+        at += 1;
+    }
+    line
+}
+
+/// The members of an item to which nothing can be added: a program may match, build or implement exactly these.
+fn closed(library: &Crate, id: Id) -> Option<String> {
+    let item = &library.index[&id];
+    if item.attrs.contains(&Attribute::NonExhaustive) {
+        return None;
+    }
+    let is_required = |id: &Id| match &library.index[id].inner {
+        ItemEnum::Function(function) => !function.has_body,
+        ItemEnum::AssocConst { value, .. } => value.is_none(),
+        _ => true,
+    };
+    let (verb, members) = match &item.inner {
+        ItemEnum::Enum(inner) => ("has only", inner.variants.clone()),
+        ItemEnum::Struct(inner) => match &inner.kind {
+            StructKind::Plain { fields, has_stripped_fields: false } => ("has only", fields.clone()),
+            StructKind::Unit => ("has only", Vec::new()),
+            _ => return None,
+        },
+        ItemEnum::Variant(inner) => match &inner.kind {
+            VariantKind::Struct { fields, .. } => ("has only", fields.clone()),
+            VariantKind::Plain => ("has only", Vec::new()),
+            VariantKind::Tuple(_) => return None,
+        },
+        ItemEnum::Trait(inner) => {
+            let verb = if inner.is_dyn_compatible { "is dyn compatible and requires only" } else { "requires only" };
+            (verb, inner.items.iter().copied().filter(is_required).collect())
+        }
+        _ => return None,
+    };
+    let names: BTreeSet<&str> = members.iter().filter_map(|id| library.index[id].name.as_deref()).collect();
+    Some(format!("{verb} {{{}}}", Vec::from_iter(names).join(", ")))
+}

@@ -1,0 +1,31 @@
+//! Compiles test programs with only the first few of LLVM's passes.
+//!
+//! A test program is mostly generic code that runs for a moment. Inlining and keeping values in registers give nearly all
+//! of the speed, in half the time to compile. Cargo has no flags for test programs alone, so xtask stands in as the wrapper
+//! of rustc. The libraries and the relay are compiled as the profile says.
+
+use std::process::{Command, ExitCode};
+
+const AS_WRAPPER: &str = "XTASK_WRAPS_RUSTC";
+const FEW: [&str; 2] =
+    ["-Cno-prepopulate-passes", "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)),globaldce"];
+
+/// Has this cargo compile through [`wrap`].
+pub(crate) fn few(mut cargo: Command) -> Command {
+    if let Ok(xtask) = std::env::current_exe() {
+        cargo.env("RUSTC_WORKSPACE_WRAPPER", xtask).env(AS_WRAPPER, "1");
+    }
+    cargo
+}
+
+/// Runs rustc, if cargo has started this process for that.
+pub(crate) fn wrap(arguments: &[String]) -> Option<ExitCode> {
+    let (rustc, arguments) = std::env::var_os(AS_WRAPPER).and(arguments.split_first())?;
+    let has = |wanted: &str| arguments.iter().any(|argument| argument == wanted);
+    let mut command = Command::new(rustc);
+    if has("--test") && has("opt-level=z") {
+        command.args(FEW);
+    }
+    let status = command.args(arguments).status().inspect_err(|error| eprintln!("xtask: {rustc}: {error}"));
+    Some(if status.is_ok_and(|status| status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}

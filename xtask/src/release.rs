@@ -1,0 +1,86 @@
+//! `cargo xtask release add COMMIT [PART]`: records what a release has promised, so that `test` holds each later change to
+//! it. That is its API, and samples of all that it stores, written by the release itself.
+
+pub(crate) mod api;
+mod native;
+mod web;
+
+use std::path::{Path, PathBuf};
+
+use crate::programs::Programs;
+use crate::run::{self, Failure, Outcome};
+use crate::steps::Verdict;
+use crate::wasm;
+
+const LIST: &str = "xtask/releases.txt";
+
+type Record = fn(&Path, &str) -> Outcome;
+
+const PARTS: [(&str, Record); 3] = [
+    ("api", api::record),
+    ("native", native::record),
+    ("web", |checkout, release| build(checkout).and_then(|()| web::record(checkout, release))),
+];
+
+pub(crate) fn release(arguments: &[String]) -> Outcome {
+    let (commit, only) = match arguments {
+        [add, commit] if add == "add" => (commit, None),
+        [add, commit, part] if add == "add" && PARTS.iter().any(|(name, _)| name == part) => (commit, Some(part)),
+        _ => return Err(Failure::new("usage: cargo xtask release add COMMIT [api|native|web]")),
+    };
+    let hash = run::output(&mut run::git(["rev-parse", "--verify", "--short=7", &format!("{commit}^{{commit}}")]))?;
+    let release = hash.trim();
+    let checkout = checkout(release)?;
+    for (_, record) in PARTS.iter().filter(|(name, _)| only.is_none_or(|only| only == name)) {
+        record(&checkout, release)?;
+    }
+    if !releases()?.iter().any(|known| known == release) {
+        let list = run::root().join(LIST);
+        run::write(&list, &format!("{}{release}\n", run::read(&list)?))?;
+    }
+    println!("{release} is recorded: commit the new files");
+    Ok(())
+}
+
+/// The step of `soak`: the clients and relays of each release, built from git, together with today's.
+pub(crate) fn mixed() -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    wasm::build(false)?;
+    let relay = Programs::Build.relay()?;
+    for release in releases()? {
+        let checkout = checkout(&release)?;
+        build(&checkout)?;
+        let mut tests = wasm::node(&["test/run.mjs", "mixed"]);
+        run::run_tests(tests.env("RELEASE", release).env("RELEASE_CHECKOUT", checkout).env("CRDT_RELAY", &relay))?;
+    }
+    Ok(Verdict::Passed)
+}
+
+fn releases() -> Result<Vec<String>, Failure> {
+    let list = run::read(&run::root().join(LIST))?;
+    Ok(list.lines().filter(|line| !line.is_empty() && !line.starts_with('#')).map(str::to_owned).collect())
+}
+
+/// The sources of a release, under the target folder.
+fn checkout(release: &str) -> Result<PathBuf, Failure> {
+    let folder = run::target_dir().join("releases").join(release);
+    if !folder.join(".git").exists() {
+        run::run(run::git(["clone", "--quiet", "."]).arg(&folder))?;
+    }
+    run::run(run::git(["checkout", "--quiet", "--detach", release]).current_dir(&folder))?;
+    Ok(folder)
+}
+
+/// Builds the relay and the npm package of a checkout, unless they are there: a release never changes.
+fn build(checkout: &Path) -> Outcome {
+    let builds: [(&str, &[&str]); 2] = [
+        ("target/debug/crdt-relay", &["build", "--locked", "-p", "crdt-sync", "--features=relay", "--bin=crdt-relay"]),
+        ("crdt-wasm/npm/dist/index.js", &["xtask", "wasm", "--fast"]),
+    ];
+    for (_, arguments) in builds.into_iter().filter(|(made, _)| !checkout.join(made).exists()) {
+        run::run(run::cargo(arguments).current_dir(checkout).env_remove("CARGO_TARGET_DIR"))?;
+    }
+    Ok(())
+}
