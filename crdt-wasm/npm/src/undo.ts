@@ -112,10 +112,14 @@ export class UndoHistory {
     this.#handle = ok(seam.history_open(this.#core.doc, this.#steps));
   }
 
+  /** @internal Whether this history wants such an edit. */
+  covers(path: Path, origin: unknown): boolean {
+    return this.#origins?.includes(origin) !== false && this.#paths.some((field) => field.every((name, at) => name === path[at]));
+  }
+
   /** @internal A place is about to be edited: whether this history records that. */
   takes({ path }: Base<unknown>, origin: unknown): boolean {
-    if (this.#origins?.includes(origin) === false) return false;
-    if (!this.#paths.some((field) => field.every((name, at) => name === path[at]))) return false;
+    if (!this.covers(path, origin)) return false;
     let joins = true;
     if (!this.#isInEdit) {
       const now = steady();
