@@ -1,10 +1,14 @@
-import { Annotation, EditorState, type Extension, Transaction } from "@codemirror/state";
+import { Annotation, EditorSelection, EditorState, type Extension, type Text, Transaction } from "@codemirror/state";
 import { EditorView, type PluginValue, ViewPlugin, type ViewUpdate } from "@codemirror/view";
 
-import { difference } from "./difference.js";
+import { wholeBreaks } from "./codemirror/breaks.js";
+import { AS_THEY_ARE } from "./editor/breaks.js";
+import { Composition } from "./editor/composition.js";
+import type { Target } from "./editor/events.js";
+import { Mirror, type Offer } from "./editor/mirror.js";
+import { movedSelection, type Piece, piecesOf, splicesOf } from "./editor/pieces.js";
 import type { TextField } from "./fields/text.js";
 import { soon } from "./host.js";
-import type { Splice } from "./splice.js";
 
 export { cursors } from "./codemirror/cursors.js";
 export type { User } from "./selections.js";
@@ -17,6 +21,8 @@ export type { User } from "./selections.js";
  * new EditorView({ parent: document.body, extensions: [basicSetup, collab(doc.root.body)] });
  * ```
  *
+ * Filters judge only what is done in this editor.
+ *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, for example because the store has failed, the
  * editor takes the edit back, and the error is reported as an uncaught one.
  */
@@ -25,77 +31,76 @@ export function collab(text: TextField): Extension {
     // Otherwise the editor counts "\r\n" as one character.
     EditorState.lineSeparator.of("\n"),
     EditorView.clipboardInputFilter.of((pasted) => pasted.replace(/\r\n?/g, "\n")),
+    wholeBreaks,
     ViewPlugin.define((view) => new Binding(view, text)),
   ];
 }
 
 /** Marks what came from the text, so that it is not sent back. */
-const fromText = Annotation.define<boolean>();
+const fromText = Annotation.define<{ readonly by: Binding; readonly offer: Offer }>();
 
 class Binding implements PluginValue {
   readonly #view: EditorView;
-  readonly #text: TextField;
-  readonly #stop: () => void;
-  /** The editor shows something else than the text, and takes that over when it is done with what it does now. */
-  #isBehind = false;
-  #isOver = false;
+  readonly #mirror: Mirror;
+  readonly #composition: Composition;
+  /** The last document that the mirror was told of. */
+  #known: Text;
 
   constructor(view: EditorView, text: TextField) {
-    [this.#view, this.#text] = [view, text];
-    this.#stop = text.onSplice((splices, { origin }) => {
-      if (origin === this || this.#isBehind) return;
+    this.#view = view;
+    this.#known = view.state.doc;
+    this.#mirror = new Mirror(text, AS_THEY_ARE, this, () => {
       try {
-        this.#show(splices);
+        this.#show();
       } catch {
-        // The text was changed by something that the editor told while it updates itself: then it takes no other change.
-        this.#catchUp();
+        // An editor takes no change while it updates itself.
+        soon(() => this.#show());
       }
     });
-    if (view.state.doc.toString() !== text.toString()) this.#catchUp();
+    this.#composition = new Composition(view.contentDOM as Target, () => this.#show());
+    this.#reset();
   }
 
   update({ transactions }: ViewUpdate): void {
     for (const transaction of transactions) {
-      if (!transaction.docChanged || transaction.annotation(fromText) || this.#isBehind) continue;
-      const splices: Splice[] = [];
-      let end = 0;
-      transaction.changes.iterChanges((from, to, _from, _to, inserted) => {
-        splices.push({ retain: from - end }, { insert: inserted.toString() }, { delete: to - from });
-        end = to;
-      });
-      try {
-        this.#text.apply(splices, { origin: this });
-      } catch (error) {
-        this.#catchUp();
-        soon(() => {
-          throw error;
-        });
-      }
+      this.#known = transaction.newDoc;
+      const shown = transaction.annotation(fromText);
+      if (!shown) {
+        const pieces: Piece[] = [];
+        transaction.changes.iterChanges((from, to, _from, _to, inserted) => pieces.push({ from, to, insert: inserted.toString() }));
+        this.#mirror.share(splicesOf(pieces), transaction.isUserEvent("undo") || transaction.isUserEvent("redo"));
+      } else if (shown.by !== this || !shown.offer.accept()) this.#reset();
     }
   }
 
   destroy(): void {
-    this.#isOver = true;
-    this.#stop();
+    this.#composition.close();
+    this.#mirror.close();
   }
 
-  #show(splices: readonly Splice[]): void {
-    const changes = [];
-    let at = 0;
-    for (const { retain = 0, insert = "", delete: gone = 0 } of splices) {
-      at += retain;
-      if (insert || gone) changes.push({ from: at, to: at + gone, insert });
-      at += gone;
-    }
-    this.#view.dispatch({ changes, annotations: [fromText.of(true), Transaction.remote.of(true), Transaction.addToHistory.of(false)] });
+  #reset(): void {
+    this.#mirror.reset(this.#known.toString());
+    this.#mirror.wakeSoon();
   }
 
-  #catchUp(): void {
-    if (this.#isBehind) return;
-    this.#isBehind = true;
-    soon(() => {
-      this.#isBehind = false;
-      if (!this.#isOver) this.#show(difference(this.#view.state.doc.toString(), this.#text.toString()));
+  #show(): void {
+    const { state } = this.#view;
+    const offer = state.doc === this.#known && this.#mirror.offer();
+    if (!offer) return;
+    const pieces = piecesOf(offer.splices);
+    if (this.#composition.isNear(pieces, state.selection.main.head)) return;
+    const changes = state.changes(pieces);
+    const ranges = state.selection.ranges.map((range) => {
+      const { anchor, head } = movedSelection(range, pieces);
+      return EditorSelection.range(anchor, head);
+    });
+    const selection = EditorSelection.create(ranges, state.selection.mainIndex);
+    this.#view.dispatch({
+      changes,
+      // To set a selection closes completions, so that is done only where the editor would choose another.
+      selection: selection.eq(state.selection.map(changes)) ? undefined : selection,
+      filter: false,
+      annotations: [fromText.of({ by: this, offer }), Transaction.remote.of(true), Transaction.addToHistory.of(false)],
     });
   }
 }

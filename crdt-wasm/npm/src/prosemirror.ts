@@ -1,17 +1,30 @@
 // All paragraphs are in one text. With a text for each, Enter would copy half a paragraph into a new one: two people who split a
 // paragraph at once would double that half, and what others type in it would stay behind.
 import type { Node } from "prosemirror-model";
-import { Plugin, type PluginView } from "prosemirror-state";
+import { AllSelection, Plugin, type PluginView, TextSelection } from "prosemirror-state";
 import type { EditorView } from "prosemirror-view";
 
-import { difference } from "./difference.js";
+import { AS_LINE_FEEDS } from "./editor/breaks.js";
+import { Composition } from "./editor/composition.js";
+import type { Target } from "./editor/events.js";
+import { Mirror, type Offer } from "./editor/mirror.js";
+import { movedSelection, piecesOf, type Splices } from "./editor/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { soon } from "./host.js";
-import { follow, paragraphOf, splicesOf, splitLines, type StepMap, textOf } from "./prosemirror/lines.js";
-import type { Splice } from "./splice.js";
+import { passFilters, UNFILTERED } from "./prosemirror/filters.js";
+import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./prosemirror/lines.js";
+import { adopt, follow } from "./prosemirror/step.js";
+import { compose } from "./splice.js";
 
-/** The step that led to a document. A view is only told of the document. */
-type Steps = WeakMap<Node, readonly [before: Node, map: StepMap]>;
+/** The transaction that led to a document. A view is only told of the document. */
+interface Cause {
+  readonly before: Node;
+  readonly splices: Splices;
+  readonly isUndo: boolean;
+  readonly shown: { readonly by: Binding; readonly offer: Offer } | undefined;
+}
+
+/** Marks what came from the text, so that it is not sent back. */
+const FROM_TEXT = "crdt-wasm/fromText";
 
 /**
  * A plugin for ProseMirror and TipTap that keeps an editor and a text the same. **It shares paragraphs of plain text, and nothing
@@ -23,94 +36,108 @@ type Steps = WeakMap<Node, readonly [before: Node, map: StepMap]>;
  *
  * Creating the state throws `SCHEMA` if its schema has marks, attributes or other nodes. So nobody can type what others would not see.
  *
+ * The `filterTransaction` of other plugins judges only what is done in this editor.
+ *
  * The editor shows the text, whatever it was created with. If the text refuses an edit, the editor takes the edit back, and the error
  * is reported as an uncaught one.
  */
 export function collab(text: TextField): Plugin {
-  const steps: Steps = new WeakMap();
-  return new Plugin({
+  const causes = new WeakMap<Node, Cause>();
+  const plugin: Plugin = new Plugin({
     state: {
       init: (_, { schema }) => void paragraphOf(schema),
-      apply({ docs, doc, mapping }) {
-        docs.forEach((before, at) => {
-          const after = docs[at + 1] ?? doc;
-          // A step that changes nothing may return the same document.
-          if (after !== before) steps.set(after, [before, mapping.maps[at] as StepMap]);
-        });
+      apply(tr) {
+        // A step that changes nothing may return the same document.
+        if (tr.doc === tr.before) return;
+        causes.set(tr.doc, { before: tr.before, splices: compose(adopt(tr)), isUndo: !!tr.getMeta("history$"), shown: tr.getMeta(FROM_TEXT) });
       },
+    },
+    filterTransaction(tr, { doc }) {
+      adopt(tr);
+      // The state of the application may be ahead of the view. The change is offered again when the view has caught up.
+      return !tr.getMeta(FROM_TEXT) || tr.before === doc;
     },
     appendTransaction(transactions, _, state) {
       const split = transactions.some(({ docChanged }) => docChanged) ? splitLines(state.tr) : undefined;
-      return split?.docChanged ? split : null;
+      if (!split?.docChanged) return null;
+      adopt(split);
+      return split.setMeta(UNFILTERED, true);
     },
-    view: (view) => new Binding(view, text, steps),
+    view(view) {
+      passFilters(view.state.plugins.filter((other) => other !== plugin));
+      return new Binding(view, text, causes);
+    },
   });
+  return plugin;
 }
 
 class Binding implements PluginView {
   readonly #view: EditorView;
-  readonly #text: TextField;
-  readonly #steps: Steps;
-  readonly #stop: () => void;
-  /** The last document that was equal to the text. None while the editor waits to take the text over. */
-  #shared: Node | undefined;
-  #isShowing = false;
-  #isOver = false;
+  readonly #causes: WeakMap<Node, Cause>;
+  readonly #mirror: Mirror;
+  readonly #composition: Composition;
+  /** The last document that the mirror was told of. */
+  #known: Node;
 
-  constructor(view: EditorView, text: TextField, steps: Steps) {
-    [this.#view, this.#text, this.#steps, this.#shared] = [view, text, steps, view.state.doc];
-    this.#stop = text.onSplice((splices, { origin }) => {
-      if (origin === this) return;
-      if (view.state.doc === this.#shared) this.#show(splices);
-      else this.#catchUp();
-    });
-    if (textOf(view.state.doc) !== text.toString()) this.#catchUp();
+  constructor(view: EditorView, text: TextField, causes: WeakMap<Node, Cause>) {
+    this.#view = view;
+    this.#causes = causes;
+    this.#known = view.state.doc;
+    this.#mirror = new Mirror(text, AS_LINE_FEEDS, this, () => this.#show());
+    this.#composition = new Composition(view.dom as Target, () => this.#show());
+    this.#mirror.reset(textOf(this.#known));
+    this.#mirror.wakeSoon();
   }
 
   update({ state: { doc } }: EditorView): void {
-    if (!this.#shared || doc === this.#shared) return;
-    const edits: (readonly Splice[])[] = [];
-    for (let after = doc; after !== this.#shared; ) {
-      const step = this.#steps.get(after);
-      // Another plugin may refuse what came from the text. To try again at once would never end.
-      if (!step) return this.#isShowing ? undefined : this.#catchUp();
-      // Or each document would keep all earlier ones in memory.
-      this.#steps.delete(after);
-      edits.push(splicesOf(step[0], after, step[1]));
-      [after] = step;
-    }
-    this.#shared = doc;
-    try {
-      this.#text.core.step(() => edits.reverse().forEach((splices) => this.#text.apply(splices)), this);
-    } catch (error) {
-      this.#catchUp();
-      soon(() => {
-        throw error;
-      });
-    }
+    if (doc === this.#known) return;
+    const causes = this.#causesOf(doc);
+    this.#known = doc;
+    if (!causes || !this.#tell(causes)) this.#mirror.reset(textOf(doc));
+    this.#mirror.wakeSoon();
   }
 
   destroy(): void {
-    this.#isOver = true;
-    this.#stop();
+    this.#composition.close();
+    this.#mirror.close();
   }
 
-  #show(splices: readonly Splice[]): void {
-    const tr = follow(this.#view.state.tr, splices).setMeta("addToHistory", false);
-    [this.#shared, this.#isShowing] = [tr.doc, true];
-    try {
-      this.#view.dispatch(tr);
-    } finally {
-      this.#isShowing = false;
-      this.#steps.delete(tr.doc);
+  /** What led from the known document to this one, if it comes from there. */
+  #causesOf(doc: Node): Cause[] | undefined {
+    const causes: Cause[] = [];
+    for (let after = doc; after !== this.#known; ) {
+      const cause = this.#causes.get(after);
+      if (!cause) return undefined;
+      // Or each document would keep all earlier ones in memory.
+      this.#causes.delete(after);
+      causes.push(cause);
+      after = cause.before;
     }
+    return causes.reverse();
   }
 
-  #catchUp(): void {
-    if (!this.#shared) return;
-    this.#shared = undefined;
-    soon(() => {
-      if (!this.#isOver) this.#show(difference(textOf(this.#view.state.doc), this.#text.toString()));
-    });
+  /** @returns whether the mirror could follow. */
+  #tell(causes: readonly Cause[]): boolean {
+    // An offer is made for the known document, so it comes before all edits.
+    if (!causes.every(({ shown }) => !shown || (shown.by === this && shown.offer.accept()))) return false;
+    const edits = causes.filter(({ shown }) => !shown);
+    this.#mirror.share(compose(edits.map(({ splices }) => splices)), edits.some(({ isUndo }) => isUndo));
+    return true;
+  }
+
+  #show(): void {
+    const { doc, selection, tr } = this.#view.state;
+    const offer = doc === this.#known && this.#mirror.offer();
+    if (!offer) return;
+    const pieces = piecesOf(offer.splices);
+    const ends = { anchor: offsetAt(doc, selection.anchor), head: offsetAt(doc, selection.head) };
+    if (this.#composition.isNear(pieces, ends.head)) return;
+    follow(tr, offer.splices);
+    // ProseMirror would push a caret behind what others type there, and "all" would grow with the text.
+    if (selection instanceof TextSelection || selection instanceof AllSelection) {
+      const { anchor, head } = movedSelection(ends, pieces);
+      tr.setSelection(TextSelection.create(tr.doc, positionAt(tr.doc, anchor), positionAt(tr.doc, head)));
+    }
+    this.#view.dispatch(tr.setMeta("addToHistory", false).setMeta(UNFILTERED, true).setMeta(FROM_TEXT, { by: this, offer }));
   }
 }

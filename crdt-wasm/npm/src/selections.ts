@@ -1,4 +1,5 @@
 import { hex } from "./bytes.js";
+import type { Selection } from "./editor/pieces.js";
 import { CrdtError } from "./errors.js";
 import type { TextField } from "./fields/text.js";
 import { later } from "./host.js";
@@ -8,7 +9,7 @@ import { encodeValue, type Value } from "./values.js";
 /** What others see beside a cursor. Further properties go into the state of the presence, too. */
 export interface User {
   readonly name: string;
-  /** As `#rrggbb`, dark enough for white letters. Without it, a color follows from the replica id. */
+  /** A color of CSS, such as `#c33`, `teal` or `hsl(20 60% 40%)`, dark enough for white letters. Without it, a color follows from the replica id. */
   readonly color?: string | undefined;
 }
 
@@ -16,16 +17,10 @@ type Shown = Readonly<Record<string, Value>>;
 
 /** What a presence takes of a user. It throws here, because an editor would only log what its plugin throws. */
 export function checked(user: User): Shown {
-  if (user.color !== undefined && !isColor(user.color)) throw new CrdtError("BAD_VALUE", `the color "${user.color}" is not of the form #rrggbb`);
+  if (user.color !== undefined && !isColor(user.color)) throw new CrdtError("BAD_VALUE", `"${user.color}" is not a color such as #c33, teal or rgb(0 90 90)`);
   const state = Object.fromEntries(Object.entries(user).filter(([, value]) => value !== undefined));
   encodeValue(state);
   return state;
-}
-
-/** A selection. It began at `anchor`, and the cursor is at `head`. */
-interface Selection {
-  readonly anchor: number;
-  readonly head: number;
 }
 
 /** A relay passes on only so much presence each second. */
@@ -47,6 +42,10 @@ export class Selections {
   constructor(text: TextField, presence: Presence<Value>, user: Shown) {
     [this.#text, this.#presence, this.#user, this.#path] = [text, presence, user, JSON.stringify(text.path)];
     if (!shown.has(presence)) this.#set({});
+  }
+
+  get textLength(): number | undefined {
+    return attempt(() => this.#text.length);
   }
 
   /** Shows others, in a moment, what is selected then. */
@@ -91,7 +90,12 @@ export class Selections {
 }
 
 /** A color goes into a style, so nothing else may pass for one. */
-const isColor = (color: unknown): color is string => typeof color === "string" && /^#[0-9a-f]{6}$/i.test(color);
+function isColor(color: unknown): color is string {
+  if (typeof color !== "string" || !/^(#[\da-f]{3,8}|[a-z]+|(rgba?|hsla?|hwb|(ok)?(lab|lch)|color)\([\w .,%/+-]+\))$/i.test(color)) return false;
+  return typeof CSS === "undefined" || CSS.supports("color", color);
+}
+
+declare const CSS: { supports(property: string, value: string): boolean } | undefined;
 
 /** What a function returns, or nothing if the package refuses it. */
 function attempt<R>(f: () => R): R | undefined {

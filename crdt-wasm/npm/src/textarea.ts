@@ -1,25 +1,28 @@
 import { difference } from "./difference.js";
+import { AS_LINE_FEEDS, HIDDEN } from "./editor/breaks.js";
+import { Composition } from "./editor/composition.js";
+import { listen, type Target } from "./editor/events.js";
+import { Mirror } from "./editor/mirror.js";
+import { growthOf, movedSelection, piecesOf, type Splices } from "./editor/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { type Splice, spliced } from "./splice.js";
+import { later } from "./host.js";
+import { spliced } from "./splice.js";
 
 /** What a `<textarea>` has, and an `<input>` that holds text. */
 export interface TextArea {
   readonly tagName: string;
   readonly value: string;
+  readonly selectionStart?: number | null;
   readonly selectionEnd: number | null;
+  readonly selectionDirection?: string | null;
+  readonly form?: unknown;
+  readonly ownerDocument?: Target | null;
+  getRootNode?(): Target;
+  setSelectionRange?(start: number, end: number, direction?: "forward" | "backward" | "none"): void;
   setRangeText(text: string, start: number, end: number, selection: "preserve"): void;
   addEventListener(type: string, listener: () => void): void;
   removeEventListener(type: string, listener: () => void): void;
 }
-
-declare function setTimeout(f: () => void, ms: number): number;
-declare function clearTimeout(timer: number | undefined): void;
-
-/**
- * While somebody composes a character or a word, nothing else may change the area: that would end it. After so long a pause it may, as
- * the keyboards of phones compose the last word for as long as the caret stands behind it.
- */
-const PAUSE_MS = 3_000;
 
 /**
  * Shows a text in a `<textarea>` or `<input>`, and puts into the text what is typed there. What others type appears at once, and the
@@ -28,93 +31,75 @@ const PAUSE_MS = 3_000;
  * ```ts
  * const unbind = bindTextarea(doc.root.body, document.querySelector("textarea"));
  * ```
+ *
+ * A program that changes the value has to send an `input` event, or the area goes back to the text. So it does when its form is reset.
  * @returns a function that ends the binding.
  */
 export function bindTextarea(text: TextField, area: TextArea): () => void {
-  // An area shows "\r\n" as one character, and an input shows no line break at all.
-  const unseen = area.tagName === "INPUT" ? /[\r\n]/g : /\r(?=\n)/g;
-  const visible = (all: string) => all.replace(unseen, "").replaceAll("\r", "\n");
-  /** The text that the area shows, but for what was typed since. */
-  let shown = "";
-  /** What others have changed since. */
-  let missed: (readonly Splice[])[] = [];
-  let isComposing = false;
-  let isSyncing = false;
-  let timer: number | undefined;
+  const mirror = new Mirror(text, area.tagName === "INPUT" ? HIDDEN : AS_LINE_FEEDS, area, show);
+  const composition = new Composition(area, show);
+  /** Is there from the reset of the form until the area shows the text again. */
+  let cancelRefill: (() => void) | undefined;
+  /** The input that the browser has begun. Other listeners may hear of it first, and edit the text. */
+  let isTyping = false;
 
-  /** Where something in the area is in the text now: before what others have inserted there, or behind it. */
-  const place = (at: number, isBehind = false) => {
-    for (const { index } of shown.matchAll(unseen)) if (index < at) at++;
-    return missed.reduce((at, splices) => moved(at, splices, isBehind), at);
-  };
+  function show(): void {
+    // Any change of the value ends a composition, wherever it is.
+    if (composition.isOpen) return;
+    if (isTyping) share(false);
+    if (area.value !== mirror.shown) mirror.reset(area.value);
+    const offer = mirror.offer();
+    if (!offer) return;
+    change(area, offer.splices);
+    offer.accept();
+  }
 
-  const show = (splices: readonly Splice[]) => {
-    let at = 0;
-    for (const { retain = 0, insert = "", delete: gone = 0 } of splices) {
-      at += retain;
-      if (insert || gone) area.setRangeText(insert, at, at + gone, "preserve");
-      at += insert.length;
-    }
-  };
+  function share(isUndo: boolean): void {
+    isTyping = false;
+    mirror.share(difference(mirror.shown, area.value, area.selectionEnd ?? 0), isUndo);
+  }
 
-  /** Puts into the text what was typed, and into the area what others have changed. */
-  const sync = () => {
-    clearTimeout(timer);
-    timer = undefined;
-    isSyncing = true;
-    const [{ retain = 0 } = {}, { insert = "" } = {}, { delete: gone = 0 } = {}] = difference(visible(shown), area.value, area.selectionEnd ?? 0);
-    try {
-      if (insert || gone) {
-        const from = place(retain, gone > 0);
-        text.apply([{ retain: from }, { insert }, { delete: Math.max(0, place(retain + gone) - from) }], { origin: area });
-      } else if (visible(shown) === shown) missed.forEach(show);
-    } finally {
-      isSyncing = false;
-      // The text may have refused the edit, or a listener may have answered it with another one.
-      shown = text.toString();
-      missed = [];
-      show(difference(area.value, visible(shown)));
-    }
-  };
+  function refill(): void {
+    if (!cancelRefill) return;
+    cancelRefill();
+    cancelRefill = undefined;
+    composition.end();
+  }
 
-  const listeners = {
-    input() {
-      if (!isComposing || missed.length === 0) return sync();
-      clearTimeout(timer);
-      timer = setTimeout(sync, PAUSE_MS);
-    },
-    compositionstart() {
-      isComposing = true;
-    },
-    compositionend() {
-      isComposing = false;
-      sync();
-    },
-  };
-  const stop = text.onSplice((splices, { origin }) => {
-    if (isSyncing || origin === area) return;
-    missed.push(splices);
-    // The text may be ahead of what was reported. The caret stays only if the area follows it step by step.
-    if (!isComposing && missed.reduce(spliced, shown) === text.toString()) sync();
-    else timer ??= setTimeout(sync, isComposing ? PAUSE_MS : 0);
-  });
-  for (const [type, listener] of Object.entries(listeners)) area.addEventListener(type, listener);
-  shown = text.toString();
-  show(difference(area.value, visible(shown)));
+  const stops = [
+    listen(area, "beforeinput", refill),
+    listen(area, "input", ({ inputType }) => {
+      share(inputType === "historyUndo" || inputType === "historyRedo");
+      show();
+    }),
+  ];
+  // The area may get into a form later, and a reset does not leave a shadow tree.
+  for (const root of new Set([area.ownerDocument, area.getRootNode?.()])) {
+    stops.push(
+      listen(root, "input", ({ target }) => (isTyping ||= target === area && root !== area), true),
+      listen(root, "reset", ({ target }) => target === area.form && (cancelRefill ??= later(refill, 0)), true),
+    );
+  }
+  mirror.reset(area.value);
+  show();
   return () => {
-    clearTimeout(timer);
-    stop();
-    for (const [type, listener] of Object.entries(listeners)) area.removeEventListener(type, listener);
+    cancelRefill?.();
+    for (const stop of stops) stop();
+    composition.close();
+    mirror.close();
   };
 }
 
-/** Where a position is after a change: before what is inserted there, or behind it. */
-function moved(at: number, splices: readonly Splice[], isBehind: boolean): number {
-  let [from, to] = [0, 0];
-  for (const { retain = 0, insert = "", delete: gone = 0 } of splices) {
-    if (from + retain > at || (from + retain === at && !isBehind)) break;
-    from += retain + gone;
-    to += retain + insert.length;
+/** Changes the value once, since a browser lays out all of it each time. */
+function change(area: TextArea, splices: Splices): void {
+  const pieces = piecesOf(splices);
+  if (!area.setSelectionRange) {
+    for (const { from, to, insert } of pieces.reverse()) area.setRangeText(insert, from, to, "preserve");
+    return;
   }
-  return to + Math.max(0, at - from);
+  const { anchor, head } = movedSelection({ anchor: area.selectionStart ?? area.selectionEnd ?? 0, head: area.selectionEnd ?? 0 }, pieces);
+  const isBackward = area.selectionDirection === "backward";
+  const [from, to] = [pieces[0]?.from ?? 0, pieces.at(-1)?.to ?? 0];
+  area.setRangeText(spliced(area.value, splices).slice(from, to + growthOf(splices)), from, to, "preserve");
+  if (isBackward || area.selectionStart !== anchor || area.selectionEnd !== head) area.setSelectionRange(anchor, head, isBackward ? "backward" : "forward");
 }

@@ -4,9 +4,11 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 import { collab } from "crdt-wasm/prosemirror";
+import { closeHistory, history, redo, undo } from "prosemirror-history";
 import { Schema } from "prosemirror-model";
-import { EditorState } from "prosemirror-state";
+import { EditorState, Plugin } from "prosemirror-state";
 
+import { chance } from "./chance.mjs";
 import { meet } from "./help.mjs";
 
 const nodes = { doc: { content: "paragraph+" }, paragraph: { content: "text*" }, text: {} };
@@ -14,14 +16,15 @@ const schema = new Schema({ nodes });
 const make = () => createDoc({ schema: { body: t.text() }, documentId: "paragraphs" });
 
 /** As much of a view as the binding uses. */
-function editor(doc = make()) {
+function editor(doc = make(), others = []) {
   const plugin = collab(doc.root.body);
   const view = {
     doc,
-    state: EditorState.create({ schema, plugins: [plugin] }),
+    state: EditorState.create({ schema, plugins: [...others, plugin] }),
     lines: () => view.state.doc.children.map(({ textContent }) => textContent),
-    dispatch(tr) {
-      view.state = view.state.apply(tr);
+    dispatch: (tr) => view.updateState(view.state.apply(tr)),
+    updateState(state) {
+      view.state = state;
       binding.update(view);
     },
   };
@@ -71,7 +74,7 @@ test("a schema is refused if it allows what is not shared, or forbids what other
   refuses({ nodes: { ...nodes, doc: { content: "paragraph" } } }, /must be "paragraph\+"/);
 });
 
-test("an edit of each of many lines comes as one removal and one insertion", () => {
+test("an edit of each of many lines comes as one step", () => {
   const [view, other] = [editor(), make()];
   other.root.body.insert(0, "ab\n".repeat(1_000));
   view.doc.merge(other.encode());
@@ -79,5 +82,65 @@ test("an edit of each of many lines comes as one removal and one insertion", () 
   const [{ dispatch }, steps] = [view, []];
   view.dispatch = (tr) => (steps.push(...tr.steps), dispatch(tr));
   view.doc.merge(other.encode());
-  assert.deepEqual([steps.length, view.lines().join("\n")], [2, "cb\n".repeat(1_000)]);
+  assert.deepEqual([steps.length, view.lines().join("\n")], [1, "cb\n".repeat(1_000)]);
+});
+
+test("a text that is longer than a filter allows is shown", async () => {
+  const doc = make();
+  doc.root.body.insert(0, "more than twelve letters");
+  const view = await editor(doc, [new Plugin({ filterTransaction: (tr) => tr.doc.textContent.length <= 12 })]);
+  view.dispatch(view.state.tr.insertText("!"));
+  assert.deepEqual(view.lines(), ["more than twelve letters"]);
+});
+
+test("a view may get its states late", async () => {
+  const view = editor();
+  const { body } = view.doc.root;
+  let { state } = view;
+  view.dispatch = (tr) => (state = state.apply(tr));
+  const draw = async () => {
+    while (view.state !== state) await view.updateState(state);
+  };
+  body.insert(0, "one");
+  body.insert(3, " two");
+  await draw();
+  view.dispatch(state.tr.insertText("!", 8));
+  body.insert(0, "> ");
+  await draw();
+  assert.deepEqual([view.lines(), `${body}`], [["> one two!"], "> one two!"]);
+});
+
+test("in a view that drops what others did, an edit hits what its user saw", () => {
+  const view = editor();
+  const [{ dispatch }, { body }] = [view, view.doc.root];
+  body.insert(0, "keep drop");
+  view.dispatch = () => {};
+  body.apply([{ insert: "> " }, { retain: 7 }, { insert: "THEIRS" }]);
+  dispatch(view.state.tr.delete(6, 10));
+  assert.equal(`${body}`, "> keep THEIRS");
+});
+
+test("after any edits, undos and redos, to undo all leaves exactly what others wrote", () => {
+  for (let seed = 1; seed <= 25; seed++) {
+    const [view, below] = [editor(make(), [history({ newGroupDelay: 1e9 })]), chance(seed)];
+    const { body } = view.doc.root;
+    const range = () => [0, 0].map(() => below(view.state.doc.content.size + 1)).sort((a, b) => a - b);
+    let theirs = 0;
+    const moves = [
+      () => view.dispatch(view.state.tr.insertText(["a", "aab", "b\na", "a\r\n\r"][below(4)], range()[below(2)])),
+      () => view.dispatch(view.state.tr.replaceWith(...range(), schema.node("paragraph", null, schema.text("ab")))),
+      () => view.dispatch(view.state.tr.delete(...range())),
+      () => view.dispatch(closeHistory(view.state.tr)),
+      () => undo(view.state, view.dispatch),
+      () => redo(view.state, view.dispatch),
+      () => body.insert(below(body.length + 1), String.fromCharCode(0x4e00 + theirs++)),
+    ];
+    for (let step = 0; step < 50; step++) {
+      moves[below(moves.length)]();
+      assert.equal(view.lines().join("\n"), `${body}`, `seed ${seed}`);
+    }
+    while (undo(view.state, view.dispatch));
+    const wanted = Array.from({ length: theirs }, (_, at) => String.fromCharCode(0x4e00 + at));
+    assert.deepEqual(Array.from(`${body}`).sort(), wanted, `seed ${seed}`);
+  }
 });

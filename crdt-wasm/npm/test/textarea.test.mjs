@@ -56,3 +56,19 @@ test("the caret stays when two changes arrive together", () => {
   b.root.n.increment();
   assert.equal(`${area}`, "[(one| two)]");
 });
+
+test("on Android a pause ends the wait for a composed word, but not for letters that are still to be converted", ({ mock }) => {
+  mock.timers.enable({ apis: ["setTimeout"] });
+  Object.defineProperty(globalThis, "navigator", { value: { userAgent: "Linux; Android 14" }, configurable: true });
+  for (const [data, wanted] of [["word", "> word|"], ["にほ", "にほ|"]]) {
+    const [{ body }, area] = [make().root, new Area()];
+    bindTextarea(body, area);
+    area.dispatchEvent(Object.assign(new Event("compositionstart"), { data }));
+    area.type(data);
+    body.insert(0, "> ");
+    assert.equal(area.value, data);
+    mock.timers.tick(3_000);
+    assert.equal(`${area}`, wanted);
+  }
+  delete globalThis.navigator;
+});

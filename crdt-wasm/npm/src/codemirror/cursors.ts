@@ -15,7 +15,7 @@ import type { Value } from "../values.js";
  * ```
  *
  * It sets the state of the presence to `{ ...user, selection }`. Several editors can share one presence.
- * @throws `BAD_VALUE` for a color that is not `#rrggbb`, or a property that is no {@link Value}.
+ * @throws `BAD_VALUE` for a color that is none of CSS, or a property that is no {@link Value}.
  */
 export function cursors<U extends User>(text: TextField, presence: Presence<Value>, user: U): Extension {
   const shown = checked(user);
@@ -23,6 +23,9 @@ export function cursors<U extends User>(text: TextField, presence: Presence<Valu
   // The plugin of `collab` runs first: then the text has what was just typed.
   return [Prec.lowest(plugin), theme];
 }
+
+/** Older browsers lack `color-mix`. */
+const pale = (color: string) => (/^#.{6}$/.test(color) ? `${color}40` : `color-mix(in srgb, ${color} 25%, transparent)`);
 
 const redraw = StateEffect.define();
 
@@ -40,7 +43,12 @@ class Cursors implements PluginValue {
     drawSoon();
   }
 
-  update({ view, docChanged, transactions }: ViewUpdate): void {
+  update({ view, changes, docChanged, transactions }: ViewUpdate): void {
+    // While changes of others wait for a composition, positions in the text are not those in the editor.
+    if (view.composing && view.state.doc.length !== this.#selections.textLength) {
+      this.drawn = this.drawn.map(changes);
+      return;
+    }
     if (view.hasFocus) this.#selections.show(() => view.state.selection.main);
     if (docChanged || transactions.some(({ effects }) => effects.some((effect) => effect.is(redraw)))) this.#draw();
   }
@@ -56,7 +64,7 @@ class Cursors implements PluginValue {
     const ranges = this.#selections.others().flatMap(({ anchor, head, name, color }) => {
       const [from, to] = [inside(Math.min(anchor, head)), inside(Math.max(anchor, head))];
       const cursor = Decoration.widget({ widget: new Cursor(name, color), side: 1 }).range(inside(head));
-      const mark = Decoration.mark({ class: "cm-remoteSelection", attributes: { style: `background-color: ${color}40` } });
+      const mark = Decoration.mark({ class: "cm-remoteSelection", attributes: { style: `background-color: ${pale(color)}` } });
       return from < to ? [mark.range(from, to), cursor] : cursor;
     });
     this.drawn = Decoration.set(ranges, true);
