@@ -1,7 +1,7 @@
 import { Annotation, EditorSelection, EditorState, type Extension, type Text, Transaction } from "@codemirror/state";
 import { EditorView, type PluginValue, ViewPlugin, type ViewUpdate } from "@codemirror/view";
 
-import { wholeBreaks } from "./codemirror/breaks.js";
+import { outsideBreaks, wholeBreaks } from "./codemirror/breaks.js";
 import { AS_THEY_ARE } from "./editor/breaks.js";
 import { Composition } from "./editor/composition.js";
 import type { Target } from "./editor/events.js";
@@ -85,16 +85,16 @@ class Binding implements PluginValue {
 
   #show(): void {
     const { state } = this.#view;
-    const offer = state.doc === this.#known && this.#mirror.offer();
+    const offer = state.doc === this.#known && !this.#composition.isOpen && this.#mirror.offer();
     if (!offer) return;
     const pieces = piecesOf(offer.splices);
-    if (this.#composition.isNear(pieces, state.selection.main.head)) return;
     const changes = state.changes(pieces);
-    const ranges = state.selection.ranges.map((range) => {
+    const before = outsideBreaks(state.selection, state.doc);
+    const ranges = before.ranges.map((range) => {
       const { anchor, head } = movedSelection(range, pieces);
       return EditorSelection.range(anchor, head);
     });
-    const selection = EditorSelection.create(ranges, state.selection.mainIndex);
+    const selection = EditorSelection.create(ranges, before.mainIndex);
     this.#view.dispatch({
       changes,
       // To set a selection closes completions, so that is done only where the editor would choose another.

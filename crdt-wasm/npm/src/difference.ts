@@ -1,6 +1,6 @@
 import type { Splice } from "./splice.js";
 
-const isSecondHalf = (text: string, at: number) => (text.charCodeAt(at) & 0xfc00) === 0xdc00;
+export const isSecondHalf = (text: string, at: number): boolean => (text.charCodeAt(at) & 0xfc00) === 0xdc00;
 
 /**
  * What turns one text into another: the one piece in which they differ. Where letters repeat it may be one of several; with the caret

@@ -127,11 +127,10 @@ class Binding implements PluginView {
 
   #show(): void {
     const { doc, selection, tr } = this.#view.state;
-    const offer = doc === this.#known && this.#mirror.offer();
+    const offer = doc === this.#known && !this.#composition.isOpen && this.#mirror.offer();
     if (!offer) return;
     const pieces = piecesOf(offer.splices);
     const ends = { anchor: offsetAt(doc, selection.anchor), head: offsetAt(doc, selection.head) };
-    if (this.#composition.isNear(pieces, ends.head)) return;
     follow(tr, offer.splices);
     // ProseMirror would push a caret behind what others type there, and "all" would grow with the text.
     if (selection instanceof TextSelection || selection instanceof AllSelection) {

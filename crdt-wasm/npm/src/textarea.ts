@@ -40,11 +40,10 @@ export function bindTextarea(text: TextField, area: TextArea): () => void {
   const composition = new Composition(area, show);
   /** Is there from the reset of the form until the area shows the text again. */
   let cancelRefill: (() => void) | undefined;
-  /** The input that the browser has begun. Other listeners may hear of it first, and edit the text. */
+  /** An input event is on its way to the area. Other listeners may hear of it first, and edit the text. */
   let isTyping = false;
 
   function show(): void {
-    // Any change of the value ends a composition, wherever it is.
     if (composition.isOpen) return;
     if (isTyping) share(false);
     if (area.value !== mirror.shown) mirror.reset(area.value);

@@ -1,6 +1,5 @@
 import { later } from "../host.js";
 import { listen, type Target } from "./events.js";
-import type { Piece } from "./pieces.js";
 
 /**
  * Keyboards of Android compose a word for as long as the caret touches it. Its letters are final, so after this pause
@@ -15,12 +14,12 @@ const isFinal = (letters: string) => typeof navigator === "object" && /Android/.
 
 /**
  * What an input method is composing in an element. Changes of others wait for its end: the input method would replace
- * them with its own letters, or be broken off and leave those behind.
+ * them with its own letters, or a redraw would break it off and leave those behind.
  */
 export class Composition {
   readonly #ended: () => void;
   readonly #stops: (() => void)[];
-  #letters: string | undefined;
+  #isOpen = false;
   #cancel: (() => void) | undefined;
 
   constructor(element: Target, ended: () => void) {
@@ -38,18 +37,12 @@ export class Composition {
   }
 
   get isOpen(): boolean {
-    return this.#letters !== undefined;
-  }
-
-  /** Whether a change may touch the composed letters. The caret is somewhere among them. */
-  isNear(pieces: readonly Piece[], caret: number): boolean {
-    const reach = this.#letters?.length;
-    return reach !== undefined && pieces.some(({ from, to }) => from <= caret + reach && to >= caret - reach);
+    return this.#isOpen;
   }
 
   end(): void {
     this.#cancel?.();
-    this.#letters = undefined;
+    this.#isOpen = false;
     this.#ended();
   }
 
@@ -60,7 +53,7 @@ export class Composition {
 
   #update(letters: string): void {
     this.#cancel?.();
-    this.#letters = letters;
+    this.#isOpen = true;
     if (isFinal(letters)) this.#endIn(PAUSE_MS);
   }
 

@@ -4,7 +4,7 @@ import type { TextField } from "../fields/text.js";
 import { soon } from "../host.js";
 import { compose, spliced } from "../splice.js";
 import type { Breaks } from "./breaks.js";
-import { growthOf, piecesOf, rebase, type Splices, splicesOf } from "./pieces.js";
+import { growthOf, piecesOf, rebase, type Splices, splicesOf, widened } from "./pieces.js";
 import { Removals } from "./removals.js";
 
 /** What an editor has to change to show the text. */
@@ -87,7 +87,7 @@ export class Mirror {
     try {
       this.#whileBusy(() => {
         this.#gather();
-        const splices = this.#breaks.toText(edit, before);
+        const splices = widened(this.#breaks.toText(edit, before), before);
         if (isUndo && this.#removals.isRecording) this.#undo(splices);
         else this.#write(splices);
       });
@@ -157,11 +157,11 @@ export class Mirror {
     const shown = this.#breaks.shown(spliced(this.#base, splices));
     const insertions = splices.filter((step) => !step.delete);
     this.#write(splicesOf(piecesOf(splices).map((piece) => ({ ...piece, insert: "" }))));
-    const [restored, left] = this.#removals.restore(insertions, () => this.#missed.length === 0 && !this.#isComparing && !this.#isClosed);
+    const [restored, left] = this.#removals.restore(insertions, this.#base, () => this.#missed.length === 0 && !this.#isComparing && !this.#isClosed);
     this.#base = spliced(this.#base, restored);
     this.#write(left);
     // A "\r" that comes back may form one line break with a "\n" beside it.
-    if (shown !== this.shown) this.#stray = shown;
+    this.#write(this.#breaks.toText(difference(this.shown, shown), this.#base));
   }
 
   #hear(splices: Splices, by: Pick<Batch, "origin">): void {

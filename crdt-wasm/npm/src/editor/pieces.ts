@@ -1,4 +1,5 @@
 // Arithmetic on changes of a text.
+import { isSecondHalf } from "../difference.js";
 import { compose, type Splice } from "../splice.js";
 
 export type Splices = readonly Splice[];
@@ -57,6 +58,16 @@ export function inverse(splices: Splices, read: (from: number, to: number) => st
       const at = from + shift;
       shift += insert.length - (to - from);
       return { from: at, to: at + insert.length, insert: from < to ? read(from, to) : "" };
+    }),
+  );
+}
+
+/** The same change in whole characters. An editor that replaces one emoji by another may report only the half that differs. */
+export function widened(splices: Splices, before: string): Splices {
+  return splicesOf(
+    piecesOf(splices).map(({ from, to, insert }) => {
+      const [start, end] = [isSecondHalf(before, from) ? from - 1 : from, isSecondHalf(before, to) ? to + 1 : to];
+      return { from: start, to: end, insert: before.slice(start, from) + insert + before.slice(to, end) };
     }),
   );
 }

@@ -69,21 +69,25 @@ export class Removals {
   }
 
   /**
-   * Of these insertions, makes those that bring back deleted passages. Each is an edit, which a listener may answer:
+   * Of these insertions into `before`, makes those that bring back deleted passages. Each is an edit, which a listener may answer:
    * so it goes on only while `isAlone`. @returns what has come back, and what is left to insert after that.
    */
-  restore(insertions: Splices, isAlone: () => boolean): [restored: Splices, left: Splices] {
+  restore(insertions: Splices, before: string, isAlone: () => boolean): [restored: Splices, left: Splices] {
     this.#dropStale();
     const [text, breaks] = [this.#text, this.#breaks];
     const pieces = piecesOf(insertions);
-    const places = new Map(pieces.map(({ from }) => [from, [] as Removal[]]));
-    for (const removal of this.#all) places.get(text.resolve(removal.start))?.unshift(removal);
+    const places = Array.from(this.#all, (removal) => ({ removal, at: text.resolve(removal.start) })).reverse();
     const restored: Piece[] = [];
     let shift = 0;
-    const left = pieces.flatMap(({ from, insert: wanted }) => {
+    const left = pieces.flatMap(({ from: first, insert: wanted }) => {
+      // Both sides of a hidden line break are one place to the editor.
+      let last = first;
+      while (last < before.length && breaks.shown(before.charAt(last)) === "") last++;
+      const near = places.filter(({ removal, at }) => first <= at && at <= last && isAmong(removal.shown, wanted));
+      const from = near[0]?.at ?? first;
       const start = from + shift;
       let back = "";
-      for (const removal of likeliest(places.get(from) ?? [], wanted)) {
+      for (const removal of likeliest(near.flatMap((place) => (place.at === from ? place.removal : [])), wanted)) {
         if (!isAlone()) break;
         const at = text.resolve(removal.start);
         const more = back.slice(0, at - start) + removal.passage + back.slice(at - start);
@@ -155,17 +159,16 @@ function isAmong(letters: string, wanted: string): boolean {
 }
 
 /** Of the removals at one place, the newest first: the newest row of them that is as long as what is wanted, or else all. */
-function likeliest(removals: readonly Removal[], wanted: string): Removal[] {
-  const fitting = removals.filter(({ shown }) => isAmong(shown, wanted));
+function likeliest(removals: readonly Removal[], wanted: string): readonly Removal[] {
   const row: Removal[] = [];
   let length = 0;
-  for (const removal of fitting) {
+  for (const removal of removals) {
     row.push(removal);
     length += removal.shown.length;
     while (length > wanted.length) length -= (row.shift() as Removal).shown.length;
     if (length === wanted.length) return row;
   }
-  return fitting;
+  return removals;
 }
 
 /** The insertions that turn `back` into `wanted`. */

@@ -2,7 +2,7 @@
 import { Fragment, type Node, type NodeType, type Schema, Slice } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 
-import { difference } from "../difference.js";
+import { difference, isSecondHalf } from "../difference.js";
 import { CrdtError } from "../errors.js";
 import type { Splice } from "../splice.js";
 
@@ -43,6 +43,10 @@ export function changeOf(before: Node, after: Node, map: StepMap): readonly Spli
     back = Math.min(back, lengthOf(before) - offsetAt(before, to));
   });
   back = Math.min(back, shorter - front);
+  // Two characters may have one half in common, and a step may leave that half alone.
+  const splits = (at: number) => at > 0 && at < lengthOf(before) && isSecondHalf(textOf(before, at, at + 1), 0);
+  if (splits(front)) front--;
+  if (splits(lengthOf(before) - back)) back--;
   // A step may replace more than it changes.
   const between = (doc: Node) => textOf(doc, front, lengthOf(doc) - back);
   return [{ retain: front }, ...difference(between(before), between(after))];
