@@ -1,0 +1,27 @@
+// Every binding shows the shared text, and changes only what its user changed.
+// EDITOR_SEEDS=200 plays the stories 1 to 200 in each editor, and EDITOR_SEEDS=17-17 repeats one.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+
+import { BINDINGS } from "./conformance/bindings.mjs";
+import { CASES } from "./conformance/cases.mjs";
+import { openDesk } from "./conformance/desk.mjs";
+import { Story } from "./conformance/story.mjs";
+
+const [last, first = 1] = (process.env.EDITOR_SEEDS || "2").split("-").map(Number).reverse();
+assert.ok(first <= last, "EDITOR_SEEDS is a count, or a range such as 5-9");
+
+let desk;
+before(async () => (desk = await openDesk()));
+after(() => desk?.close());
+
+for (const [name, { shows }] of Object.entries(BINDINGS)) {
+  const holds = (wanted) => desk.sees(({ text, shown }) => assert.deepEqual({ text, shown }, { text: wanted, shown: shows(wanted) }));
+  for (const { title, content, play } of CASES.filter(({ only }) => only?.includes(name) ?? true)) {
+    test(`${name}: ${title}`, async () => {
+      await desk.mount(name, content);
+      await play({ ...desk, holds });
+    });
+  }
+  for (let seed = first; seed <= last; seed++) test(`${name}: story ${seed}`, () => new Story(desk, name, seed).play());
+}

@@ -1,0 +1,40 @@
+// Runs in the page: one editor on the replica `mine`, and a second replica for the edits of others.
+import { EditorState, StateEffect } from "@codemirror/state";
+import { createDoc, openPresence, t } from "crdt-wasm";
+import { cursors } from "crdt-wasm/codemirror";
+
+import { chance } from "../../chance.mjs";
+import { BINDINGS } from "./bindings.mjs";
+
+let close;
+
+async function mount(name, content, seed) {
+  close?.();
+  // Replica ids decide the order of letters at one place.
+  const below = chance(seed);
+  crypto.getRandomValues = (bytes) => Object.assign(bytes, bytes.map(() => below(256)));
+  const [mine, theirs] = [0, 1].map(() => createDoc({ schema: { body: t.text() }, documentId: "conformance" }));
+  const { body } = mine.root;
+  const elsewhere = (edits) => {
+    theirs.merge(mine.encode());
+    for (const edit of edits) theirs.root.body.splice(...edit);
+    mine.merge(theirs.encode());
+    return `${theirs.root.body}`;
+  };
+  elsewhere([[0, 0, content]]);
+  const form = document.body.appendChild(document.createElement("form"));
+  const editor = await BINDINGS[name].mount(body, form);
+  editor.view.focus();
+  editor.select(0, 0);
+  const look = () => ({ text: `${body}`, shown: editor.shown(), selection: editor.selection() });
+  Object.assign(window, { mine, body, editor, form, elsewhere, look });
+  close = () => {
+    editor.close();
+    form.remove();
+    for (const doc of [mine, theirs]) doc.dispose();
+  };
+  // ProseMirror puts the caret back 20 ms after it got the focus. Timers keep their order.
+  if (name === "prosemirror") await new Promise((resolve) => setTimeout(resolve, 20));
+}
+
+Object.assign(window, { mount, cursors, openPresence, EditorState, StateEffect });
