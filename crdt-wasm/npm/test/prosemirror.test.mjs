@@ -144,3 +144,13 @@ test("after any edits, undos and redos, to undo all leaves exactly what others w
     assert.deepEqual(Array.from(`${body}`).sort(), wanted, `seed ${seed}`);
   }
 });
+
+test("a plugin that trims the document deletes nothing in answer to others", async () => {
+  const doc = make();
+  doc.root.body.insert(0, "too long");
+  const trim = new Plugin({ appendTransaction: (_, __, { tr }) => (tr.doc.textContent.length > 3 ? tr.delete(4, tr.doc.content.size - 1) : null) });
+  const view = await editor(doc, [trim]);
+  assert.deepEqual([view.lines(), `${doc.root.body}`], [["too long"], "too long"]);
+  view.dispatch(view.state.tr.insertText("!", 1));
+  assert.equal(`${doc.root.body}`, "!to");
+});
