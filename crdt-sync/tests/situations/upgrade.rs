@@ -2,7 +2,7 @@
 //! that can't talk at all.
 
 use super::net::{Net, Shop};
-use crdt_core::{Counter, DotStore, OrMap, ReplicaId};
+use crdt_core::{Counter, DotStore, OrMap, OrSet, ReplicaId};
 use crdt_sync::{
     Config, Event, FrameReader, FrameWriter, LinkKind, MemoryStorage, Message, Mode, Now, Open, PeerId, RefuseReason,
     Replica, ScopeId, Steady, Storage, Wall,
