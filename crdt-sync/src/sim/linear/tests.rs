@@ -74,6 +74,16 @@ fn history(text: &str) -> History<Register> {
     history
 }
 
+#[test]
+fn a_read_that_misses_a_finished_write_is_sequential_and_not_linearizable() {
+    let verdicts = |last_read| {
+        let history = history(&format!("a 0-1 w1; b 2-3 r1; c 4-5 w2; b 6-7 r{last_read}"));
+        (history.linearizable(&Register(0)).ok(), history.sequential(&Register(0)).ok())
+    };
+    assert_eq!(verdicts(2).0, Some(vec![0, 1, 2, 3]));
+    assert!(matches!(verdicts(1), (None, Some(_))));
+}
+
 const LINEARIZABLE: [&str; 17] = [
     "",
     "a 0-1 w1; a 2-3 r1",
