@@ -2,6 +2,7 @@
 
 mod conformance;
 mod database;
+mod failover;
 mod losses;
 mod memory;
 mod pace;
