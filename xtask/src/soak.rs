@@ -148,7 +148,7 @@ fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
-/// Builds the image of `examples/deploy`, and lets the relay in it check its configuration.
+/// Builds the image of `examples/deploy`, and lets the relay in it check the default configuration.
 fn container() -> Result<Verdict, Failure> {
     const IMAGE: &str = "crdt-relay-soak";
     let Some(engine) = ["docker", "podman"].into_iter().find(|name| run::succeeds(Command::new(name).arg("info")))
@@ -157,7 +157,7 @@ fn container() -> Result<Verdict, Failure> {
     };
     let build = ["build", "--file", "examples/deploy/Containerfile", "--tag", IMAGE, "."];
     run::run(Command::new(engine).args(build).current_dir(run::root()))?;
-    let check = ["run", "--rm", "--entrypoint", "crdt-relay", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
+    let check = ["run", "--rm", IMAGE, "--check"];
     run::run(Command::new(engine).args(check))?;
     Ok(Verdict::Passed)
 }

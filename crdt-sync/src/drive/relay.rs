@@ -51,6 +51,8 @@ mod engine;
 mod farewell;
 mod hook;
 mod kept;
+mod keys;
+mod mistakes;
 mod peers;
 mod presence;
 mod shelf;
@@ -173,10 +175,16 @@ impl Relay {
     /// the addresses, the data folder, the engine, the voters and the maximum numbers of documents take effect only after a restart. New
     /// addresses of peers are used for documents that are opened from then on.
     ///
+    /// Only `others = true` opens unlisted documents that were closed, so a file that has lost lines does not.
+    ///
     /// # Errors
     /// As [`new`](Self::new). The relay keeps the old configuration.
-    pub fn reload(&self, config: RelayConfig) -> Result<(), RelayConfigError> {
-        let (new, old) = (Settings::read(config)?, self.settings.borrow().clone());
+    pub fn reload(&self, mut config: RelayConfig) -> Result<(), RelayConfigError> {
+        let old = self.settings.borrow().clone();
+        if !(old.config.allows_others() && old.config.address.ip().is_loopback()) {
+            config.others.get_or_insert(false);
+        }
+        let new = Settings::read(config)?;
         let bound = |config: &RelayConfig| {
             let files = (config.data.clone(), config.documents_max, config.documents_open_max);
             (config.address, config.status, files, config.engine.clone(), voters::by_document(config))
@@ -217,6 +225,8 @@ impl Relay {
             match accepted {
                 Ok((stream, from)) => {
                     short = false;
+                    // It fails only if the client is gone already.
+                    let _ = stream.set_nodelay(true);
                     let settings = self.settings.borrow().clone();
                     let config = &settings.config;
                     match self.clients.arrive(from.ip(), &config.limits, config.sockets_max) {
@@ -265,10 +275,10 @@ impl Relay {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
-        let probe = self.shelf.folder().join("ready.probe");
+        let probe = self.shelf.folder().join(format!("ready-{:x}.probe", u64::from_le_bytes(super::random())));
         let written = spawn_blocking(move || {
-            std::fs::write(&probe, "The relay writes this file to see whether it can.\n")?;
-            std::fs::remove_file(&probe)
+            let written = std::fs::write(&probe, "The relay writes this file to see whether it can.\n");
+            written.and(std::fs::remove_file(&probe))
         });
         let written = written.await.unwrap_or_else(|panic| Err(std::io::Error::other(panic)));
         written.map_err(|error| format!("the data folder can't be written to: {error}"))

@@ -12,10 +12,11 @@ use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
-use tokio_tungstenite::tungstenite::http::HeaderMap;
+use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
-use tokio_tungstenite::{accept_async_with_config, client_async_with_config};
+use tokio_tungstenite::{accept_hdr_async_with_config, client_async_with_config};
 
 pub(super) use alive::{Alive, Ear, PACE};
 
@@ -24,6 +25,9 @@ use super::core::Core;
 use super::tcp::{Service, accept, pause, run, sockets_max};
 use super::{Data, GREETING_WITHIN, Node};
 use crate::{Limits, PeerId};
+
+/// The subprotocol of version 1 of the frames.
+const PROTOCOL: &str = "crdt.v1";
 
 /// A server closes with this code when whoever came may not have what it asked for. Coming again changes nothing.
 pub(super) const NOT_LET_IN: u16 = 4001;
@@ -43,11 +47,22 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
         let core = Arc::clone(&core);
         async move {
             stream.set_nodelay(true)?;
-            let greeting = accept_async_with_config(Ear::new(stream), Some(bounds(&core.limits)));
+            let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
             let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
             frames(&core, Alive::new(socket, PACE), |_| {}).await
         }
     }))
+}
+
+/// A browser that has offered a subprotocol gives up unless the server names it.
+#[allow(clippy::result_large_err, reason = "the handshake's own type of refusal")]
+pub(super) fn echo_protocol(request: &Request, mut response: Response) -> Result<Response, ErrorResponse> {
+    let offered = request.headers().get_all(header::SEC_WEBSOCKET_PROTOCOL).iter();
+    let mut offered = offered.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
+    if offered.any(|protocol| protocol.trim() == PROTOCOL) {
+        response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
+    }
+    Ok(response)
 }
 
 /// Connects to `ws://ADDRESS/`, and reconnects with exponential backoff whenever the link ends, until the returned
@@ -77,6 +92,8 @@ pub(super) trait Greeting: Send + Sync + 'static {
 
     fn add_headers(&self, _: &mut HeaderMap) {}
 
+    fn failed(&self, _: &io::Error) {}
+
     /// Whether no attempt follows one that has ended like this.
     fn gives_up(&self, _: &Error) -> bool {
         false
@@ -104,6 +121,9 @@ pub(super) fn dial<S: Data, G: Greeting>(node: &Node<S>, address: String, greeti
             let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
             if error.is_some_and(|error| greeting.gives_up(error)) {
                 return;
+            }
+            if let Err(error) = &ended {
+                greeting.failed(error);
             }
             super::trace_link(&address, &ended);
             pause(&core, backoff.ended(&ended)).await;

@@ -15,6 +15,8 @@ use crdt_sync::{
     RefuseReason, ScopeId,
 };
 
+#[cfg(feature = "relay")]
+mod admission;
 mod backup;
 mod commits;
 #[cfg(feature = "relay")]

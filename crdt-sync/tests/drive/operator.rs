@@ -398,7 +398,9 @@ fn the_operators_page_names_every_line_of_the_configuration() {
 async fn the_examples_of_a_deployment_work() {
     let deploy = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/deploy");
     let read = |name: &str| std::fs::read_to_string(deploy.join(name)).unwrap();
-    done(&["--check", deploy.join("relay.toml").to_str().unwrap()]);
+    let filled_in = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&filled_in, read("relay.toml").replace("change me", "changed")).unwrap();
+    done(&["--check", filled_in.path().to_str().unwrap()]);
 
     // The container asks for its health as its file says.
     let folder = tempfile::tempdir().unwrap();

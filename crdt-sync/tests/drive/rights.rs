@@ -20,14 +20,17 @@ use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
 use super::relay::{board, closed, closed_after, entered, greeted, note, opening, relay, until};
 use super::*;
 
-const SECRET: &str = "0123456789abcdef0123456789abcdef";
+pub(super) const SECRET: &str = "0123456789abcdef0123456789abcdef";
 
 /// A token as the application's server would make it.
 fn signed(documents: &str, access: &str, for_seconds: i64) -> String {
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap().as_secs();
-    let claims = serde_json::json!({
+    sign(&serde_json::json!({
         "exp": now.checked_add_signed(for_seconds), "sub": "alice", "documents": documents, "access": access,
-    });
+    }))
+}
+
+pub(super) fn sign(claims: &serde_json::Value) -> String {
     let message = format!(
         "{}.{}",
         URL_SAFE_NO_PAD.encode(br#"{"alg":"HS256"}"#),
@@ -38,7 +41,7 @@ fn signed(documents: &str, access: &str, for_seconds: i64) -> String {
 }
 
 /// Starts a hook, and returns the lines that make a relay ask it.
-async fn hook<T: 'static>(answer: impl axum::handler::Handler<T, ()>) -> String {
+pub(super) async fn hook<T: 'static>(answer: impl axum::handler::Handler<T, ()>) -> String {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let lines = format!("[hook]\nurl = 'http://{}/may'", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, Router::new().route("/may", post(answer))).await });

@@ -1,7 +1,7 @@
 //! Who may do what: by the tokens that are listed, by signed ones, and by asking the application's own server.
 
 use std::collections::HashMap;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
@@ -47,10 +47,17 @@ impl Pass {
     }
 }
 
+/// The moment so many seconds after 1970, or `None` if the clock never gets there.
+pub(super) fn moment(seconds: f64) -> Option<SystemTime> {
+    SystemTime::UNIX_EPOCH.checked_add(Duration::try_from_secs_f64(seconds.max(0.0)).ok()?)
+}
+
 /// The rules of one configuration.
 pub(super) struct Rules {
     documents: HashMap<ScopeId, (String, DocumentAccess)>,
+    /// Whether unlisted documents are open to all clients, and whether they are to local ones.
     others: bool,
+    others_if_local: bool,
     signed: Option<Signed>,
     hook: Option<Hook>,
     relays: Vec<Tokens>,
@@ -67,7 +74,8 @@ impl Rules {
         let named = |(name, access): (&String, &DocumentAccess)| (ScopeId::named(name), (name.clone(), access.clone()));
         Ok(Self {
             documents: config.documents.iter().map(named).collect(),
-            others: config.allows_others(),
+            others: config.others == Some(true),
+            others_if_local: config.allows_others(),
             signed: config.signed_tokens.as_ref().map(Signed::new).transpose()?,
             hook: config.hook.as_ref().map(Hook::new).transpose()?,
             relays: config.peers.iter().map(|peer| peer.tokens.clone()).collect(),
@@ -79,12 +87,12 @@ impl Rules {
         self.documents.get(&document).map(|(name, _)| name.as_str())
     }
 
-    fn judge(&self, document: ScopeId, token: Option<&str>) -> Verdict {
+    fn judge(&self, document: ScopeId, token: Option<&str>, is_local: bool) -> Verdict {
         if let Ok(pass) = self.admit_relay(token) {
             return Verdict::Known(Ok(pass));
         }
         let listed = match self.documents.get(&document) {
-            None => self.others.then_some(Access::Write),
+            None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
             // That a document has a name here does not open it to those whom the application's own server may refuse.
             Some((_, access)) if access.tokens.is_empty() && access.readers.is_empty() => {
                 (self.signed.is_none() && self.hook.is_none()).then_some(Access::Write)
@@ -101,7 +109,10 @@ impl Rules {
         match signed {
             Some(Ok(pass)) => return Verdict::Known(Ok(pass)),
             Some(Err(Unfit::Expired)) => return Verdict::Known(Err(Farewell::EXPIRED)),
-            Some(Err(Unfit::Invalid(why))) => tracing::debug!(%why, "signed token refused"),
+            Some(Err(Unfit::Early)) => return Verdict::Known(Err(Farewell::EARLY)),
+            // Beside a hook, most of these are tokens of another kind.
+            Some(Err(Unfit::Invalid(why))) if self.hook.is_some() => tracing::debug!(why, "signed token refused"),
+            Some(Err(Unfit::Invalid(why))) => tracing::info!(why, "signed token refused"),
             Some(Err(Unfit::OtherDocument)) | None => {}
         }
         if self.hook.is_some() { Verdict::AskHook } else { Verdict::Known(Err(Farewell::UNAUTHORIZED)) }
@@ -116,7 +127,7 @@ impl Rules {
 
     /// What whoever shows this token may do.
     pub(super) async fn admit(&self, question: Question) -> Result<Pass, Farewell> {
-        match (self.judge(question.scope, question.token.as_deref()), &self.hook) {
+        match (self.judge(question.scope, question.token.as_deref(), question.is_local), &self.hook) {
             (Verdict::Known(known), _) => known,
             (Verdict::AskHook, Some(hook)) => hook.ask(question).await,
             (Verdict::AskHook, None) => Err(Farewell::UNAUTHORIZED),
@@ -124,8 +135,8 @@ impl Rules {
     }
 
     /// Whether these rules still give what others gave before. What the hook said stays for as long as there is one.
-    pub(super) fn still_give(&self, pass: &Pass, document: ScopeId, token: Option<&str>) -> bool {
-        match self.judge(document, token) {
+    pub(super) fn still_give(&self, pass: &Pass, document: ScopeId, token: Option<&str>, is_local: bool) -> bool {
+        match self.judge(document, token, is_local) {
             Verdict::Known(now) => now.as_ref() == Ok(pass),
             Verdict::AskHook => pass.asked,
         }
@@ -141,7 +152,7 @@ mod tests {
     }
 
     fn access(rules: &Rules, document: &str, token: Option<&str>) -> Option<Access> {
-        match rules.judge(ScopeId::named(document), token) {
+        match rules.judge(ScopeId::named(document), token, true) {
             Verdict::Known(pass) => pass.ok().map(|pass| pass.access),
             Verdict::AskHook => panic!("there is no hook"),
         }
@@ -170,7 +181,7 @@ mod tests {
     #[test]
     fn a_listed_document_without_tokens_is_left_to_the_hook() {
         let rules = rules("[hook]\nurl = 'http://127.0.0.1:1/'\n[documents.a]");
-        assert!(matches!(rules.judge(ScopeId::named("a"), None), Verdict::AskHook));
+        assert!(matches!(rules.judge(ScopeId::named("a"), None, true), Verdict::AskHook));
     }
 
     #[test]
@@ -187,7 +198,7 @@ mod tests {
     fn new_rules_keep_whom_they_would_admit_alike() {
         let document = ScopeId::named("a");
         let pass = Pass::listed(Access::Write);
-        let keeps = |text: &str| rules(text).still_give(&pass, document, Some("one"));
+        let keeps = |text: &str| rules(text).still_give(&pass, document, Some("one"), true);
         assert!(keeps("[documents.a]\ntokens = ['two', 'one']"));
         assert!(!keeps("[documents.a]\ntokens = ['two']"), "the token is gone");
         assert!(!keeps("[documents.a]\ntokens = ['two']\nreaders = ['one']"), "it only reads now");

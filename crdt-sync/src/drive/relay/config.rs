@@ -58,8 +58,9 @@ pub struct RelayConfig {
     pub tls: Option<RelayTls>,
     /// Access rules for documents, by name.
     pub documents: BTreeMap<String, DocumentAccess>,
-    /// Whether documents that are not in `documents` are open to everybody who knows their name. Default: only if
-    /// `address` is a loopback address and neither `signed_tokens` nor `hook` is set.
+    /// Whether documents that are not in `documents` are open to everybody who knows their name. Default: only to
+    /// clients on this computer that come through no proxy, and only if `address` is a loopback address and neither
+    /// `signed_tokens` nor `hook` is set.
     pub others: Option<bool>,
     /// How to verify tokens that your own server signs. Such a token expires, and names the documents that it opens.
     pub signed_tokens: Option<SignedTokens>,
@@ -247,10 +248,12 @@ pub struct RelayTls {
 pub struct SignedTokens {
     /// The signature algorithm.
     pub algorithm: TokenAlgorithm,
-    /// The file with the secret (for HS256), or with the public key in PEM format.
+    /// The file with the secret (for HS256), with public keys in PEM format, or with a JWK Set.
     pub key: PathBuf,
-    /// If this is set, only tokens for this audience (`aud`) are valid.
+    /// Only tokens for this audience (`aud`) are valid. If it is not set, only tokens without an audience are.
     pub audience: Option<String>,
+    /// If this is set, only tokens of this issuer (`iss`) are valid.
+    pub issuer: Option<String>,
 }
 
 /// A signature algorithm for JSON Web Tokens.
@@ -453,6 +456,9 @@ impl RelayConfig {
     /// If the file can't be read, and as [`parse`](Self::parse).
     pub fn read(path: &Path) -> Result<Self, RelayConfigError> {
         let text = std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?;
+        if text.trim_start_matches('\u{feff}').trim().is_empty() {
+            return Err(RelayConfigError::Text(format!("{} is empty; for the defaults, name no file", path.display())));
+        }
         let mut config =
             Self::parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
         let folder = path.parent().unwrap_or(Path::new(""));
@@ -475,11 +481,11 @@ impl RelayConfig {
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
         if self.documents.is_empty() && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
-            return no(format!(
-                "nobody could enter any document: {} is not a loopback address, and no documents are configured; add \
-                 a table such as [documents.NAME], or set `others = true`",
-                self.address
-            ));
+            return no("nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
+                .to_owned());
+        }
+        if let Some(mistake) = super::mistakes::find(self) {
+            return no(mistake);
         }
         let clients = [&self.limits.address, &self.limits.token];
         let none = |limits: &&ClientLimits| {

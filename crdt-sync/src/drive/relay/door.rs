@@ -4,27 +4,59 @@ use std::net::{IpAddr, SocketAddr};
 
 use percent_encoding::percent_decode_str;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
-use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
+use tokio_tungstenite::tungstenite::http::uri::Authority;
+use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
-use super::RelayConfig;
 use super::config::Network;
 use super::documents::Who;
 use super::peers::{FOR_VOTE, FROM_RELAY, Peers};
+use super::{RelayConfig, count_refused};
+use crate::ScopeId;
+use crate::drive::websocket::echo_protocol;
 
-/// The subprotocol of version 1 of the frames.
-const PROTOCOL: &str = "crdt.v1";
+/// A request with one of these has come through a proxy.
+const OF_PROXIES: [&str; 6] =
+    ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
+
+/// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
+const SLASHES_MAX: usize = 16;
 
 /// What the request of a client says.
 #[derive(Default)]
 pub(super) struct Asked {
     /// For whom a proxy connects.
     pub(super) forwarded_for: Option<IpAddr>,
-    /// The last part of the path: the name of a document, perhaps.
-    pub(super) name: Option<String>,
+    /// The client is on this computer, and came through no proxy.
+    pub(super) is_local: bool,
+    path: String,
     /// It says that it is another relay, and for whom it comes.
     pub(super) relay: Option<Who>,
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
+}
+
+impl Asked {
+    /// The name of this document, if the path ends with it.
+    pub(super) fn name_of(&self, document: ScopeId) -> Option<String> {
+        let ends = self.path.rmatch_indices('/').take(SLASHES_MAX + 1).map(|(at, _)| &self.path[at + 1..]);
+        let mut names = ends.filter_map(|name| percent_decode_str(name).decode_utf8().ok());
+        names.find(|name| ScopeId::named(name) == document).map(String::from)
+    }
+}
+
+/// An origin as a browser sends it, or `None` if no browser has such an origin.
+pub(super) fn as_sent(origin: &str) -> Option<String> {
+    let origin = origin.to_ascii_lowercase();
+    if origin == "null" || origin == "file://" {
+        return Some(origin);
+    }
+    let (scheme, host) = origin.trim_end_matches('/').split_once("://")?;
+    let host = match (scheme, host.rsplit_once(':')) {
+        ("http", Some((host, "80"))) | ("https", Some((host, "443"))) => host,
+        _ => host,
+    };
+    let is_valid = host.parse::<Authority>().is_ok() && !origin.contains(['*', '@']);
+    is_valid.then(|| format!("{scheme}://{host}"))
 }
 
 /// Checks the page's origin. A browser always names it, and a page can't choose it; whoever names none is no browser
@@ -36,27 +68,28 @@ pub(super) fn check<'a>(
     peer: IpAddr,
     asked: &'a mut Asked,
 ) -> impl FnOnce(&Request, Response) -> Result<Response, ErrorResponse> + Unpin + 'a {
-    move |request, mut response| {
+    move |request, response| {
         let (headers, origins) = (request.headers(), &config.origins);
         if let Some(refusal) = relays.refuse_own(headers) {
             return Err(refusal);
         }
-        let origin = headers.get(header::ORIGIN);
-        if !origins.is_empty() && origin.is_some_and(|origin| !origins.iter().any(|ours| origin == ours.as_str())) {
+        let origin = headers.get(header::ORIGIN).map(|origin| String::from_utf8_lossy(origin.as_bytes()));
+        let is_ours = |origin: &str| origins.iter().any(|ours| as_sent(ours) == as_sent(origin));
+        if let Some(origin) = origin.filter(|origin| !origins.is_empty() && !is_ours(origin)) {
+            count_refused("origin");
+            let origin = format!("{origin:.200}");
+            tracing::info!(address = %peer, origin, reason = "`origins` does not list this page", "client refused");
             let mut refusal = ErrorResponse::new(Some("pages of this origin may not connect".to_owned()));
             *refusal.status_mut() = StatusCode::FORBIDDEN;
             return Err(refusal);
         }
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
         asked.relay = headers.get(FROM_RELAY).map(|why| if why == FOR_VOTE { Who::Voter } else { Who::Relay });
-        let name = request.uri().path().rsplit('/').next().filter(|name| !name.is_empty());
-        asked.name = name.and_then(|name| percent_decode_str(name).decode_utf8().ok()).map(String::from);
-        let offered = headers.get_all(header::SEC_WEBSOCKET_PROTOCOL).iter();
-        let mut offered = offered.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
-        asked.has_protocol = offered.any(|protocol| protocol.trim() == PROTOCOL);
-        if asked.has_protocol {
-            response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
-        }
+        asked.is_local =
+            peer.to_canonical().is_loopback() && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
+        asked.path = request.uri().path().to_owned();
+        let response = echo_protocol(request, response)?;
+        asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)
     }
 }
@@ -86,6 +119,8 @@ fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Opti
 
 #[cfg(test)]
 mod tests {
+    use tokio_tungstenite::tungstenite::http::HeaderValue;
+
     use super::*;
 
     fn client(peer: &str, lines: &[&'static str]) -> Option<String> {

@@ -9,16 +9,17 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio_rustls::rustls::crypto::ring;
-use ureq::Agent;
+use ureq::http::Uri;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
+use ureq::{Agent, Proxy};
 
-use super::access::{Access, Pass};
+use super::access::{Access, Pass, moment};
 use super::config::{RelayConfigError, RelayHook};
 use super::farewell::Farewell;
 use crate::ScopeId;
@@ -27,6 +28,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// Questions at a time: each holds a thread.
 const QUESTIONS_MAX: usize = 64;
 const ANSWER_BYTES_MAX: u64 = 64 << 10;
+/// In seconds, this is after the year 9999. In milliseconds, it is in 1979.
+const EXPIRES_MAX: f64 = 3e11;
 
 /// The server that is asked.
 pub(super) struct Hook {
@@ -44,6 +47,8 @@ pub(super) struct Question {
     pub(super) name: Option<String>,
     pub(super) token: Option<String>,
     pub(super) address: IpAddr,
+    #[serde(skip)]
+    pub(super) is_local: bool,
 }
 
 fn as_text<S: serde::Serializer>(scope: &ScopeId, to: S) -> Result<S::Ok, S::Error> {
@@ -53,9 +58,16 @@ fn as_text<S: serde::Serializer>(scope: &ScopeId, to: S) -> Result<S::Ok, S::Err
 #[derive(Deserialize)]
 struct Answer {
     access: Answered,
-    user: Option<String>,
+    user: Option<User>,
     /// Seconds since 1970.
-    expires: Option<u64>,
+    expires: Option<f64>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "`user` must be a text or a number")]
+enum User {
+    Name(String),
+    Number(serde_json::Number),
 }
 
 #[derive(Deserialize)]
@@ -80,6 +92,7 @@ impl Hook {
             .build();
         let agent = Agent::config_builder()
             .tls_config(tls)
+            .proxy(Proxy::try_from_env().filter(|_| !is_on_this_computer(&config.url)))
             .timeout_global(Some(ANSWER_WITHIN))
             .http_status_as_error(false)
             .max_redirects(0)
@@ -93,6 +106,7 @@ impl Hook {
         let (agent, url) = (self.agent.clone(), Arc::clone(&self.url));
         let answer = spawn_blocking(move || ask(&agent, &url, &question)).await;
         match answer.unwrap_or_else(|panic| Err(panic.to_string())) {
+            Ok(Some(pass)) if pass.until.is_some_and(|end| end <= SystemTime::now()) => Err(Farewell::EXPIRED),
             Ok(pass) => pass.ok_or(Farewell::UNAUTHORIZED),
             Err(why) => {
                 tracing::warn!(%why, "the access hook failed, so a client was refused for now");
@@ -116,8 +130,21 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         Answered::Read => Access::Read,
         Answered::Write => Access::Write,
     };
-    let until = answer.expires.and_then(|seconds| UNIX_EPOCH.checked_add(Duration::from_secs(seconds)));
-    Ok(Some(Pass { access, user: answer.user, until, asked: true, is_relay: false }))
+    if answer.expires.is_some_and(|expires| expires > EXPIRES_MAX) {
+        return Err("`expires` must be in seconds since 1970, not in milliseconds".to_owned());
+    }
+    let user = answer.user.map(|user| match user {
+        User::Name(name) => name,
+        User::Number(number) => number.to_string(),
+    });
+    Ok(Some(Pass { access, user, until: answer.expires.and_then(moment), asked: true, is_relay: false }))
+}
+
+/// A proxy would reach its own computer instead.
+fn is_on_this_computer(url: &str) -> bool {
+    let url = url.parse::<Uri>().unwrap_or_default();
+    let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 fn authority(path: &std::path::Path) -> std::io::Result<Vec<Certificate<'static>>> {

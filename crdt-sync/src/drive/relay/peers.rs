@@ -1,6 +1,8 @@
 //! The other relays. All relays may share one list, so a relay may find itself in it.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
@@ -25,15 +27,23 @@ pub(super) const FOR_VOTE: &str = "vote";
 /// containers hide that.
 const MARK: &str = "crdt-relay-mark";
 
+/// Each open document has its own link to a peer, and they all fail together.
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
 pub(super) struct Peers {
     /// Drawn at the start, so no other relay has it.
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
+    warned: Mutex<BTreeMap<String, Instant>>,
 }
 
 impl Peers {
     pub(super) fn new(list: Vec<RelayPeer>) -> Arc<Self> {
-        Arc::new(Self { mark: u64::from_le_bytes(crate::drive::random()).into(), list: Mutex::new(list) })
+        Arc::new(Self {
+            mark: u64::from_le_bytes(crate::drive::random()).into(),
+            list: Mutex::new(list),
+            warned: Mutex::default(),
+        })
     }
 
     fn list(&self) -> MutexGuard<'_, Vec<RelayPeer>> {
@@ -88,6 +98,14 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
+    }
+
+    fn failed(&self, error: &std::io::Error) {
+        let mut warned = self.peers.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        if warned.get(&self.address).is_none_or(|last| last.elapsed() >= WARN_EVERY) {
+            warned.insert(self.address.clone(), Instant::now());
+            tracing::warn!(address = %self.address, %error, "a link to this peer failed");
+        }
     }
 
     fn gives_up(&self, error: &Error) -> bool {

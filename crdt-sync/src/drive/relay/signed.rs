@@ -1,33 +1,33 @@
 //! Tokens that the application's own server signs: JSON Web Tokens that name their documents and when they end.
 
 use std::sync::Once;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error as TokenError, ErrorKind};
 use jsonwebtoken::signature::{Error as SignatureError, Verifier};
-use jsonwebtoken::{Algorithm, DecodingKey, Validation, decode};
+use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation, decode, decode_header};
 use ring::{hmac, signature};
 use serde::Deserialize;
 
-use super::access::{Access, Pass};
+use super::access::{Access, Pass, moment};
 use super::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
+use super::keys::{self, Key};
 use crate::ScopeId;
 
 /// Clocks of servers differ by this much.
 const LEEWAY: Duration = Duration::from_secs(30);
-const SECRET_BYTES_MIN: usize = 32;
 
 /// What checks signed tokens.
 pub(super) struct Signed {
-    key: DecodingKey,
+    keys: Vec<Key>,
     validation: Validation,
 }
 
 /// What such a token says.
 #[derive(Deserialize)]
 struct Claims {
-    exp: u64,
+    exp: f64,
     sub: Option<String>,
     documents: Names,
     access: Access,
@@ -55,6 +55,8 @@ impl Names {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Unfit {
     Expired,
+    /// Its `nbf` has not come yet.
+    Early,
     /// It is whole and names other documents.
     OtherDocument,
     Invalid(String),
@@ -65,43 +67,51 @@ impl Signed {
         install_ring();
         let file = |error| RelayConfigError::File(config.key.clone(), error);
         let unfit = |why: String| file(std::io::Error::new(std::io::ErrorKind::InvalidData, why));
-        let text = std::fs::read(&config.key).map_err(file)?;
-        let (algorithm, key) = match config.algorithm {
-            TokenAlgorithm::HS256 => {
-                let secret = text.trim_ascii_end();
-                if secret.len() < SECRET_BYTES_MIN {
-                    return Err(unfit(format!("the secret must have at least {SECRET_BYTES_MIN} bytes")));
-                }
-                (Algorithm::HS256, DecodingKey::from_secret(secret))
-            }
-            TokenAlgorithm::EdDSA => (Algorithm::EdDSA, DecodingKey::from_ed_pem(&text)),
-            TokenAlgorithm::ES256 => (Algorithm::ES256, DecodingKey::from_ec_pem(&text)),
-            TokenAlgorithm::RS256 => (Algorithm::RS256, DecodingKey::from_rsa_pem(&text)),
-        };
-        let key = key.map_err(|error| unfit(format!("not a public key for {:?}: {error}", config.algorithm)))?;
-        let mut validation = Validation::new(algorithm);
+        let keys = keys::parse(config.algorithm, &std::fs::read(&config.key).map_err(file)?).map_err(unfit)?;
+        let mut validation = Validation::new(match config.algorithm {
+            TokenAlgorithm::HS256 => Algorithm::HS256,
+            TokenAlgorithm::EdDSA => Algorithm::EdDSA,
+            TokenAlgorithm::ES256 => Algorithm::ES256,
+            TokenAlgorithm::RS256 => Algorithm::RS256,
+        });
         validation.leeway = LEEWAY.as_secs();
         validation.validate_nbf = true;
-        validation.validate_aud = config.audience.is_some();
         if let Some(audience) = &config.audience {
             validation.set_audience(&[audience]);
-            validation.set_required_spec_claims(&["exp", "aud"]);
+            validation.required_spec_claims.insert("aud".to_owned());
         }
-        Ok(Self { key, validation })
+        if let Some(issuer) = &config.issuer {
+            validation.set_issuer(&[issuer]);
+            validation.required_spec_claims.insert("iss".to_owned());
+        }
+        Ok(Self { keys, validation })
     }
 
     /// What a token may do in a document.
     pub(super) fn read(&self, token: &str, document: ScopeId) -> Result<Pass, Unfit> {
-        let claims = match decode::<Claims>(token, &self.key, &self.validation) {
-            Ok(token) => token.claims,
+        let claims = match self.verify(token) {
+            Ok(claims) => claims,
             Err(error) if matches!(error.kind(), ErrorKind::ExpiredSignature) => return Err(Unfit::Expired),
-            Err(error) => return Err(Unfit::Invalid(error.to_string())),
+            Err(error) if matches!(error.kind(), ErrorKind::ImmatureSignature) => return Err(Unfit::Early),
+            // It goes to the log, and may quote a header of any length.
+            Err(error) => return Err(Unfit::Invalid(error.to_string().chars().take(200).collect())),
         };
         if !claims.documents.contain(document) {
             return Err(Unfit::OtherDocument);
         }
-        let until = UNIX_EPOCH.checked_add(Duration::from_secs(claims.exp)).and_then(|end| end.checked_add(LEEWAY));
+        let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));
         Ok(Pass { access: claims.access, user: claims.sub, until, asked: false, is_relay: false })
+    }
+
+    fn verify(&self, token: &str) -> Result<Claims, TokenError> {
+        let id = decode_header(token)?.kid;
+        for key in self.keys.iter().filter(|key| key.may_be(id.as_deref())) {
+            match decode::<Claims>(token, &key.key, &self.validation) {
+                Err(error) if matches!(error.kind(), ErrorKind::InvalidSignature) => {}
+                verdict => return verdict.map(|token| token.claims),
+            }
+        }
+        Err(ErrorKind::InvalidSignature.into())
     }
 }
 
@@ -133,6 +143,13 @@ struct ByRing {
 
 impl Verifier<Vec<u8>> for ByRing {
     fn verify(&self, message: &[u8], signed: &Vec<u8>) -> Result<(), SignatureError> {
+        if let (Algorithm::RS256, DecodingKeyKind::RsaModulusExponent { n, e }) = (self.algorithm, self.key.kind()) {
+            // Some issuers put a zero before the modulus, which ring refuses.
+            let key = signature::RsaPublicKeyComponents { n: n.strip_prefix(&[0]).unwrap_or(n), e: &e[..] };
+            return key
+                .verify(&signature::RSA_PKCS1_2048_8192_SHA256, message, signed)
+                .map_err(|_| SignatureError::new());
+        }
         let key = self.key.try_get_as_bytes().map_err(|_: TokenError| SignatureError::new())?;
         let by: &dyn signature::VerificationAlgorithm = match self.algorithm {
             Algorithm::HS256 => {
@@ -156,6 +173,8 @@ impl JwtVerifier for ByRing {
 
 #[cfg(test)]
 mod tests {
+    use std::time::UNIX_EPOCH;
+
     use base64::Engine as _;
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
     use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256, PKCS_ED25519, SignatureAlgorithm};
@@ -201,7 +220,7 @@ gwIDAQAB
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("key");
         std::fs::write(&file, key).unwrap();
-        Signed::new(&SignedTokens { algorithm, key: file, audience: None })
+        Signed::new(&SignedTokens { algorithm, key: file, audience: None, issuer: None })
     }
 
     #[test]
@@ -252,13 +271,48 @@ gwIDAQAB
             r#"{"exp":253402300799,"access":"write"}"#,
             r#"{"exp":253402300799,"documents":"*"}"#,
             r#"{"exp":"253402300799","documents":"*","access":"write"}"#,
-            r#"{"exp":253402300799,"nbf":253402300000,"documents":"*","access":"write"}"#,
         ];
         for claims in unfit {
             assert!(matches!(read(claims), Err(Unfit::Invalid(_))), "{claims}");
         }
         let unsigned = token("none", r#"{"exp":253402300799,"documents":"*","access":"write"}"#, |_| Vec::new());
         assert!(matches!(checks.read(&unsigned, ScopeId::named("board")), Err(Unfit::Invalid(_))));
+    }
+
+    #[test]
+    fn each_key_of_a_file_opens_documents() {
+        let claims = r#"{"exp":253402300799,"documents":"board","access":"read"}"#;
+        let opens = |checks: &Signed, token: &str| checks.read(token, ScopeId::named("board")).is_ok();
+        let keys = [(); 3].map(|()| KeyPair::generate_for(&PKCS_ED25519).unwrap());
+        let tokens = keys.each_ref().map(|key| {
+            let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(&key.serialize_der()).unwrap();
+            token("EdDSA", claims, |message| pair.sign(message).as_ref().to_vec())
+        });
+        let jwk = |key: &KeyPair| serde_json::json!({ "kty": "OKP", "crv": "Ed25519", "x": URL_SAFE_NO_PAD.encode(key.public_key_raw()) });
+        let rsa = DecodingKey::from_rsa_pem(RSA_KEY.as_bytes()).unwrap();
+        let modulus = URL_SAFE_NO_PAD.encode(&rsa.try_get_as_bytes().unwrap()[9..265]);
+        let mut for_encryption = jwk(&keys[2]);
+        for_encryption["use"] = "enc".into();
+        let set = serde_json::json!({ "keys": [
+            { "kty": "RSA", "kid": "2026", "use": "sig", "alg": "RS256", "n": modulus, "e": "AQAB" },
+            { "kty": "oct", "k": URL_SAFE_NO_PAD.encode(SECRET.as_bytes()) },
+            jwk(&keys[0]), jwk(&keys[1]), for_encryption,
+        ] });
+        let set = set.to_string();
+        for file in [&(keys[0].public_key_pem() + &keys[1].public_key_pem()), &set] {
+            let checks = signed(TokenAlgorithm::EdDSA, file).unwrap();
+            assert_eq!(tokens.each_ref().map(|token| opens(&checks, token)), [true, true, false]);
+        }
+        assert!(opens(&signed(TokenAlgorithm::RS256, &set).unwrap(), RSA_TOKEN));
+        assert!(opens(&signed(TokenAlgorithm::HS256, &set).unwrap(), &token("HS256", claims, by_secret(SECRET))));
+        assert!(signed(TokenAlgorithm::ES256, &set).is_err(), "it has no such key");
+    }
+
+    #[test]
+    fn a_private_key_is_no_public_one_and_a_public_key_is_no_secret() {
+        let private = KeyPair::generate_for(&PKCS_ED25519).unwrap().serialize_pem();
+        assert!(signed(TokenAlgorithm::EdDSA, &private).is_err_and(|error| error.to_string().contains("private")));
+        assert!(signed(TokenAlgorithm::HS256, RSA_KEY).is_err());
     }
 
     #[test]

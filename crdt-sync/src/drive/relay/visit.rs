@@ -40,6 +40,7 @@ struct Visit {
     /// The frame that named the document.
     open: Bytes,
     token: Option<String>,
+    is_local: bool,
     pass: Pass,
     /// What it uses of the limits of its token.
     by_token: Option<Share>,
@@ -134,7 +135,7 @@ impl Relay {
         };
         seat.keep();
         let name = rules.name_of(document).map(str::to_owned);
-        let name = name.or_else(|| asked.name.filter(|name| ScopeId::named(name) == document));
+        let name = name.or_else(|| asked.name_of(document));
         match &name {
             Some(name) => Span::current().record("document", name.as_str()),
             None => Span::current().record("document", display(document)),
@@ -143,7 +144,7 @@ impl Relay {
         if token.is_some() {
             sleep(seat.share.doubt()).await;
         }
-        let question = Question { scope: document, name, token: token.clone(), address };
+        let question = Question { scope: document, name, token: token.clone(), address, is_local: asked.is_local };
         let judged =
             if asked.relay.is_some() { rules.admit_relay(token.as_deref()) } else { rules.admit(question).await };
         if token.is_some() && judged != Err(Farewell::UNAUTHORIZED) {
@@ -157,7 +158,7 @@ impl Relay {
         let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         match self.documents.enter(document, who).await {
-            Ok(Some(guest)) => Ok(Visit { document, guest, open, token, pass, by_token }),
+            Ok(Some(guest)) => Ok(Visit { document, guest, open, token, is_local: asked.is_local, pass, by_token }),
             Ok(None) if *self.closing.borrow() => Err(Farewell::SHUTDOWN),
             Ok(None) => Err(Farewell::FULL),
             Err(error) => {
@@ -262,7 +263,7 @@ impl Relay {
                 () = &mut expired => return Farewell::EXPIRED,
                 changed = settings.changed() => {
                     let now = settings.borrow_and_update().clone();
-                    let may_stay = now.rules.still_give(&visit.pass, visit.document, visit.token.as_deref());
+                    let may_stay = now.rules.still_give(&visit.pass, visit.document, visit.token.as_deref(), visit.is_local);
                     if changed.is_err() || !may_stay {
                         return Farewell::RULES_CHANGED;
                     }

@@ -69,7 +69,8 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  * If the connection breaks, it is opened again after a random pause. The longest pause grows from a quarter of a second to 30
  * seconds. It is opened at once when the browser is online again or the page becomes visible.
  *
- * If the server closes with code 4001, it refuses this client: the link stays down with `UNAUTHORIZED`. After code 1009 (message
+ * If the server closes with code 4001, it refuses this client: the link is `refused` with `UNAUTHORIZED`. If `token` is a function,
+ * it is asked again after a pause that grows from a second to a minute; otherwise the link stays down. After code 1009 (message
  * too big), shorter messages are sent.
  *
  * @throws `PLATFORM` if there is no `WebSocket`, `open` is not given, and the package `ws` is not installed.
@@ -105,7 +106,12 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
         end = carry(socket, host, options.token, frameMax, (openMs, code, refused, cause) => {
           end = undefined;
           if (code === 4001) {
-            stop();
+            if (typeof options.token !== "function") stop();
+            else if (!stopped) {
+              // The server slows down an address that sends many wrong tokens, so these pauses are never short.
+              pauseMax = Math.min(4 * pauseMax, RETRY_MS_MAX);
+              cancel = later(dial, (1 + Math.random()) * pauseMax);
+            }
             const cause = new CrdtError("UNAUTHORIZED", `${url} refused this client`);
             return host.status({ state: "refused", cause });
           }

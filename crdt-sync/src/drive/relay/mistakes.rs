@@ -1,0 +1,36 @@
+//! Values in a configuration that parse, but cannot do what was meant.
+
+use tokio_tungstenite::tungstenite::http::uri::Authority;
+
+use super::config::{RelayConfig, Tokens};
+use super::door;
+
+/// Describes the first one, and never repeats a token.
+pub(super) fn find(config: &RelayConfig) -> Option<String> {
+    if let Some(origin) = config.origins.iter().find(|origin| door::as_sent(origin).is_none()) {
+        return Some(format!(
+            "{origin:?} is no origin: write one such as \"https://app.example\", in ASCII and without a path or `*`; \
+             to allow all pages, leave `origins` out"
+        ));
+    }
+    if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address)) {
+        return Some(format!("the address of a peer must be HOST:PORT, not {:?}", peer.address));
+    }
+    let documents =
+        config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
+    let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));
+    let (name, _) = documents.chain(peers).find(|(_, tokens)| has_placeholder(tokens))?;
+    Some(format!("a token of {name:?} is empty or a placeholder: make one with `openssl rand -hex 32`"))
+}
+
+fn is_host_and_port(address: &str) -> bool {
+    address.parse().is_ok_and(|parsed: Authority| !parsed.host().is_empty() && parsed.port().is_some())
+}
+
+/// What a template leaves if a variable is not set or not filled in, and what the example has.
+fn has_placeholder(tokens: &Tokens) -> bool {
+    tokens.iter().map(|token| token.trim()).any(|token| {
+        let is_variable = (token.starts_with("${") || token.starts_with("{{")) && token.ends_with('}');
+        token.is_empty() || is_variable || token.starts_with("change me")
+    })
+}
