@@ -14,6 +14,7 @@ crdt_core::fields! {
 }
 
 /// One replica of either version.
+#[allow(clippy::large_enum_variant, reason = "a test has three of them")]
 enum Seat {
     Old(Replica<Stall>, MemoryStorage),
     New(Replica<Shop>, MemoryStorage),

@@ -7,7 +7,8 @@ use std::process::Command;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 
-/// Fails if a line of a release is gone, unless the file `RELEASE.changed.txt` lists it with its reason.
+/// Fails if a line of a release is gone, unless the file `RELEASE.changed.txt` lists it with its reason. A line with `+`
+/// there is what has replaced one, and must not go either.
 pub(crate) fn check() -> Result<Verdict, Failure> {
     let today = run::output(&mut lister(&run::root())?)?;
     let mut breaks = Vec::new();
@@ -27,9 +28,10 @@ pub(super) fn record(checkout: &Path, release: &str) -> Outcome {
     run::write(&file(release, "txt"), &run::output(lister(checkout)?.env_remove("CARGO_TARGET_DIR"))?)
 }
 
-fn gone<'a>(released: &'a str, today: &str, changed: &str) -> Vec<&'a str> {
+fn gone<'a>(released: &'a str, today: &str, changed: &'a str) -> Vec<&'a str> {
     let kept: BTreeSet<&str> = today.lines().chain(changed.lines()).collect();
-    released.lines().filter(|line| !kept.contains(line)).collect()
+    let replacements = changed.lines().filter_map(|line| line.strip_prefix("+ "));
+    released.lines().chain(replacements).filter(|line| !kept.contains(line)).collect()
 }
 
 fn file(release: &str, extension: &str) -> PathBuf {
@@ -51,5 +53,6 @@ mod tests {
     #[test]
     fn only_a_line_that_is_gone_without_a_reason_is_a_break() {
         assert_eq!(gone("fn a()\nfn b()\nfn c()", "fn a()\nfn b(u8)\nfn d()", "# why\nfn c()"), ["fn b()"]);
+        assert_eq!(gone("fn c()", "", "fn c()\n+ fn c<T>()"), ["fn c<T>()"]);
     }
 }
