@@ -88,7 +88,7 @@ test("a last write that was cut is left out", async () => {
 
 test("damage is refused and left as it is, and a damaged length costs nothing", async () => {
   const folder = fresh();
-  for (const damaged of [rows.with(50, rows[50] ^ 1), Buffer.from(rows).fill(0x7f, 0, 8)]) {
+  for (const damaged of [rows.with(50, rows[50] ^ 1), Buffer.from(rows).fill(0x7f, 0, 8), Buffer.from(rows).fill(0x7f, 0, 16)]) {
     writeFileSync(at(folder, "rows"), damaged);
     await assert.rejects(open(folder), { code: "STORAGE", message: /damaged at byte 0/ });
     assert.deepEqual(readdirSync(at(folder)).sort(), ["id", "rows"]);
@@ -107,4 +107,5 @@ test("a flat backup that is copied over an upgraded folder adds its edits, and t
   const again = await open(placeFiles(FLAT, folder));
   assert.ok(again.root.orSet.has("unsent") && again.root.orSet.has("later"));
   await again.dispose();
+  assert.equal(readdirSync(at(folder, "original")).filter((name) => name.startsWith("rows")).length, 2, "both originals are kept");
 });

@@ -57,7 +57,8 @@ export async function openFlat(folder: string): Promise<Flat | undefined> {
       // The id goes first. An older version that found it without its rows would use the names of its edits twice.
       for (const name of files) if (name !== "rows") await rm(join(folder, name), { force: true });
       await syncFolder(folder);
-      if (now) await rename(join(folder, "rows"), join(folder, ORIGINAL, "rows"));
+      const isFirst = !(await readdir(join(folder, ORIGINAL))).includes("rows");
+      if (now) await rename(join(folder, "rows"), join(folder, ORIGINAL, isFirst ? "rows" : `rows.${randomUUID()}`));
     },
   };
 }
@@ -102,13 +103,24 @@ function piecesOf(bytes: Buffer, folder: string): Uint8Array[] {
     const piece = leadingRows(rest);
     if (!piece || crc32(piece) !== check) {
       const end = length > rest.length && piece ? piece.length : length;
-      if (rest.subarray(end).every((byte) => byte === 0)) break;
+      if (rest.subarray(end).every((byte) => byte === 0) && !hasPiece(rest)) break;
       throw damaged(folder, at);
     }
     pieces.push(piece);
     at += HEAD + piece.length;
   }
   return pieces;
+}
+
+/** Whether a whole piece begins anywhere in these bytes. None follows a cut write. */
+function hasPiece(bytes: Buffer): boolean {
+  for (let at = 0; at + HEAD < bytes.length; at++) {
+    const length = bytes.readUInt32LE(at);
+    if (length === 0 || at + HEAD + length > bytes.length) continue;
+    const piece = leadingRows(bytes.subarray(at + HEAD, at + HEAD + length));
+    if (piece?.length === length && crc32(piece) === bytes.readUInt32LE(at + 4)) return true;
+  }
+  return false;
 }
 
 /** The piece of rows with which these bytes begin, if all of it is there. */
