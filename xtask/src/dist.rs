@@ -40,7 +40,7 @@ fn build() -> Outcome {
     wasm::build(false)?;
     run::run(wasm::npm(&wasm::package()).args(["pack", "--silent", "--pack-destination"]).arg(folder()))?;
     let mut relay = run::cargo(["build", "--locked", "--profile=relay", "-p", "crdt-sync", "--bin=crdt-relay"]);
-    run::run(relay.arg("--features=relay,engine-nats"))?;
+    run::run(relay.args(["--features=relay,engine-nats", "--target-dir"]).arg(run::target_dir()))?;
     let relay = format!("relay/crdt-relay{}", std::env::consts::EXE_SUFFIX);
     copy_into(&run::target_dir().join(relay), &folder())?;
     println!("the packages and the relay are in {}", folder().display());
@@ -50,6 +50,7 @@ fn build() -> Outcome {
 /// Packs the crates. Both at once, or cargo would look for crdt-core on crates.io.
 fn crates() -> Result<[PathBuf; 2], Failure> {
     let mut package = run::cargo(["package", "--locked", "--allow-dirty", "--quiet", "--no-verify"]);
+    package.arg("--target-dir").arg(run::target_dir());
     run::run(package.args(CRATES.map(|name| format!("--package={name}"))))?;
     Ok(CRATES.map(|name| run::target_dir().join(format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION")))))
 }

@@ -137,7 +137,7 @@ fn compile(profile: &str, more_flags: &[&str]) -> Result<PathBuf, Failure> {
     let mut command =
         run::cargo(["rustc", "--locked", "--package", "crdt-wasm", "--target", TARGET, "--profile", profile]);
     // Cargo does not optimise across crates if it also builds an rlib.
-    command.args(["--crate-type", "cdylib"]);
+    command.args(["--crate-type", "cdylib", "--target-dir"]).arg(run::target_dir());
     // Panics name the file they are in: as it is in the sources, not as it is on this machine.
     let remap = |from: &Path, to: &str| format!("--remap-path-prefix={}={to}", from.display());
     let mut flags = vec![remap(&run::root(), ".")];

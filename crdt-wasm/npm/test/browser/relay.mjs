@@ -33,7 +33,7 @@ function build() {
 }
 
 /** A relay with these lines in its configuration. It is built, unless `RELAY` or `CRDT_RELAY` names the program. */
-async function makeRelay(settings = "", program = process.env.RELAY ?? process.env.CRDT_RELAY ?? build()) {
+export async function makeRelay(settings = "", program = process.env.RELAY ?? process.env.CRDT_RELAY ?? build()) {
   const folder = mkdtempSync(join(tmpdir(), "crdt-relay-"));
   const port = await freePort();
   const config = join(folder, "relay.toml");
