@@ -178,11 +178,16 @@ impl Relay {
     /// Only `others = true` opens unlisted documents that were closed, so a file that has lost lines does not.
     ///
     /// # Errors
-    /// As [`new`](Self::new). The relay keeps the old configuration.
+    /// As [`new`](Self::new), and if a listed document would no longer need a token. The relay keeps the old configuration.
     pub fn reload(&self, mut config: RelayConfig) -> Result<(), RelayConfigError> {
         let old = self.settings.borrow().clone();
         if !(old.config.allows_others() && old.config.address.ip().is_loopback()) {
             config.others.get_or_insert(false);
+        }
+        if let Some(name) = mistakes::unguarded(&old.config, &config) {
+            let why =
+                format!("everybody could edit {name:?}, which needed a token; if that is meant, restart the relay");
+            return Err(RelayConfigError::Contradiction(why));
         }
         let new = Settings::read(config)?;
         let bound = |config: &RelayConfig| {

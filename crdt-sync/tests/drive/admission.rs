@@ -37,7 +37,12 @@ async fn a_reload_that_has_lost_lines_opens_no_document() {
     for closed in ["others = false", "address = '0.0.0.0:1'"] {
         let folder = tempfile::tempdir().unwrap();
         let running = relay(folder.path(), &format!("{closed}\n[documents.'team/b']\ntokens = 'sesame'")).await;
-        for (rest, is_taken) in [("", false), ("[documents.a]\ntokens = 'one'", true), ("# a comment", false)] {
+        for (rest, is_taken) in [
+            ("", false),
+            ("[documents.'team/b']", false),
+            ("[documents.a]\ntokens = 'one'", true),
+            ("# a comment", false),
+        ] {
             let reloaded = running.relay.reload(RelayConfig::parse(rest).unwrap());
             assert_eq!((answer(&running.address, None, None).await, reloaded.is_ok()), (4001, is_taken), "{rest}");
         }

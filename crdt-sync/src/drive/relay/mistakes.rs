@@ -23,6 +23,15 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     Some(format!("a token of {name:?} is empty or a placeholder: make one with `openssl rand -hex 32`"))
 }
 
+/// A document that both configurations list, and that needs a token only in the old one. A file that was cut short has such.
+pub(super) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
+    let is_open = |config: &RelayConfig, name: &str| {
+        let has_no_tokens = config.documents.get(name).is_some_and(|it| it.tokens.is_empty() && it.readers.is_empty());
+        has_no_tokens && config.signed_tokens.is_none() && config.hook.is_none()
+    };
+    old.documents.keys().find(|name| is_open(new, name) && !is_open(old, name))
+}
+
 fn is_host_and_port(address: &str) -> bool {
     address.parse().is_ok_and(|parsed: Authority| !parsed.host().is_empty() && parsed.port().is_some())
 }
