@@ -31,7 +31,10 @@ pub(crate) fn watch_for(command: &mut Command, silence_max: Duration) -> Outcome
     let end = loop {
         match chunks.recv_timeout(silence_max) {
             Ok(chunk) => {
-                let _ = std::io::stdout().write_all(&chunk);
+                // The made-up failures of this file's tests would pass for real ones.
+                if !cfg!(test) {
+                    let _ = std::io::stdout().write_all(&chunk);
+                }
                 progress.read(&chunk);
             }
             Err(end) => break end,

@@ -134,7 +134,7 @@ fn a_configuration_that_lets_nobody_in_is_refused_in_one_line() {
     std::fs::write(&config, "[tls]\ncertificate = 'none.pem'\nkey = 'none.key'\n").unwrap();
     let output = call(&["--check", config.to_str().unwrap()]);
     assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains("none.pem"));
-    std::fs::write(&config, "").unwrap();
+    std::fs::write(&config, "address = '127.0.0.1:0'\n").unwrap();
     done(&["--check", config.to_str().unwrap()]);
     assert_eq!(call(&["documents", "lose"]).status.code(), Some(2));
 }

@@ -166,7 +166,7 @@ test("without most voters nothing is committed and edits go on; two of three are
   const [, second, third] = cluster.relays;
   await canSpare(third, doc);
   await Promise.all([second.kill(), third.kill()]);
-  context.after(third.start);
+  context.after(() => third.start());
   try {
     await assert.rejects(claim(doc, 1, { within: 200 }), { code: "NOT_YET", message: /most voters/ });
     await assert.rejects(doc.readAt("linearizable", { within: 50 }, () => {}), { code: "NOT_YET" });
