@@ -136,6 +136,8 @@ pub enum EditError {
         /// The length of the text at this replica.
         len: usize,
     },
+    /// The replica may not commit: it [may only read](crate::Event::ReadOnly) at every server that it is linked with.
+    Forbidden,
 }
 
 impl fmt::Display for EditError {
@@ -146,6 +148,7 @@ impl fmt::Display for EditError {
             Self::Failed => write!(f, "the store failed and has to be opened again"),
             Self::NoOrder => write!(f, "commits need voters, and edits that are applied in causal order"),
             Self::Contradicted => write!(f, "two commits have taken one place in the order, so commits are stopped"),
+            Self::Forbidden => write!(f, "the commit is forbidden, as this replica may only read at its server"),
             Self::InUse => write!(f, "the id can't be retired, as voters or commits need it"),
             Self::TooLarge => write!(f, "an entry with its keys is too large to be sent to peers"),
             Self::Red => write!(f, "only a commit can write red data"),

@@ -213,6 +213,16 @@ pub enum Event {
         /// The message.
         bytes: Vec<u8>,
     },
+    /// A [writer](crate::Replica::limit_to_writing) has commits, or edits of a voter, that no server has brought within five
+    /// seconds. What it has built on them waits until one does. The servers are out of reach, or all were restored from
+    /// backups, or the dots are forged.
+    #[non_exhaustive]
+    Withheld {
+        /// The link.
+        peer: PeerId,
+        /// The dots that only the writer has.
+        dots: DotSet,
+    },
 }
 
 /// The method that a repair used to exchange what differed, cheapest first.

@@ -215,6 +215,11 @@ impl Open {
     /// The feature bit of a replica that answers [questions](Ask).
     pub const ASKS: u64 = 2;
 
+    /// Its id, and its former one.
+    pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
+        core::iter::once(self.replica).chain(self.former)
+    }
+
     /// The introduction of a replica with this configuration.
     #[must_use]
     pub fn new(replica: ReplicaId, instance: u64, config: &Config) -> Self {

@@ -1,6 +1,7 @@
 //! What is known of one link, for as long as it is up.
 
 use core::time::Duration;
+use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
@@ -12,6 +13,23 @@ use crate::{Config, LinkKind, Open, Role, Steady, Ticket};
 
 /// An introduction may be lost on a datagram link; it is repeated after this.
 pub(crate) const GREET_EVERY: Duration = Duration::from_secs(1);
+
+/// How far the other end of a link is trusted. `replica/rank.rs` has the rules.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Rank {
+    Reader,
+    Writer,
+    Server,
+}
+
+/// Knows which user is at one link, and to whom each replica id belongs.
+pub(crate) trait Owners: Send + Sync {
+    /// The user comes under this id. Returns false if it is another user's.
+    fn claim(&self, id: ReplicaId) -> bool;
+
+    /// This id is lent to the user, whoever had it before.
+    fn lend(&self, id: ReplicaId);
+}
 
 /// One link and who is at its other end.
 pub(crate) struct Peer {
@@ -74,8 +92,8 @@ pub(crate) struct Peer {
     pub(crate) is_home: bool,
     /// It was asked for an id.
     pub(crate) borrowing: bool,
-    /// It may read here and not write.
-    pub(crate) only_reads: bool,
+    pub(crate) rank: Rank,
+    pub(crate) owners: Option<Arc<dyn Owners>>,
     /// It is linked with another one that writes under the former id of this replica.
     pub(crate) knows_another: bool,
     /// It takes none of the edits of this replica, which may only read there.
@@ -130,7 +148,8 @@ impl Peer {
             repair_bytes: 0,
             is_home: false,
             borrowing: false,
-            only_reads: false,
+            rank: Rank::Server,
+            owners: None,
             knows_another: false,
             takes_nothing: false,
             records_fresh: 0,
@@ -164,6 +183,16 @@ impl Peer {
                 self.acked_runs = self.acked.run_count().min(runs_max / 2);
             }
         }
+    }
+
+    /// It may read here and not write.
+    pub(crate) fn only_reads(&self) -> bool {
+        self.rank == Rank::Reader
+    }
+
+    /// The ids under which it has introduced itself.
+    pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
+        self.open.iter().flat_map(Open::names)
     }
 
     /// Whether that replica is at the other end.

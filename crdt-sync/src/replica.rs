@@ -9,7 +9,7 @@
 //!   peers ◄── summaries, entries, sketches ──► peers          (mend.rs)
 //!   parcels, through any channel                              (carry.rs)
 //!   stores that may have been put back                        (former.rs, unshown.rs, openings.rs, screen.rs, reissue.rs)
-//!   links on which one end only reads                         (reading.rs)
+//!   readers, writers and servers                              (rank.rs, reading.rs)
 //!   calls that wait for edits, and for what others say         (wait.rs, ask.rs, answer.rs)
 //!   what a read gets, how old it is, and its token             (achieved.rs, age.rs, cover.rs)
 //!   commits: one order of those edits that need it             (commits.rs, order.rs, turns.rs)
@@ -45,6 +45,7 @@ mod openings;
 mod order;
 mod pace;
 mod pass;
+mod rank;
 mod reading;
 mod receive;
 #[cfg(not(crdt_small))]
@@ -149,6 +150,7 @@ pub struct Replica<S: DotStore> {
     stored: Stored,
     disk: Disk,
     peers: Few<PeerId, Peer>,
+    withheld: rank::Withheld,
     /// The link by which each writer's records come.
     ways: Few<ReplicaId, PeerId>,
     gaps: Gaps,

@@ -18,6 +18,7 @@ pub(crate) enum Code {
     AsyncEdit = 12,
     Unavailable = 14,
     Storage = 16,
+    Unauthorized = 17,
 }
 
 impl Code {
@@ -66,6 +67,7 @@ impl From<crdt_sync::EditError> for Code {
     fn from(error: crdt_sync::EditError) -> Self {
         match error {
             crdt_sync::EditError::Failed => Self::Storage,
+            crdt_sync::EditError::Forbidden => Self::Unauthorized,
             crdt_sync::EditError::TooLarge => Self::TooLarge,
             crdt_sync::EditError::OutOfBounds { .. } => Self::OutOfRange,
             _ => Self::Unavailable,

@@ -13,7 +13,8 @@
 //!
 //! **Access control.** A client sends a token. The configuration lists it, or the application's server has signed it,
 //! or the relay asks that server ([`RelayConfig`]). A token permits reading and writing, or only reading. A read-only
-//! client receives all edits, and the relay accepts none of its own.
+//! client receives all edits, and the relay accepts none of its own. Only other relays and those with a token of
+//! [`servers`](RelayConfig::servers) may vote.
 //!
 //! **Several relays.** Relays can name each other as peers. While a client is in a document, its relay links the document
 //! with the same document at each peer. So it does not matter which of them a client connects to. Relays can also be the
@@ -43,6 +44,7 @@
 mod access;
 mod allowance;
 pub(super) mod aside;
+mod claims;
 mod clients;
 mod config;
 mod documents;
@@ -55,6 +57,7 @@ mod keys;
 mod mistakes;
 mod peers;
 mod presence;
+mod rooms;
 mod shelf;
 mod signed;
 mod visit;
@@ -84,6 +87,7 @@ pub(super) use presence::Presence;
 use self::access::Rules;
 use self::clients::Clients;
 use self::documents::{Documents, Who};
+use self::rooms::Rooms;
 use self::shelf::Shelf;
 use self::voters::Electorate;
 use super::tcp::{Service, server_tls};
@@ -103,6 +107,7 @@ pub struct Relay {
     documents: Documents,
     peers: Arc<peers::Peers>,
     shelf: Arc<Shelf>,
+    rooms: Arc<Rooms>,
     clients: Arc<Clients>,
     limits: Limits,
     settings: watch::Sender<Arc<Settings>>,
@@ -156,13 +161,18 @@ impl Relay {
         let file = |error| RelayConfigError::File(config.data.clone(), error);
         std::fs::create_dir_all(&config.data).map_err(file)?;
         let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
-        let (open_max, peers, electorate) =
-            (config.documents_open_max, peers::Peers::new(config.peers.clone()), Electorate::new(config)?);
+        let rooms = Arc::new(Rooms::new(config.data.clone()));
+        let (open_max, peers, electorate) = (
+            config.documents_open_max,
+            peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
+            Electorate::new(config)?,
+        );
         let engine = engine::Engine::new(config.engine.as_ref())?;
         Ok(Arc::new(Self {
             documents: Documents::new(Arc::clone(&shelf), open_max, Arc::clone(&peers), electorate, engine),
             peers,
             shelf,
+            rooms,
             clients: Clients::new(),
             limits: Limits::default(),
             settings: watch::Sender::new(settings),
@@ -261,9 +271,16 @@ impl Relay {
             tick.tick().await;
             let idle = self.settings.borrow().config.document_idle_seconds;
             self.documents.close_idle(Duration::from_secs(idle)).await;
+            self.save_rooms().await;
             self.clients.forget();
             self.tell();
         }
+    }
+
+    async fn save_rooms(&self) {
+        let (rooms, shelf, documents) = (Arc::clone(&self.rooms), Arc::clone(&self.shelf), self.documents.clone());
+        let _ = spawn_blocking(move || rooms.save(|document| shelf.has(document), |document| documents.has(document)))
+            .await;
     }
 
     fn tell(&self) {
@@ -314,7 +331,9 @@ impl Relay {
         self.clients.dismiss_silent();
         let _ = timeout(SHUTDOWN_WITHIN, self.clients.gone()).await;
         let _ = timeout(SHUTDOWN_WITHIN, self.documents.sent()).await;
-        self.documents.close().await
+        let closed = self.documents.close().await;
+        self.save_rooms().await;
+        closed
     }
 }
 

@@ -7,6 +7,7 @@ use crdt_core::{DotSet, DotStore};
 
 use super::Replica;
 use super::wait::Aim;
+use crate::peer::Rank;
 use crate::{Ack, Answer, Ask, FrameError, Message, Now, PeerId, Steady, Verdict};
 
 /// A question of a peer waits no longer than this.
@@ -55,14 +56,12 @@ impl<S: DotStore> Replica<S> {
             self.answer_peer(from, ask.call, &asked, now);
             return Ok(());
         }
-        // What a reader names will not come from it.
-        if !self.peers.get(&from).is_some_and(|peer| peer.only_reads) {
-            self.check_identity(&ask.need, now);
-            self.gaps.heard.union_with(&ask.need);
-            self.notice_gaps(now);
-        }
+        let named = self.credible(from, &ask.need);
+        self.check_identity(&named, now);
+        self.gaps.heard.union_with(&named);
+        self.notice_gaps(now);
         let (all, of_link) = (&self.calls.asked, |key: &(PeerId, u64)| key.0 == from);
-        let is_full = all.len() >= self.config.limits.calls_max
+        let is_full = all.len() >= self.calls_max_for(from)
             || all.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
         if is_full && !all.contains_key(&(from, ask.call)) {
             let frontier = DotSet::new();
@@ -72,6 +71,16 @@ impl<S: DotStore> Replica<S> {
         self.calls.wake_at(asked.by);
         self.calls.asked.insert((from, ask.call), asked);
         Ok(())
+    }
+
+    /// How many questions may wait if one more of this link is to. Clients can't take the places of higher ranks.
+    pub(super) fn calls_max_for(&self, link: PeerId) -> usize {
+        let all = self.config.limits.calls_max;
+        match self.rank(link) {
+            Rank::Reader => all - all / 2,
+            Rank::Writer => all - all / 4,
+            Rank::Server => all,
+        }
     }
 
     fn has_on_disk(&self, need: &DotSet) -> bool {

@@ -14,7 +14,7 @@ use super::Replica;
 use super::age::{Age, is_bounded};
 use super::answer::WITHIN_MS_MAX;
 use super::wait::{Aim, Waiting};
-use crate::peer::Peer;
+use crate::peer::{Peer, Rank};
 use crate::{
     Ack, Answer, Ask, Call, FrameError, Guarantees, Level, LevelError, LinkKind, Message, Now, Open, PeerId, Steady,
     Token, Verdict,
@@ -100,7 +100,7 @@ impl<S: DotStore> Replica<S> {
         let far = voters.map_or_else(Vec::new, |voters| self.far_voters(voters));
         let is_asked = |peer: &Peer| match (&peer.open, passed, voters) {
             (Some(open), ..) if open.features & Open::ASKS == 0 => false,
-            (Some(open), Some(passed), _) => passed.to.contains(&open.replica),
+            (Some(open), Some(passed), _) => passed.to.contains(&open.replica) && peer.rank == Rank::Server,
             (Some(open), _, Some(voters)) => voters.contains(open.replica) || peer.is_home && !far.is_empty(),
             _ => peer.member().is_some(),
         };

@@ -7,7 +7,7 @@ use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use super::achieved::may_vote;
-use crate::peer::Peer;
+use crate::peer::{Peer, Rank};
 use crate::strong::{DECIDES, Handover};
 use crate::{Answer, Ask, Call, EditError, Electorate, Message, Now, PeerId, SealError, Steady, Verdict, Voters};
 
@@ -164,5 +164,5 @@ impl<S: DotStore> Replica<S> {
 
 /// The replica on this link, if it can take part in a change.
 fn speaker<S: DotStore>(peer: &Peer) -> Option<ReplicaId> {
-    peer.member().filter(|_| peer.is_open() && Replica::<S>::takes_part(peer))
+    peer.member().filter(|_| peer.is_open() && peer.rank == Rank::Server && Replica::<S>::takes_part(peer))
 }

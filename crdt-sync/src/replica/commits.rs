@@ -142,6 +142,11 @@ impl<S: DotStore> Default for Proposals<S> {
 }
 
 impl<S: DotStore> Proposals<S> {
+    /// Whether somebody waits for one of them.
+    pub(super) fn is_awaited(&self) -> bool {
+        self.waiting.iter().any(|one| !matches!(one.origin, Origin::Here { waiting: None, .. }))
+    }
+
     fn is_silent(&self, link: PeerId, now: Now) -> bool {
         self.unanswered.get(&link).is_some_and(|since| *since + PATIENCE <= now.steady)
     }
@@ -194,8 +199,8 @@ impl<S: DotStore> Replica<S> {
     /// the record twice, and some 60 bytes.
     ///
     /// # Errors
-    /// As [`edit`](Self::edit), [`EditError::NoOrder`] without voters, and [`EditError::Contradicted`]. The inner error is the
-    /// closure's. Nothing has changed then.
+    /// As [`edit`](Self::edit), [`EditError::NoOrder`] without voters, [`EditError::Forbidden`] and
+    /// [`EditError::Contradicted`]. The inner error is the closure's. Nothing has changed then.
     pub fn propose<R, E>(
         &mut self,
         now: Now,
@@ -272,6 +277,9 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<Option<Call>, EditError> {
         let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
+        if self.may_not_commit() {
+            return Err(EditError::Forbidden);
+        }
         let own = Own { replica, first, last };
         let after = self.frontier.iter().filter(|dot| dot.replica() != replica).collect();
         let time = self.clock.tick(now.wall.0);
@@ -361,6 +369,21 @@ impl<S: DotStore> Replica<S> {
             }
             proposal.may_be_out()
         });
+    }
+
+    /// This replica may only read on a link, so no proposal got through there. If it has no other way, the callers are
+    /// passed, and hear the reason when they propose again.
+    pub(super) fn take_back_proposals(&mut self, link: PeerId, now: Now) {
+        let is_forbidden = self.may_not_commit();
+        for mut proposal in core::mem::take(&mut self.order.proposals.waiting) {
+            proposal.told.remove(&link);
+            proposal.last_told.take_if(|(last, _)| *last == link);
+            if is_forbidden && !proposal.may_be_out() && matches!(proposal.origin, Origin::Here { .. }) {
+                self.conclude(&proposal, Fate::Passed, now);
+            } else {
+                self.order.proposals.waiting.push(proposal);
+            }
+        }
     }
 
     /// The store has failed.

@@ -177,7 +177,9 @@ impl<S: DotStore> Replica<S> {
         self.commit(now);
         self.roster.forget(fresh);
         self.doubt_lent();
+        let stood_as = self.stand_anew();
         self.write_as(crdt_core::Writer::new(fresh));
+        self.former = stood_as;
         self.disk.lease = (0, self.disk.last);
         self.disk.clean = false;
         self.frozen = false;

@@ -56,6 +56,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.config.voters = Some(after.voters.clone());
         self.electorate = Some((since, after));
+        self.refuse_impostors();
         self.ask_anew(now);
     }
 

@@ -45,7 +45,7 @@ impl<S: DotStore> Replica<S> {
         // The stores of browsers keep no former id.
         let Some(former) = self.former.as_mut().filter(|_| cfg!(not(crdt_small))) else { return };
         // One that may only read here has brought nothing.
-        let witness = self.peers.get(&peer).filter(|peer| peer.member().is_some() && !peer.only_reads);
+        let witness = self.peers.get(&peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
         let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
         // The peer's machine may have been started as well.
         let names = [Some(open.replica), open.former];
@@ -147,6 +147,12 @@ impl<S: DotStore> Replica<S> {
         self.commit(now);
     }
 
+    /// What a relay still waits for after it has lost its temporary id. Other relays may not know that id, and take dots of it from
+    /// a client. That must not cost the vote, so it counts as one more start of the machine.
+    pub(super) fn stand_anew(&mut self) -> Option<crate::FormerId> {
+        self.former.take_if(|_| self.back.is_relay).map(|former| crate::FormerId { met: Vec::new(), ..former })
+    }
+
     /// Goes on under another id. What is open has to be committed before.
     pub(super) fn write_as(&mut self, writer: Writer) {
         let before = core::mem::replace(&mut self.writer, writer).id();
@@ -208,5 +214,7 @@ mod tests {
         let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
         replica.stand_as(id(1));
         assert!(replica.stands());
+        replica.adopt_id(id(72), Now::default());
+        assert!(replica.stands(), "also after it has lost the id of this run");
     }
 }

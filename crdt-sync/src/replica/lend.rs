@@ -104,6 +104,9 @@ impl<S: DotStore> Replica<S> {
             }
             return self.say_refused(to, 22, RefuseReason::Busy);
         };
+        if let Some(owners) = self.peers.get(&to).and_then(|peer| peer.owners.as_ref()) {
+            owners.lend(replica);
+        }
         // That it is out is durable before the tab hears of it.
         self.lent.insert(replica, None);
         self.lent_heard.insert(replica, now.steady);

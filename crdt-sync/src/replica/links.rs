@@ -89,6 +89,14 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
+    /// Has the ids of the peer on this link checked. Call this before you pass in the first frame.
+    #[cfg(feature = "relay")]
+    pub(crate) fn set_owners(&mut self, peer: PeerId, owners: std::sync::Arc<dyn crate::peer::Owners>) {
+        if let Some(peer) = self.peers.get_mut(&peer) {
+            peer.owners = Some(owners);
+        }
+    }
+
     /// Sends a gossip message: membership data of the driver, or presence of the application. It is not stored.
     pub fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
         if self.peers.get(&peer).is_some_and(Peer::is_open) {
@@ -123,6 +131,14 @@ impl<S: DotStore> Replica<S> {
         if let Some(reason) = self.objection(from, &open, now) {
             return self.refuse(from, 0, reason);
         }
+        let owners = self.peers.get(&from).and_then(|peer| peer.owners.as_ref());
+        if owners.is_some_and(|owners| !owners.claim(open.replica)) {
+            // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
+            let detail = "this id belongs to another user".to_owned();
+            self.send(from, Message::Refuse(Refuse { reason: RefuseReason::RetiredId, kind: OPEN, detail }));
+            return self.close_link(from, RefuseReason::IdInUse);
+        }
+        let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
         let in_use = open.former.is_some_and(|former| self.is_linked_with_another(former, open.instance));
         if in_use {
             self.say_refused(from, OPEN, RefuseReason::Busy);
@@ -133,7 +149,7 @@ impl<S: DotStore> Replica<S> {
         let first = peer.open.is_none();
         let before = peer.open.as_ref().map(|before| before.replica);
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
-        let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads));
+        let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
         let same = before == Some(replica);
         peer.writer.peer_takes(open.frame_bytes_max);
         peer.open = Some(open);
@@ -226,6 +242,10 @@ impl<S: DotStore> Replica<S> {
         if let Some(reason) = self.misfit(open) {
             return Some(reason);
         }
+        // Not `IdInUse`: a true voter with a client's token would give up its id, and its vote with it.
+        if !open.names().all(|id| self.may_go_by(from, id)) {
+            return Some(RefuseReason::Forbidden);
+        }
         if open.replica == self.writer.id() {
             // A link to oneself, or a copy of this store.
             if open.instance != self.instance {
@@ -275,7 +295,7 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    fn refuse(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
+    pub(super) fn refuse(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
         self.say_refused(to, kind, reason);
         self.close_link(to, reason);
     }

@@ -14,7 +14,7 @@ impl<S: DotStore> Replica<S> {
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
     /// link comes up, when edits are missing, and periodically.
     pub fn repair_with(&mut self, peer: PeerId, now: Now) {
-        let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads;
+        let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads();
         if !self.peers.get(&peer).is_some_and(partner) || self.disk.failed {
             return;
         }
@@ -58,10 +58,7 @@ impl<S: DotStore> Replica<S> {
             _ => None,
         };
         let Some(summary) = summary else { return };
-        // What a reader claims costs nobody an id.
-        if !self.peers.get(&from).is_some_and(|peer| peer.only_reads) {
-            self.check_identity(&summary.received, now);
-        }
+        self.check_identity(&self.credible(from, &summary.received), now);
         let (count, theirs) = summary.retired;
         if let Some(peer) = self.peers.get_mut(&from) {
             peer.retirements_heard = Some(theirs);
@@ -133,6 +130,9 @@ impl<S: DotStore> Replica<S> {
 
     fn carry_out(&mut self, actions: Vec<RepairAction<S>>, now: Now) {
         for action in actions {
+            if !self.admit_action(&action, now) {
+                break;
+            }
             #[cfg(not(crdt_small))]
             self.follow_repair(&action);
             match action {

@@ -88,7 +88,7 @@ impl Heard {
 }
 
 fn is_writer(peer: &Peer) -> bool {
-    peer.member().is_some() && !peer.only_reads
+    peer.member().is_some() && !peer.only_reads()
 }
 
 impl Openings {
@@ -205,16 +205,18 @@ impl<S: DotStore> Replica<S> {
 
     /// Remembers the postmark of a frame. Call this before its edits are stored.
     pub(super) fn remember_postmark(&mut self, from: PeerId, postmark: Option<Opening>) {
-        let is_trusted = self.unshown.is_on && self.peers.get(&from).is_some_and(|peer| !peer.only_reads);
-        if let Some(postmark) = postmark.filter(|postmark| is_trusted && postmark.replica != self.writer.id()) {
+        let is_trusted = |id| self.unshown.is_on && self.may_witness(from, id);
+        if let Some(postmark) =
+            postmark.filter(|postmark| is_trusted(postmark.replica) && postmark.replica != self.writer.id())
+        {
             self.openings.is_unsaved |= self.openings.heard.add(postmark, true);
         }
     }
 
     /// Looks at the postmark of a frame after its edits. A message system hands a writer its own frames, too.
     pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
-        let is_trusted = self.peers.get(&from).is_some_and(|peer| !peer.only_reads);
-        if let Some(own) = postmark.filter(|postmark| is_trusted && postmark.replica == self.writer.id())
+        if let Some(own) = postmark.filter(|postmark| postmark.replica == self.writer.id())
+            && self.may_witness(from, own.replica)
             && self.screen(from, &Message::Heard(own), now)
         {
             self.judge_opening(own, now);

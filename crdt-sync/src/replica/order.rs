@@ -119,6 +119,11 @@ impl<S: DotStore> Replica<S> {
         self.order.due = self.next_due(now);
     }
 
+    /// Whether a commit waits for the next batch, or is in it.
+    pub(super) fn is_committing(&self) -> bool {
+        self.order.proposals.is_awaited() || self.pending.batch.received.last(self.order.group) > 0
+    }
+
     /// Whether this replica has a vote on slots.
     #[inline(always)]
     pub(super) fn decides(&self) -> bool {
@@ -289,7 +294,7 @@ impl<S: DotStore> Replica<S> {
     /// Whether this peer can have something to say about slots.
     pub(super) fn takes_part(peer: &Peer) -> bool {
         let knows = |open: &Open| open.features & Open::ASKS != 0;
-        peer.open.as_ref().is_some_and(knows) && !peer.only_reads && !peer.takes_nothing
+        peer.open.as_ref().is_some_and(knows) && !peer.only_reads() && !peer.takes_nothing
     }
 
     fn is_voter(&self, peer: &Peer) -> bool {

@@ -46,10 +46,10 @@ impl<S: DotStore> Replica<S> {
         now.steady.max(since + self.config.timing.flush_after)
     }
 
-    /// The earliest time for the next batch of received records. There is no wait without a disk, or if a call needs an answer.
+    /// The earliest time for the next batch of received records. There is no wait without a disk, for a call, or for a commit.
     fn rests_until(&self) -> Steady {
         let is_asked = self.calls.asked.len() + self.calls.waiting.len() > 0;
-        if is_asked || !self.has_disk() {
+        if is_asked || self.is_committing() || !self.has_disk() {
             return Steady(0);
         }
         let only_acknowledges = || self.held.iter().all(|held| matches!(held.message, Message::Have(_)));

@@ -72,7 +72,8 @@ impl<S: DotStore> Replica<S> {
         let same = others.iter().find(|(_, name)| *name == ask.call);
         same.into_iter().for_each(|(call, _)| self.cancel(*call));
         let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
-        if others.len() - usize::from(same.is_some()) >= ASKED_PER_LINK_MAX {
+        let is_full = self.calls.waiting.len() >= self.calls_max_for(from);
+        if is_full || others.len() - usize::from(same.is_some()) >= ASKED_PER_LINK_MAX {
             return self.end_passing(&passed, &Outcome::Busy);
         }
         let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());

@@ -13,8 +13,8 @@
 use crdt_core::DotStore;
 
 use super::Replica;
-use crate::peer::Peer;
-use crate::{Event, Message, Now, PeerId, RefuseReason};
+use crate::peer::{Peer, Rank};
+use crate::{Event, Now, PeerId, RefuseReason};
 
 impl<S: DotStore> Replica<S> {
     /// Makes the peer on this link read-only: it receives all edits, and this replica accepts none of its own. The peer
@@ -22,38 +22,15 @@ impl<S: DotStore> Replica<S> {
     /// frame.
     pub fn limit_to_reading(&mut self, peer: PeerId, now: Now) {
         let Some(link) = self.peers.get_mut(&peer) else { return };
-        link.only_reads = true;
+        link.rank = Rank::Reader;
         self.repairs.make_one_way(peer, now.steady);
         self.say_refused(peer, 0, RefuseReason::ReadOnly);
     }
 
-    /// What may be taken of a message: all of it from most peers. From a reader, no data and no word about others.
-    pub(super) fn admit(&mut self, from: PeerId, kind: u8, message: Message<S>, now: Now) -> Option<Message<S>> {
-        if !self.peers.get(&from).is_some_and(|peer| peer.only_reads) {
-            return Some(message);
-        }
-        match message {
-            // Dots that are not here would look like a gap.
-            Message::Have(dots) => Some(Message::Have(dots.intersection(&self.received))),
-            Message::Push(records) if records.iter().all(|record| record.own.is_within(&self.received)) => None,
-            Message::Push(_) | Message::Borrow | Message::Slot(_) | Message::AskRights(_) => {
-                self.say_refused(from, kind, RefuseReason::ReadOnly);
-                None
-            }
-            Message::Summary(_)
-            | Message::Entries { .. }
-            | Message::Cells { .. }
-            | Message::LiveSet { .. }
-            | Message::Finish(_) => {
-                self.drop_repair(from, now);
-                self.say_refused(from, kind, RefuseReason::ReadOnly);
-                None
-            }
-            Message::NotInLog(_) | Message::Known(_) | Message::Retirements(_) | Message::Answer(_) => None,
-            #[cfg(not(crdt_small))]
-            Message::Heard(_) => None,
-            harmless => Some(harmless),
-        }
+    /// Whether this replica may only read at all replicas that could take its commits to the voters.
+    pub(super) fn may_not_commit(&self) -> bool {
+        let mut members = self.peers.values().filter(|peer| peer.is_open() && peer.member().is_some()).peekable();
+        !self.votes() && !self.is_sequenced() && members.peek().is_some() && members.all(|peer| peer.takes_nothing)
     }
 
     /// The other end takes none of this replica's edits.
@@ -64,6 +41,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.repairs.make_one_way(from, now.steady);
         self.events.push_back(Event::ReadOnly { peer: from });
+        self.take_back_proposals(from, now);
         // The other end never opens a repair with a reader.
         self.repair_with(from, now);
     }
@@ -72,6 +50,6 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn is_worth_a_repair(&self, peer: &Peer) -> bool {
         let lacks_nothing = || peer.acked.is_subset(&self.received);
         let has_unsent = || !self.received.is_subset(&peer.acked);
-        !(peer.only_reads || peer.takes_nothing && has_unsent() && lacks_nothing())
+        !(peer.only_reads() || peer.takes_nothing && has_unsent() && lacks_nothing())
     }
 }

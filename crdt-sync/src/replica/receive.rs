@@ -453,17 +453,16 @@ impl<S: DotStore> Replica<S> {
 
     /// A peer has these durably: it said so, or it showed them.
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        // Edits that are not taken are no gap to be filled.
+        let dots = &*self.credible(from, dots);
         #[cfg(not(crdt_small))]
-        if self.unshown.is_pending() && self.peers.get(&from).is_some_and(|peer| !peer.only_reads) {
+        if self.unshown.is_pending() && self.peers.get(&from).is_some_and(|peer| !peer.only_reads()) {
             self.check_unshown(dots);
         }
         let Some(peer) = self.peers.get_mut(&from) else { return };
         if peer.kind == LinkKind::Hint {
             return;
         }
-        // Edits that are not taken are no gap to be filled.
-        let known = if peer.only_reads { Cow::Owned(dots.intersection(&self.received)) } else { Cow::Borrowed(dots) };
-        let dots = &*known;
         let limits = &self.config.limits;
         peer.note_has(dots, &self.received, limits.set_runs_max);
         if !dots.is_subset(&self.received) {

@@ -120,7 +120,7 @@ impl<S: DotStore> Replica<S> {
             return self.go_by_signs(now) || self.stop_waiting(now);
         }
         let mut named = DotSet::new();
-        if !peer.only_reads {
+        if self.may_witness(from, self.id()) {
             named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
         }
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };

@@ -164,7 +164,7 @@ impl<S: DotStore> Replica<S> {
             RepairAction::Has { peer: from, received } => {
                 let Some(peer) = self.peers.get_mut(from) else { return };
                 let is_first = core::mem::take(&mut peer.tries_left) > 0;
-                if !is_first || peer.only_reads {
+                if !is_first || peer.only_reads() {
                     return;
                 }
                 let is_member = peer.member().is_some();
@@ -179,7 +179,7 @@ impl<S: DotStore> Replica<S> {
             RepairAction::Ended { peer, tier: None } => {
                 if let Some(peer) = self.peers.get_mut(peer) {
                     peer.tries_left = peer.tries_left.saturating_sub(1);
-                    if peer.tries_left == 0 && !peer.only_reads {
+                    if peer.tries_left == 0 && !peer.only_reads() {
                         self.order.proposals.release();
                     }
                 }

@@ -235,6 +235,7 @@ impl<S: DotStore> Replica<S> {
             self.look_at_change(now);
         }
         self.look_at_rights(now);
+        self.look_at_withheld(now);
         if !self.has_disk() {
             self.confirm_here(now);
         }

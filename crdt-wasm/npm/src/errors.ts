@@ -22,7 +22,7 @@ import type { Acked, Answer, Within } from "./level.js";
  * | `UNKNOWN` | the time is over, and too few replicas have confirmed an edit. It stands. See `receipt`. Or a commit is not decided. See `outcome` |
  * | `STORAGE` | the store failed |
  * | `STORE_STALLED` | the store has not answered for ten seconds. It may recover. An edit or commit of this call may stand: look into the data |
- * | `UNAUTHORIZED` | the server refused this client |
+ * | `UNAUTHORIZED` | the server refused this client, or a commit is forbidden because the client may only read |
  * | `PLATFORM` | the platform lacks something, such as `WebSocket` or IndexedDB; the message says what to use instead |
  */
 export type CrdtErrorCode =

@@ -18,6 +18,7 @@ const CODES: Readonly<Record<number, CrdtErrorCode>> = {
   12: "ASYNC_EDIT",
   14: "UNAVAILABLE",
   16: "STORAGE",
+  17: "UNAUTHORIZED",
 };
 
 const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
@@ -28,6 +29,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   BAD_VALUE: "a document cannot hold this",
   OUT_OF_RANGE: "not an integer, too large, beyond the end, or in an item that was removed",
   SCHEMA: "field type not allowed here",
+  UNAUTHORIZED: "the commit is forbidden: this client may only read at its server",
   WRONG_DOCUMENT: "these bytes belong to another document",
   ASYNC_EDIT: "the function of a commit may only read and edit fields",
   UNAVAILABLE: "too many edits wait for the store, the window is full, or commits are stopped",

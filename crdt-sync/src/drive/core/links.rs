@@ -95,12 +95,6 @@ impl<S: Data> Core<S> {
         self.lock().presence = Some(crate::drive::relay::Presence::default());
     }
 
-    /// A peer may read and not write. Say so as soon as its link is up.
-    #[cfg(feature = "relay")]
-    pub(in crate::drive) fn limit_to_reading(&self, peer: PeerId) {
-        self.input(|machine, now| machine.replica.limit_to_reading(peer, now));
-    }
-
     /// The membership hears of links from now on.
     #[cfg(feature = "foca")]
     pub(in crate::drive) fn note_members(&self, notes: tokio::sync::mpsc::Sender<crate::drive::tcp::Note>) {

@@ -17,13 +17,16 @@ use crate::ScopeId;
 pub(super) enum Access {
     Read,
     Write,
+    /// Write, and vote. Only the configuration gives that.
+    #[serde(skip)]
+    Serve,
 }
 
 impl Access {
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
-            Self::Write => "write",
+            Self::Write | Self::Serve => "write",
         }
     }
 }
@@ -34,6 +37,8 @@ pub(super) struct Pass {
     pub(super) access: Access,
     /// Who it is, where a signed token or the hook says so.
     pub(super) user: Option<String>,
+    /// The name under which a signed token opens the document.
+    pub(super) name: Option<String>,
     pub(super) until: Option<SystemTime>,
     /// The hook gave it.
     pub(super) asked: bool,
@@ -43,7 +48,7 @@ pub(super) struct Pass {
 
 impl Pass {
     fn listed(access: Access) -> Self {
-        Self { access, user: None, until: None, asked: false, is_relay: false }
+        Self { access, user: None, name: None, until: None, asked: false, is_relay: false }
     }
 }
 
@@ -61,6 +66,7 @@ pub(super) struct Rules {
     signed: Option<Signed>,
     hook: Option<Hook>,
     relays: Vec<Tokens>,
+    servers: Tokens,
 }
 
 /// What the configuration alone says.
@@ -78,6 +84,7 @@ impl Rules {
             others_if_local: config.allows_others(),
             signed: config.signed_tokens.as_ref().map(Signed::new).transpose()?,
             hook: config.hook.as_ref().map(Hook::new).transpose()?,
+            servers: config.servers.clone(),
             relays: config.peers.iter().map(|peer| peer.tokens.clone()).collect(),
         })
     }
@@ -90,6 +97,9 @@ impl Rules {
     fn judge(&self, document: ScopeId, token: Option<&str>, is_local: bool) -> Verdict {
         if let Ok(pass) = self.admit_relay(token) {
             return Verdict::Known(Ok(pass));
+        }
+        if token.is_some_and(|token| self.servers.contain(token)) {
+            return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
@@ -121,7 +131,7 @@ impl Rules {
     /// What another relay may do: everything with the token of a peer, and nothing with that of a client.
     pub(super) fn admit_relay(&self, token: Option<&str>) -> Result<Pass, Farewell> {
         let is_peer = token.is_some_and(|token| self.relays.iter().any(|tokens| tokens.contain(token)));
-        let pass = Pass { is_relay: true, ..Pass::listed(Access::Write) };
+        let pass = Pass { is_relay: true, ..Pass::listed(Access::Serve) };
         if is_peer { Ok(pass) } else { Err(Farewell::UNAUTHORIZED) }
     }
 
@@ -189,7 +199,7 @@ mod tests {
         let rules =
             rules("others = false\n[documents.a]\ntokens = 'one'\n[[peers]]\naddress = 'b:1'\ntokens = 'of relays'");
         for document in ["a", "b"] {
-            assert_eq!(access(&rules, document, Some("of relays")), Some(Access::Write));
+            assert_eq!(access(&rules, document, Some("of relays")), Some(Access::Serve));
         }
         assert_eq!(access(&rules, "b", Some("one")), None);
     }

@@ -73,6 +73,12 @@ pub struct RelayConfig {
     /// to be among the `peers` of all others. Default: none.
     #[serde(deserialize_with = "relays")]
     pub voters: Option<Voters>,
+    /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
+    /// Default: none.
+    pub servers: Tokens,
+    /// Whether every client that may write is trusted as a server. It lets clients bring back commits that all voters have
+    /// lost. Default: false.
+    pub trust_writers: bool,
     /// A message system through which this relay shares its open documents with other relays. Default: none.
     pub engine: Option<RelayEngine>,
     /// Limits for each client.
@@ -85,6 +91,9 @@ pub struct RelayConfig {
     pub document_idle_seconds: u64,
     /// The maximum number of connections. Default: 4,096.
     pub sockets_max: usize,
+    /// The maximum number of clients in one document. Readers get at most three quarters of these places. Servers need none.
+    /// Default: 512.
+    pub document_sockets_max: usize,
 }
 
 /// The tokens that permit access to a document. If there are none of either kind, everybody who knows the name of the
@@ -426,12 +435,15 @@ impl Default for RelayConfig {
             hook: None,
             peers: Vec::new(),
             voters: None,
+            servers: Tokens::default(),
+            trust_writers: false,
             engine: None,
             limits: RelayLimits::default(),
             documents_max: 10_000,
             documents_open_max: 1_024,
             document_idle_seconds: 60,
             sockets_max: 4_096,
+            document_sockets_max: 512,
         }
     }
 }
@@ -492,8 +504,8 @@ impl RelayConfig {
             let rates = [limits.new_documents_per_minute, limits.bytes_per_second, limits.edits_per_second];
             limits.sockets_max == 0 || limits.documents_max == 0 || rates.contains(&0)
         };
-        if self.documents_max == 0 || self.documents_open_max == 0 || self.sockets_max == 0 || clients.iter().any(none)
-        {
+        let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
+        if totals.contains(&0) || clients.iter().any(none) {
             return no("a limit must not be 0".to_owned());
         }
         let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.0.iter().any(|token| token.len() < 16);

@@ -24,6 +24,7 @@ type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + S
 /// picture that moves 20 times a second still moves.
 const BATCH_EVERY: Duration = Duration::from_millis(50);
 
+#[derive(Clone)]
 pub(super) struct Documents(Arc<Table>);
 
 /// It is locked for moments only. Opening and closing hold the place of their own document, so a slow store keeps
@@ -115,7 +116,7 @@ impl Opened {
             return;
         }
         let why = if needed == Some(Who::Voter) { FOR_VOTE } else { FOR_CLIENTS };
-        let links = if needed.is_some() { peers.link(&self.node, why) } else { Vec::new() };
+        let links = if needed.is_some() { peers.link(self.document, &self.node, why) } else { Vec::new() };
         self.links = (needed, links);
     }
 
@@ -182,6 +183,8 @@ impl Documents {
         let opener = move |document| {
             let Some(store) = shelf.take(document)? else { return Ok(None) };
             let mut config = electorate.config(document);
+            // `Rooms` limits them, and tells the client.
+            config.limits.links_max = usize::MAX;
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
@@ -365,7 +368,8 @@ mod tests {
             }
             in_memory(wanted)
         };
-        let documents = Arc::new(Documents::with(Arc::new(opener), 3, Peers::new(Vec::new()), Engine::default()));
+        let documents =
+            Arc::new(Documents::with(Arc::new(opener), 3, Peers::new(Vec::new(), Arc::default()), Engine::default()));
         let first = soon(documents.enter(scope("open"), Who::Client)).await.unwrap().unwrap();
         let slow: Vec<_> = (0..2)
             .map(|_| {
@@ -394,7 +398,8 @@ mod tests {
 
     #[tokio::test]
     async fn what_is_not_opened_is_not_remembered() {
-        let documents = Documents::with(Arc::new(|_| Ok(None)), 3, Peers::new(Vec::new()), Engine::default());
+        let documents =
+            Documents::with(Arc::new(|_| Ok(None)), 3, Peers::new(Vec::new(), Arc::default()), Engine::default());
         for number in 0..100 {
             assert!(documents.enter(scope(&number.to_string()), Who::Client).await.unwrap().is_none());
         }
@@ -403,7 +408,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_document_that_everybody_left_is_closed_after_a_while_and_an_empty_one_at_once() {
-        let documents = Documents::with(Arc::new(in_memory), 3, Peers::new(Vec::new()), Engine::default());
+        let documents =
+            Documents::with(Arc::new(in_memory), 3, Peers::new(Vec::new(), Arc::default()), Engine::default());
         let (used, empty) =
             (documents.enter(scope("used"), Who::Client).await, documents.enter(scope("empty"), Who::Client).await);
         let (used, empty) = (used.unwrap().unwrap(), empty.unwrap().unwrap());
@@ -420,7 +426,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_document_that_was_closed_from_inside_is_opened_anew() {
-        let documents = Documents::with(Arc::new(in_memory), 1, Peers::new(Vec::new()), Engine::default());
+        let documents =
+            Documents::with(Arc::new(in_memory), 1, Peers::new(Vec::new(), Arc::default()), Engine::default());
         let guest = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();
         RelayNode::clone(guest.node()).close().await.unwrap();
         let anew = documents.enter(scope("a"), Who::Client).await.unwrap().unwrap();

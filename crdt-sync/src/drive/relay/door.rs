@@ -9,7 +9,7 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
 use super::config::Network;
 use super::documents::Who;
-use super::peers::{FOR_VOTE, FROM_RELAY, Peers};
+use super::peers::{FOR_VOTE, FROM_RELAY, NAME, Peers};
 use super::{RelayConfig, count_refused};
 use crate::ScopeId;
 use crate::drive::websocket::echo_protocol;
@@ -87,7 +87,10 @@ pub(super) fn check<'a>(
         asked.relay = headers.get(FROM_RELAY).map(|why| if why == FOR_VOTE { Who::Voter } else { Who::Relay });
         asked.is_local =
             peer.to_canonical().is_loopback() && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
-        asked.path = request.uri().path().to_owned();
+        asked.path = match headers.get(NAME).and_then(|name| name.to_str().ok()) {
+            Some(name) => format!("/{name}"),
+            None => request.uri().path().to_owned(),
+        };
         let response = echo_protocol(request, response)?;
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)

@@ -35,6 +35,9 @@ impl Farewell {
     pub(super) const FULL: Self =
         Self::new(1013, "full", "the relay has no room for this document now: try again later");
     pub(super) const CONNECTIONS: Self = Self::new(1013, "connections", "too many connections to the relay");
+    pub(super) const DOCUMENT_CONNECTIONS: Self =
+        Self::new(1013, "document_connections", "too many connections to this document");
+    pub(super) const DOCUMENT_READERS: Self = Self::new(1013, "document_readers", "too many readers in this document");
     pub(super) const ADDRESS_CONNECTIONS: Self =
         Self::new(1013, "address_connections", "too many connections from this address");
     pub(super) const TOKEN_CONNECTIONS: Self =

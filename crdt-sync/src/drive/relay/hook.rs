@@ -137,7 +137,7 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         User::Name(name) => name,
         User::Number(number) => number.to_string(),
     });
-    Ok(Some(Pass { access, user, until: answer.expires.and_then(moment), asked: true, is_relay: false }))
+    Ok(Some(Pass { access, user, name: None, until: answer.expires.and_then(moment), asked: true, is_relay: false }))
 }
 
 /// A proxy would reach its own computer instead.

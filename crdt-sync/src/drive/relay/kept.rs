@@ -5,8 +5,8 @@ use std::time::SystemTime;
 
 use crdt_core::Document;
 
-use super::RelayConfig;
 use super::shelf::stores;
+use super::{RelayConfig, claims};
 use crate::drive::{NodeError, fresh_id, fresh_seed};
 use crate::{Config, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError};
 
@@ -100,6 +100,10 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or a file can't be deleted.
     pub fn delete(self) -> Result<(), StorageError> {
-        RedbStorage::delete(&self.path)
+        RedbStorage::delete(&self.path)?;
+        match std::fs::remove_file(claims::path(self.path.parent().unwrap_or(Path::new("")), self.id)) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.into()),
+            _ => Ok(()),
+        }
     }
 }

@@ -16,6 +16,9 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address)) {
         return Some(format!("the address of a peer must be HOST:PORT, not {:?}", peer.address));
     }
+    if has_placeholder(&config.servers) || config.servers.iter().any(|token| token.len() < 16) {
+        return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
+    }
     let documents =
         config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
     let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));

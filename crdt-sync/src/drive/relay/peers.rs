@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
 
 use super::RelayNode;
 use super::config::RelayPeer;
+use super::rooms::Rooms;
+use crate::ScopeId;
 use crate::drive::tcp::Service;
 use crate::drive::websocket::{self, Greeting};
 
@@ -23,6 +26,9 @@ pub(super) const FOR_CLIENTS: &str = "clients";
 /// It comes as voters have to know each other. Nobody keeps a document open for that.
 pub(super) const FOR_VOTE: &str = "vote";
 
+/// The header with the name of the document, if the relay that connects knows it.
+pub(super) const NAME: &str = "crdt-document";
+
 /// The header with the mark of the relay that connects. No address tells a relay that it is its own: names, proxies and
 /// containers hide that.
 const MARK: &str = "crdt-relay-mark";
@@ -35,14 +41,16 @@ pub(super) struct Peers {
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
     warned: Mutex<BTreeMap<String, Instant>>,
+    rooms: Arc<Rooms>,
 }
 
 impl Peers {
-    pub(super) fn new(list: Vec<RelayPeer>) -> Arc<Self> {
+    pub(super) fn new(list: Vec<RelayPeer>, rooms: Arc<Rooms>) -> Arc<Self> {
         Arc::new(Self {
             mark: u64::from_le_bytes(crate::drive::random()).into(),
             list: Mutex::new(list),
             warned: Mutex::default(),
+            rooms,
         })
     }
 
@@ -56,9 +64,9 @@ impl Peers {
     }
 
     /// Links a document with each peer, which is told why.
-    pub(super) fn link(self: &Arc<Self>, node: &RelayNode, why: &'static str) -> Vec<Service> {
+    pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), why };
+            let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), document, why };
             websocket::dial(node, peer.address.clone(), greeting)
         };
         self.list().iter().map(link).collect()
@@ -82,6 +90,7 @@ impl Peers {
 struct ToPeer {
     peers: Arc<Peers>,
     address: String,
+    document: ScopeId,
     why: &'static str,
 }
 
@@ -98,6 +107,10 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
+        let name = self.peers.rooms.name_of(self.document);
+        if let Some(Ok(name)) = name.map(|name| utf8_percent_encode(&name, NON_ALPHANUMERIC).to_string().try_into()) {
+            headers.insert(NAME, name);
+        }
     }
 
     fn failed(&self, error: &std::io::Error) {

@@ -41,12 +41,12 @@ enum Names {
 }
 
 impl Names {
-    /// `*` stands for every document.
-    fn contain(&self, document: ScopeId) -> bool {
+    /// The one that opens a document. `*` stands for every document.
+    fn find(self, document: ScopeId) -> Option<String> {
         let is_it = |name: &String| name == "*" || ScopeId::named(name) == document;
         match self {
-            Self::One(name) => is_it(name),
-            Self::More(names) => names.iter().any(is_it),
+            Self::One(name) => Some(name).filter(is_it),
+            Self::More(names) => names.into_iter().find(is_it),
         }
     }
 }
@@ -96,11 +96,9 @@ impl Signed {
             // It goes to the log, and may quote a header of any length.
             Err(error) => return Err(Unfit::Invalid(error.to_string().chars().take(200).collect())),
         };
-        if !claims.documents.contain(document) {
-            return Err(Unfit::OtherDocument);
-        }
+        let name = Some(claims.documents.find(document).ok_or(Unfit::OtherDocument)?).filter(|name| name != "*");
         let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));
-        Ok(Pass { access: claims.access, user: claims.sub, until, asked: false, is_relay: false })
+        Ok(Pass { access: claims.access, user: claims.sub, name, until, asked: false, is_relay: false })
     }
 
     fn verify(&self, token: &str) -> Result<Claims, TokenError> {

@@ -26,6 +26,7 @@ use super::documents::Who;
 use super::door::{self, Asked};
 use super::farewell::Farewell;
 use super::hook::Question;
+use super::rooms::Place;
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
 use crate::drive::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
@@ -42,6 +43,8 @@ struct Visit {
     token: Option<String>,
     is_local: bool,
     pass: Pass,
+    place: Arc<Place>,
+    trusts_writers: bool,
     /// What it uses of the limits of its token.
     by_token: Option<Share>,
 }
@@ -144,7 +147,8 @@ impl Relay {
         if token.is_some() {
             sleep(seat.share.doubt()).await;
         }
-        let question = Question { scope: document, name, token: token.clone(), address, is_local: asked.is_local };
+        let question =
+            Question { scope: document, name: name.clone(), token: token.clone(), address, is_local: asked.is_local };
         let judged =
             if asked.relay.is_some() { rules.admit_relay(token.as_deref()) } else { rules.admit(question).await };
         if token.is_some() && judged != Err(Farewell::UNAUTHORIZED) {
@@ -156,9 +160,14 @@ impl Relay {
         }
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
+        let (names, places) = (name.iter().chain(&pass.name), settings.config.document_sockets_max);
+        let place = Arc::new(super::aside::run(|| self.rooms.enter(document, names, &pass, places))?);
+        let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         match self.documents.enter(document, who).await {
-            Ok(Some(guest)) => Ok(Visit { document, guest, open, token, is_local: asked.is_local, pass, by_token }),
+            Ok(Some(guest)) => {
+                Ok(Visit { document, guest, open, token, is_local, pass, place, trusts_writers, by_token })
+            }
             Ok(None) if *self.closing.borrow() => Err(Farewell::SHUTDOWN),
             Ok(None) => Err(Farewell::FULL),
             Err(error) => {
@@ -206,9 +215,15 @@ impl Relay {
         let up = |peer: PeerId| {
             let _ = link.set(peer);
             core.limit_frames(peer, FRAME_BYTES);
-            if access == Access::Read {
-                core.limit_to_reading(peer);
-            }
+            // It fails only if the document is closed, which then takes no frame.
+            let _ = core.ask(|replica, _, now| {
+                match access {
+                    Access::Read => replica.limit_to_reading(peer, now),
+                    Access::Write if !visit.trusts_writers => replica.limit_to_writing(peer),
+                    Access::Write | Access::Serve => return,
+                }
+                replica.set_owners(peer, visit.place.clone());
+            });
         };
         // How long to leave the next frame unread, as the ones before it were too much.
         let pause = |bytes: usize| {
@@ -264,7 +279,7 @@ impl Relay {
                 changed = settings.changed() => {
                     let now = settings.borrow_and_update().clone();
                     let may_stay = now.rules.still_give(&visit.pass, visit.document, visit.token.as_deref(), visit.is_local);
-                    if changed.is_err() || !may_stay {
+                    if changed.is_err() || !may_stay || now.config.trust_writers != visit.trusts_writers {
                         return Farewell::RULES_CHANGED;
                     }
                 }

@@ -24,7 +24,7 @@ impl<S: DotStore> Replica<S> {
     /// The only voter has nobody to wait for. A sequencer is read before it is written to. On some links no repair succeeds.
     pub(super) fn hold_new_proposal(&mut self) {
         let is_alone = self.votes() && self.majority() == 1;
-        let is_hopeless = |peer: &Peer| peer.member().is_some() && !peer.only_reads && peer.tries_left == 0;
+        let is_hopeless = |peer: &Peer| peer.member().is_some() && !peer.only_reads() && peer.tries_left == 0;
         let has_waited = self.peers.values().any(is_hopeless);
         if !is_alone && !has_waited && !self.is_sequenced() && !self.reissuable().is_empty() {
             self.order.proposals.waiting.last_mut().into_iter().for_each(|proposal| proposal.rests_until = HELD);

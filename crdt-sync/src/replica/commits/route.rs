@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crdt_core::DotStore;
 
 use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
+use crate::peer::Rank;
 use crate::strong::{DECIDES, SlotMessage};
 use crate::{LinkKind, Message, Now, PeerId, Record, Replica};
 
@@ -114,7 +115,8 @@ impl<S: DotStore> Replica<S> {
         let last = proposal.last_told.map(|(link, _)| link);
         let mut links = self.voter_links();
         if links.is_empty() && proposal.hops < HOPS_MAX {
-            links = self.partners(|_, peer| Self::takes_part(peer) && peer.member().is_some());
+            links =
+                self.partners(|_, peer| Self::takes_part(peer) && peer.member().is_some() && peer.rank == Rank::Server);
         }
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
         let next = match last {

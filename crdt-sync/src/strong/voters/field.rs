@@ -6,7 +6,7 @@
 //! Every record keeps fields that it does not know, so an application declares nothing. `remove` and `retire_all` leave
 //! the elements, and only those count that a commit wrote.
 
-use crdt_core::{Causal, Delta, Document, DotStore, ReplicaId, Value, Writer};
+use crdt_core::{Causal, Delta, Document, Dot, DotStore, Merge as _, ReplicaId, Value, Writer};
 
 use super::Electorate;
 use crate::Voters;
@@ -40,6 +40,23 @@ impl Electorate {
         adding(bytes, writer).encode()
     }
 
+    /// Whether a delta has an entry in the field of the steps.
+    pub(crate) fn is_written_by<S: DotStore>(delta: &Delta<S>) -> bool {
+        let mut alone = Causal::<S>::new();
+        alone.merge(delta);
+        alone.untyped().is_some_and(|fields| fields.g_set(FIELD).is_some())
+    }
+
+    /// Whether a delta removes a step from this state. No edit does that.
+    pub(crate) fn is_removed_by<S: DotStore>(delta: &Delta<S>, state: &Causal<S>, group: ReplicaId) -> bool {
+        let mut removes = false;
+        if let Some(steps) = state.untyped().and_then(|fields| fields.g_set(FIELD)) {
+            let is_removed = |dot: Dot| dot.replica() == group && delta.retired().contains(dot);
+            steps.visit(&mut |dots, _| removes |= dots.iter().any(is_removed));
+        }
+        removes
+    }
+
     /// The voters, and then the next ones. Some may be both.
     pub(crate) fn everybody(&self) -> impl Iterator<Item = ReplicaId> {
         self.voters.ids().iter().chain(self.next.iter().flat_map(Voters::ids)).copied()
@@ -63,8 +80,6 @@ fn adding(step: Vec<u8>, writer: &mut Writer) -> Delta<Document> {
 
 #[cfg(test)]
 mod tests {
-    use crdt_core::Merge as _;
-
     use super::*;
 
     #[test]

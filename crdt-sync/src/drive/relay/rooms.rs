@@ -1,0 +1,133 @@
+//! The places for clients in each document, and the [`Claims`] of the documents that are in use.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crdt_core::ReplicaId;
+
+use super::access::{Access, Pass};
+use super::claims::{self, Claims, User};
+use super::farewell::Farewell;
+use crate::ScopeId;
+use crate::peer::Owners;
+
+/// Readers leave one of so many places to writers.
+const FOR_WRITERS: usize = 4;
+
+#[derive(Default)]
+pub(super) struct Rooms {
+    folder: PathBuf,
+    rooms: Mutex<HashMap<ScopeId, Arc<Mutex<Room>>>>,
+    saving: Mutex<()>,
+}
+
+#[derive(Default)]
+struct Room {
+    claims: Claims,
+    readers: usize,
+    writers: usize,
+}
+
+/// One connection's place in a document. It is free again when this is dropped.
+pub(super) struct Place {
+    room: Arc<Mutex<Room>>,
+    access: Access,
+    user: Option<User>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Rooms {
+    pub(super) fn new(folder: PathBuf) -> Self {
+        Self { folder, ..Self::default() }
+    }
+
+    pub(super) fn name_of(&self, document: ScopeId) -> Option<String> {
+        lock(lock(&self.rooms).get(&document)?).claims.name().map(str::to_owned)
+    }
+
+    fn room(&self, document: ScopeId) -> Result<Arc<Mutex<Room>>, Farewell> {
+        if let Some(room) = lock(&self.rooms).get(&document) {
+            return Ok(Arc::clone(room));
+        }
+        let path = claims::path(&self.folder, document);
+        let claims = Claims::read(&path).map_err(|error| {
+            tracing::error!(path = %path.display(), %error, "this file can't be read; it has no edits, and may be moved away");
+            Farewell::STORE_FAILED
+        })?;
+        let new = || Arc::new(Mutex::new(Room { claims, ..Room::default() }));
+        Ok(Arc::clone(lock(&self.rooms).entry(document).or_insert_with(new)))
+    }
+
+    /// Gives a place to somebody who knows the document by these names. Servers always get one.
+    pub(super) fn enter<'n>(
+        &self,
+        document: ScopeId,
+        mut names: impl Iterator<Item = &'n String>,
+        pass: &Pass,
+        places: usize,
+    ) -> Result<Place, Farewell> {
+        let shared = self.room(document)?;
+        let mut room = lock(&shared);
+        if !names.all(|name| room.claims.claim_name(name)) {
+            tracing::warn!(%document, "a document with another name has the same id");
+            return Err(Farewell::UNAUTHORIZED);
+        }
+        match pass.access {
+            Access::Serve => {}
+            _ if room.readers + room.writers >= places => return Err(Farewell::DOCUMENT_CONNECTIONS),
+            Access::Read if room.readers >= places - places / FOR_WRITERS => return Err(Farewell::DOCUMENT_READERS),
+            Access::Read => room.readers += 1,
+            Access::Write => room.writers += 1,
+        }
+        Ok(Place { room: Arc::clone(&shared), access: pass.access, user: pass.user.as_deref().map(User::named) })
+    }
+
+    /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It waits for the disk.
+    pub(super) fn save(&self, has_store: impl Fn(ScopeId) -> bool, is_open: impl Fn(ScopeId) -> bool) {
+        let _alone = lock(&self.saving);
+        let all = lock(&self.rooms).clone();
+        let is_due = |document, room: &Mutex<Room>| {
+            let is_unsaved = lock(room).claims.is_unsaved;
+            is_unsaved && has_store(document)
+        };
+        for (document, room) in all.into_iter().filter(|(document, room)| is_due(*document, room)) {
+            lock(&room).claims.is_unsaved = false;
+            let claims = lock(&room).claims.clone();
+            if let Err(error) = claims.write(&claims::path(&self.folder, document)) {
+                tracing::error!(%document, %error, "the name and the users' ids of a document could not be written");
+                lock(&room).claims.is_unsaved = true;
+            }
+        }
+        lock(&self.rooms)
+            .retain(|document, room| Arc::strong_count(room) > 1 || is_open(*document) || is_due(*document, room));
+    }
+}
+
+impl Owners for Place {
+    fn claim(&self, id: ReplicaId) -> bool {
+        let claims = &mut lock(&self.room).claims;
+        let may = claims.owner(id).is_none_or(|owner| Some(owner) == self.user);
+        if may && self.access == Access::Write {
+            claims.set_owner(id, self.user);
+        }
+        may
+    }
+
+    fn lend(&self, id: ReplicaId) {
+        lock(&self.room).claims.set_owner(id, self.user);
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        match self.access {
+            Access::Read => lock(&self.room).readers -= 1,
+            Access::Write => lock(&self.room).writers -= 1,
+            Access::Serve => {}
+        }
+    }
+}
