@@ -62,10 +62,14 @@ fn check_for(target: &str, package: &str, features: &str) -> Outcome {
     run::run(without_defaults("check", package, features).args(["--target", target]))
 }
 
-/// In a folder of its own, so that it can run beside other builds.
+/// Checks share a folder of their own, so that they can run beside other builds.
+pub(crate) fn apart(cargo: &mut Command) -> &mut Command {
+    cargo.env("CARGO_TARGET_DIR", run::target_dir().join("checks"))
+}
+
 fn without_defaults(verb: &str, package: &str, features: &str) -> Command {
     let mut command = run::cargo([verb, "--locked", "--package", package, "--no-default-features"]);
-    command.args(["--features", features]).env("CARGO_TARGET_DIR", run::target_dir().join("features"));
+    apart(&mut command).args(["--features", features]);
     command
 }
 

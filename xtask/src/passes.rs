@@ -2,13 +2,18 @@
 //!
 //! A test program is mostly generic code that runs for a moment. Inlining and keeping values in registers give nearly all
 //! of the speed, in half the time to compile. Cargo has no flags for test programs alone, so xtask stands in as the wrapper
-//! of rustc. The libraries and the relay are compiled as the profile says.
+//! of rustc. The libraries and the relay get all passes of the profile.
 
 use std::process::{Command, ExitCode};
 
 const AS_WRAPPER: &str = "XTASK_WRAPS_RUSTC";
 const FEW: [&str; 2] =
     ["-Cno-prepopulate-passes", "-Cpasses=cgscc(inline,function(sroa,early-cse,simplifycfg)),globaldce"];
+
+/// Keeps our own debug assertions, and leaves out those that the standard library makes of unsafe code. The libraries forbid such
+/// code, and these checks take an eighth of the time, both to compile and to run.
+const OWN_ASSERTIONS: [&str; 4] =
+    ["-Cdebug-assertions=off", "-Coverflow-checks=on", "--cfg=debug_assertions", "-Aexplicit_builtin_cfgs_in_flags"];
 
 /// Has this cargo compile through [`wrap`].
 pub(crate) fn few(mut cargo: Command) -> Command {
@@ -26,6 +31,10 @@ pub(crate) fn wrap(arguments: &[String]) -> Option<ExitCode> {
     if has("--test") && has("opt-level=z") {
         command.args(FEW);
     }
-    let status = command.args(arguments).status().inspect_err(|error| eprintln!("xtask: {rustc}: {error}"));
+    command.args(arguments);
+    if has("opt-level=z") {
+        command.args(OWN_ASSERTIONS);
+    }
+    let status = command.status().inspect_err(|error| eprintln!("xtask: {rustc}: {error}"));
     Some(if status.is_ok_and(|status| status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

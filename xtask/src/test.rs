@@ -18,9 +18,15 @@ const COUNTS: [(&str, &str); 5] = [
 ];
 
 /// Tests that repeat others at length. `soak` runs them.
-const LONG: [&str; 5] = [
+const LONG: [&str; 11] = [
     "--skip=the_history_of_a_project_with_many_branches",
     "--skip=the_history_of_this_repository",
+    "--skip=made_up_histories_converge",
+    "--skip=what_merges_come_to_follows",
+    "--skip=the_same_history_gives_the_same_figures",
+    "--skip=a_struct::every_short_history",
+    "--skip=reclaim::model::each_rule_is_needed",
+    "--skip=control_is_a_small_part",
     "--skip=each_fault_turns_its_check_red",
     "--skip=no_edit_of_a_text_is_lost_or_comes_back",
     "--skip=causes_take_few_bytes",
@@ -45,9 +51,6 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 fn steps(programs: Programs) -> Vec<Step> {
     vec![
         Step::new("format", format),
-        Step::new("lints", lints),
-        Step::new("documentation", documentation),
-        Step::new("released API", release::api::check),
         Step::new("packages", dist::packages),
         Step::new("readme: figures", figures::compare),
         Step::new("tests: build", || built(&[]).map(|_| Verdict::Passed)),
@@ -71,6 +74,9 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("features", builds::without_features).ahead(),
         Step::new("other targets", builds::other_targets).ahead(),
         Step::new("oldest compiler", || builds::oldest_compiler("--features=drive,redb")).ahead(),
+        Step::new("documentation", documentation).ahead(),
+        Step::new("released API", release::api::check).ahead(),
+        Step::new("lints", lints).ahead(),
     ]
 }
 
@@ -90,14 +96,14 @@ fn format() -> Result<Verdict, Failure> {
 
 fn lints() -> Result<Verdict, Failure> {
     let mut all = run::cargo(["clippy", "--locked", "--workspace", "--all-targets", "--all-features"]);
-    run::run(all.args(["--", "-Dwarnings"]))?;
+    run::run(builds::apart(&mut all).args(["--", "-Dwarnings"]))?;
     run::run(run::cargo_of_tool("api", "clippy").args(["--", "-Dwarnings"]))?;
     Ok(Verdict::Passed)
 }
 
 fn documentation() -> Result<Verdict, Failure> {
-    let mut command = run::cargo(["doc", "--locked", "--workspace", "--all-features", "--no-deps"]);
-    run::run(command.env("RUSTDOCFLAGS", "-Dwarnings"))?;
+    let mut command = run::cargo(["doc", "--locked", "--workspace", "--all-features", "--no-deps", "--lib"]);
+    run::run(builds::apart(&mut command).env("RUSTDOCFLAGS", "-Dwarnings"))?;
     Ok(Verdict::Passed)
 }
 

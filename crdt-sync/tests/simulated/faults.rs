@@ -324,7 +324,7 @@ fn what_is_reserved_is_refused_as_unsupported() {
 
 #[test]
 fn the_first_faults_turn_their_checks_red() {
-    turn_red(&rows()[..12]);
+    turn_red(&rows()[..6]);
 }
 
 #[test]
