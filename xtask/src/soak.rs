@@ -40,6 +40,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("codec", codec),
         Step::new("counted costs", costs::count),
         Step::new("schedules", move || schedules("no_schedule", of_a_million)),
+        Step::new("schedules: impostors", move || schedules("impostors::", of_a_million / 4)),
         Step::new("schedules: roaming sessions", move || schedules("sessions", of_a_million)),
         Step::new("schedules: stores that are put back", put_back),
         Step::new("schedules: rare faults", rare_faults),

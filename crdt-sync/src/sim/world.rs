@@ -3,6 +3,7 @@
 mod clients;
 mod commits;
 mod hostile;
+mod impostors;
 mod loads;
 mod parcels;
 mod settle;
@@ -43,6 +44,8 @@ pub struct World<S: Enrolled> {
     pub(super) tally: Tally,
     transcript: Transcript,
     peers: u64,
+    /// The first so many replicas take the others for writers.
+    servers: usize,
     /// Parcels that lie about, oldest first.
     parcels: Vec<parcels::Parcel>,
     clients: Vec<clients::Client<S>>,
@@ -132,6 +135,7 @@ impl<S: Enrolled> World<S> {
             tally: Tally { runs: 1, ..Tally::default() },
             transcript: Transcript::default(),
             peers: 0,
+            servers: 0,
             parcels: Vec::new(),
             clients,
             expected: Vec::new(),

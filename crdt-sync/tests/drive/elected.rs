@@ -12,19 +12,20 @@ use tokio::net::TcpListener;
 
 use super::relay::{Board, until};
 
-const LONG: Duration = Duration::from_secs(30);
+pub(super) const SERVER: &str = "only servers know this";
+pub(super) const LONG: Duration = Duration::from_secs(30);
 
 /// Relays of which the first three are to vote. None of them is started yet.
-struct Electorate {
-    folder: tempfile::TempDir,
+pub(super) struct Electorate {
+    pub(super) folder: tempfile::TempDir,
     listeners: Vec<Option<TcpListener>>,
-    addresses: Vec<String>,
-    lines: String,
-    ids: Vec<ReplicaId>,
+    pub(super) addresses: Vec<String>,
+    pub(super) lines: String,
+    pub(super) ids: Vec<ReplicaId>,
 }
 
 impl Electorate {
-    async fn new(relays: usize) -> Self {
+    pub(super) async fn new(relays: usize) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let (mut listeners, mut addresses, mut peers, mut ids) = (Vec::new(), Vec::new(), String::new(), Vec::new());
         for number in 0..relays {
@@ -37,10 +38,10 @@ impl Electorate {
             ids.push(config.id().unwrap());
         }
         let names: Vec<String> = ids[..3].iter().map(ToString::to_string).collect();
-        Self { folder, listeners, addresses, lines: format!("voters = {names:?}\n{peers}"), ids }
+        Self { folder, listeners, addresses, lines: format!("voters = {names:?}\nservers = '{SERVER}'\n{peers}"), ids }
     }
 
-    fn start(&mut self, number: usize) -> (Service, Arc<Relay>) {
+    pub(super) fn start(&mut self, number: usize) -> (Service, Arc<Relay>) {
         let mut config = RelayConfig::parse(&self.lines).unwrap();
         config.data = self.folder.path().join(number.to_string());
         let relay = Relay::new(config).unwrap();
@@ -112,7 +113,8 @@ async fn a_new_relay_takes_the_vote_of_a_dead_one() {
     relays[0].1.close().await.unwrap();
 
     relays.push(voters.start(3));
-    let (operator, _links) = voters.client(&[1, 2, 3]);
+    let (operator, _) = voters.client(&[]);
+    let _links = [1, 2, 3].map(|at| websocket::connect_with_token(&operator, voters.addresses[at].clone(), SERVER));
     let [from, to] = [&voters.ids[..3], &voters.ids[1..]].map(|ids| Voters::new(ids.to_vec()).unwrap());
     operator.change_voters(&from, &to, LONG).await.unwrap();
     has_vote(&relays[3].1).await;

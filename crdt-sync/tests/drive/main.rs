@@ -41,6 +41,8 @@ mod policy;
 mod presence;
 mod proxy;
 #[cfg(feature = "relay")]
+mod ranks;
+#[cfg(feature = "relay")]
 mod relay;
 #[cfg(feature = "engine")]
 mod rides;

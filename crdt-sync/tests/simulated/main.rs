@@ -6,6 +6,7 @@ mod crash_at_every_boundary;
 mod faults;
 mod flapping;
 mod flood;
+mod impostors;
 mod late_joiner;
 mod log_truncated;
 mod lost_ack;

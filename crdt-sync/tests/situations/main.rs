@@ -25,6 +25,8 @@ mod net;
 mod openings;
 mod pair;
 mod parcel;
+#[cfg(feature = "sim")]
+mod ranks;
 mod reading;
 mod reclaim;
 mod reopened;

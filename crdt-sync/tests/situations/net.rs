@@ -131,11 +131,22 @@ impl Net {
     /// The same, and `reader` may only read at `server`.
     pub(crate) fn link_reader(&mut self, server: usize, reader: usize) {
         let now = self.now();
-        self.ends[server].push((PeerId(self.links), reader, PeerId(self.links + 1)));
-        self.ends[reader].push((PeerId(self.links + 1), server, PeerId(self.links)));
+        self.link_limited(server, reader, |server, link| server.limit_to_reading(link, now));
+    }
+
+    /// Links a client, whose rank `limit` sets at the server.
+    pub(crate) fn link_limited(
+        &mut self,
+        server: usize,
+        client: usize,
+        limit: impl FnOnce(&mut Replica<Shop>, PeerId),
+    ) {
+        let now = self.now();
+        self.ends[server].push((PeerId(self.links), client, PeerId(self.links + 1)));
+        self.ends[client].push((PeerId(self.links + 1), server, PeerId(self.links)));
         self.replicas[server].0.peer_up(PeerId(self.links), LinkKind::Stream, now);
-        self.replicas[server].0.limit_to_reading(PeerId(self.links), now);
-        self.replicas[reader].0.peer_up(PeerId(self.links + 1), LinkKind::Stream, now);
+        limit(&mut self.replicas[server].0, PeerId(self.links));
+        self.replicas[client].0.peer_up(PeerId(self.links + 1), LinkKind::Stream, now);
         self.links += 2;
         self.drain();
     }
@@ -151,6 +162,16 @@ impl Net {
 
     /// Somebody whose frames are written by the test has introduced itself on a link of its own.
     pub(crate) fn stranger(&mut self, at: usize, id: u128) -> Stranger {
+        self.limited_stranger(at, id, |_, _| ())
+    }
+
+    /// The same, with the rank that `limit` sets.
+    pub(crate) fn limited_stranger(
+        &mut self,
+        at: usize,
+        id: u128,
+        limit: impl FnOnce(&mut Replica<Shop>, PeerId),
+    ) -> Stranger {
         self.strangers += 1;
         let (now, link) = (self.now(), PeerId(u64::MAX - self.strangers));
         let config = self.replicas[at].0.config().clone();
@@ -160,6 +181,7 @@ impl Net {
         let mut reader = FrameReader::new(LinkKind::Stream, config.scope, &config.limits);
         let mut stranger = Stranger { at, link, writer, told: Vec::new() };
         self.replicas[at].0.peer_up(link, LinkKind::Stream, now);
+        limit(&mut self.replicas[at].0, link);
         self.say(&mut stranger, Message::Open(open));
         // What was said to it so far has its ids in the dictionary of that link.
         stranger.told = self.told(&stranger, &mut reader);

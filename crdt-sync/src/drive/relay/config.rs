@@ -521,7 +521,8 @@ impl RelayConfig {
                     .to_owned(),
             );
         }
-        for voters in voters::by_document(self).into_values() {
+        // With `servers`, the voters need not be relays.
+        for voters in voters::by_document(self).into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
             if count == 1 {
                 return no(

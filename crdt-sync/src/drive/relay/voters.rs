@@ -35,6 +35,11 @@ impl Electorate {
             return Ok(Self { me: None, voters });
         }
         let id = config.id()?;
+        if voters.values().any(|voters| voters.ids() == [id]) {
+            return Err(RelayConfigError::Contradiction(
+                "a relay can't vote alone: name two voters or more".to_owned(),
+            ));
+        }
         if voters.values().any(|voters| voters.contains(id)) {
             info!(%id, "this relay is a voter");
         } else {

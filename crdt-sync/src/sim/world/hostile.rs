@@ -61,14 +61,14 @@ impl<S: Enrolled> World<S> {
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
 
-    fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::PeerId, Violation> {
+    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::PeerId, Violation> {
         let peer = self.fresh_peer();
         self.nodes[node].strangers.push(peer);
         self.input(node, |replica, now| replica.peer_up(peer, kind, now))?;
         Ok(peer)
     }
 
-    fn leave(&mut self, node: usize, peer: crate::PeerId) -> Result<(), Violation> {
+    pub(super) fn leave(&mut self, node: usize, peer: crate::PeerId) -> Result<(), Violation> {
         if self.nodes[node].strangers.contains(&peer) {
             self.close(node, peer)?;
         }

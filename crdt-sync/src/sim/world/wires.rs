@@ -123,7 +123,13 @@ impl<S: Enrolled> World<S> {
             end.peer = Some(peer);
         }
         for side in [first, 1 - first] {
-            self.input(ends[side].node, |replica, now| replica.peer_up(fresh[side], kind, now))?;
+            let is_to_client = ends[side].node < self.servers && ends[1 - side].node >= self.servers;
+            self.input(ends[side].node, |replica, now| {
+                replica.peer_up(fresh[side], kind, now);
+                if is_to_client {
+                    replica.limit_to_writing(fresh[side]);
+                }
+            })?;
         }
         Ok(())
     }

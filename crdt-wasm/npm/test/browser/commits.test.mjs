@@ -14,7 +14,7 @@ import { startBrowser, startSite } from "./site.mjs";
 import { LONG, useVoters } from "./voters.mjs";
 
 const schema = { owners: t.red(t.lwwMap()), accounts: t.red(t.map(t.counter())), likes: t.gCounter(), seats: t.growMap(t.boundedCounter()) };
-const cluster = useVoters(schema);
+const cluster = useVoters(schema, '[documents.shown]\nreaders = "read"\n');
 const three = (documentId) => [0, 1, 2].map((relay) => cluster.at(relay, documentId));
 const newest = async (doc) => (await doc.readAt("linearizable", LONG, doc.snapshot)).value;
 const claim = (doc, user, options = LONG) => doc.commit(() => !doc.root.owners.has("ada") && (doc.root.owners.set("ada", user), true), options);
@@ -34,6 +34,13 @@ async function server(context, documentId) {
   context.after(async () => (await doc.dispose(), rmSync(folder, { recursive: true })));
   return doc;
 }
+
+test("a reader's commit is forbidden", async () => {
+  const doc = cluster.keep(createDoc({ schema, documentId: "shown", voters: cluster.voters }));
+  connect(doc, webSocket(cluster.relays[0].url, { token: "read" }));
+  await assert.rejects(claim(doc, 1), { code: "UNAUTHORIZED", message: /forbidden/ });
+  assert.equal(doc.root.owners.has("ada"), false);
+});
 
 test("two tabs and a Node program claim one name at once, and it has one owner", async (context) => {
   const [site, browser] = [await startSite(), await startBrowser()];

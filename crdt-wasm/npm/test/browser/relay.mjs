@@ -81,11 +81,11 @@ export async function startRelay(settings, program) {
 }
 
 /** Three relays that are the voters of all documents, and their ids. */
-export async function startVoters(program) {
+export async function startVoters(program, tables = "") {
   const relays = await Promise.all([0, 1, 2].map(() => makeRelay("", program)));
   const voters = relays.map((relay) => relay.id());
   const peers = relays.map(({ url }) => `[[peers]]\naddress = "${new URL(url).host}"\ntokens = ["a word that only relays know"]\n`);
-  relays.forEach((relay, at) => relay.configure(`voters = ${JSON.stringify(voters)}\n${peers.toSpliced(at, 1).join("")}[log]\nlevel = "warn"\n`));
+  relays.forEach((relay, at) => relay.configure(`voters = ${JSON.stringify(voters)}\n${peers.toSpliced(at, 1).join("")}${tables}[log]\nlevel = "warn"\n`));
   await Promise.all(relays.map((relay) => relay.start()));
   return { relays, voters };
 }

@@ -9,7 +9,7 @@ import { startVoters } from "./relay.mjs";
 /** A time that is never over where all goes well. */
 export const LONG = { within: 30_000 };
 
-export function useVoters(schema) {
+export function useVoters(schema, tables) {
   const docs = [];
   const cluster = {
     /** Disposes of a document after the test. */
@@ -21,7 +21,7 @@ export function useVoters(schema) {
       return doc;
     },
   };
-  before(async () => Object.assign(cluster, await startVoters()));
+  before(async () => Object.assign(cluster, await startVoters(undefined, tables)));
   afterEach(() => Promise.all(docs.splice(0).map((doc) => doc.dispose())));
   after(() => Promise.all(cluster.relays.map((relay) => relay.stop())));
   return cluster;

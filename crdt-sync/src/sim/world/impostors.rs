@@ -1,0 +1,93 @@
+//! Readers and writers that claim more than their rank allows.
+
+use std::sync::Arc;
+
+use crdt_core::laws::Enrolled;
+use crdt_core::{Delta, DotSet, ReplicaId, Timestamp};
+
+use super::World;
+use crate::sim::chance::Chance;
+use crate::sim::violation::{Check, Violation};
+use crate::strong::group_of;
+use crate::{
+    Ask, Ballot, Config, FrameWriter, LinkKind, Message, Open, Opening, Own, Payload, Record, Refuse, RefuseReason,
+    Replica, Role, SlotMessage,
+};
+
+const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);
+
+impl<S: Enrolled> World<S> {
+    /// On links that come up from now on, voters take all other replicas for [writers](Replica::limit_to_writing).
+    pub fn limit_clients_to_writing(&mut self) {
+        self.servers = self.profile.config.voters.as_ref().map_or(0, |voters| voters.ids().len());
+    }
+
+    /// A reader or a writer links with a replica, and speaks for a voter or for the commits. Without voters, nothing happens.
+    ///
+    /// # Errors
+    /// If the replica believes it, or another check fails.
+    pub fn impersonate(&mut self, node: usize, seed: u64) -> Result<(), Violation> {
+        let (mut chance, node) = (Chance::new(seed), node % self.nodes.len());
+        let (Some(replica), Some(voters)) = (self.replica(node), &self.profile.config.voters) else { return Ok(()) };
+        let group = group_of(self.profile.config.scope);
+        let victim = chance.pick(&[voters.ids(), &[group, replica.id()]].concat());
+        let next = |replica_id| {
+            let counter = replica.state().seen().last(replica_id) + 1;
+            Own { replica: replica_id, first: counter, last: counter }
+        };
+        let claims = claims::<S>(next(victim), next(group), voters.hash());
+        let config = Config { role: Role::Tab, ..self.profile.config.clone() };
+        let open = match chance.below(6) {
+            0 => Open::new(victim, 1, &self.profile.config),
+            1 => Open { former: Some(victim), ..Open::new(IMPOSTOR, 1, &config) },
+            _ => Open::new(IMPOSTOR, 1, &config),
+        };
+
+        let (peer, writes) = (self.stranger(node, LinkKind::Stream)?, chance.percent(70));
+        self.input(node, |to, now| if writes { to.limit_to_writing(peer) } else { to.limit_to_reading(peer, now) })?;
+        let facts = |world: &Self| {
+            let of = |to: &Replica<S>| (to.id(), to.votes(), to.state().dots_digest(), to.retired().count());
+            (world.replica(node).map(of), world.tally.identities_lost)
+        };
+        let mut writer = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
+        for message in std::iter::once(Message::Open(open)).chain(claims.into_iter().filter(|_| chance.percent(40))) {
+            let before = facts(self);
+            self.tally.hostile += 1;
+            self.hand_over(node, peer, &writer.write(&message))?;
+            Check::Unchanged
+                .holds(facts(self) == before, || format!("replica {node} believes a client: {message:?}"))?;
+        }
+        // What the replica passes on does its harm elsewhere.
+        self.run(chance.pick(&[0, 50, 2_000]))?;
+        self.leave(node, peer)
+    }
+}
+
+/// Each way to say that a dot exists, or that its id is lost. `slot` is the next commit.
+fn claims<S: Enrolled>(forged: Own, slot: Own, voters: u32) -> Vec<Message<S>> {
+    let (Own { replica, last, .. }, dots, none) = (forged, forged.to_dot_set(), DotSet::new());
+    let record = |own, after: &DotSet, payload| {
+        Arc::new(Record { own, after: after.clone(), time: Timestamp::default(), payload, extensions: Vec::new() })
+    };
+    let edit = |own: Own, after, removed: &DotSet| {
+        record(own, after, Payload::Edit(Delta::retiring(own.to_dot_set(), removed.clone())))
+    };
+    let refuse = |reason| Message::Refuse(Refuse { reason, kind: 0, detail: String::new() });
+    let (own, ballot) = (Own { replica: IMPOSTOR, first: 1, last: 1 }, Ballot { round: 1_000, by: replica });
+    let (need, pass_to) = (dots.clone(), vec![replica]);
+    vec![
+        Message::Push(vec![edit(forged, &none, &none)]),
+        Message::Push(vec![edit(own, &dots, &none)]),
+        Message::Push(vec![edit(own, &none, &dots)]),
+        Message::Push(vec![record(own, &none, Payload::Retire { replica, last })]),
+        Message::Have(dots.clone()),
+        Message::Known(vec![(replica, dots.clone())]),
+        Message::Retirements(vec![(replica, last)]),
+        Message::Heard(Opening { replica, nonce: 1, last }),
+        Message::Ask(Ask { call: 1, voters: None, within_ms: 100, need, tell: false, slot: false, pass_to }),
+        Message::Slot(SlotMessage::Propose { call: 2, hops: 0, within_ms: 1_000, value: edit(slot, &dots, &none) }),
+        Message::Slot(SlotMessage::Accept { ballot, voters, value: edit(slot, &none, &none) }),
+        refuse(RefuseReason::RetiredId),
+        refuse(RefuseReason::IdInUse),
+    ]
+}
