@@ -106,6 +106,32 @@ pub use causal::{Causal, Invalid, Moves, Summary};
 pub use change::{Change, Extent, Observed, Path, Splice, Step};
 pub use clock::{HybridClock, Skew, Timestamp};
 pub use codec::{Canonical, DecodeError, DecodeErrorKind, Kind, decode};
+/// Makes a struct of data types a data type itself (feature `derive`). It gets the methods and the bytes that [`fields!`] gives.
+///
+/// ```
+/// use crdt_core::{Causal, Crdt, Document, EwFlag, ReplicaId, Writer};
+///
+/// #[derive(Clone, Default, Crdt)]
+/// struct Lamp {
+///     #[crdt(rename = "isOn")]
+///     on: EwFlag,
+///     #[crdt(unknown)]
+///     unknown: Document,
+/// }
+///
+/// let mut lamp = Causal::<Lamp>::new();
+/// let (_delta, ()) = lamp.edit(&mut Writer::new(ReplicaId::from_u128(1)), |lamp| lamp.on().enable());
+/// assert!(lamp.on().is_set());
+/// ```
+///
+/// | attribute | meaning |
+/// |---|---|
+/// | `#[crdt(unknown)]` | This [`Document`] keeps the fields that newer programs write. Each struct needs one, as a derive cannot add a field. |
+/// | `#[crdt(rename = "name")]` | The name of the field in the encoded data, and so in JavaScript. |
+/// | `#[crdt(crate = "crdt_sync::crdt_core")]` | On the struct: where this crate is, if not at `::crdt_core`. |
+///
+#[cfg(feature = "derive")]
+pub use crdt_core_derive::Crdt;
 pub use delta::{Delta, Effect};
 pub use dot::{COUNTER_MAX, Dot, DotRun, ReplicaId};
 pub use dot_set::DotSet;

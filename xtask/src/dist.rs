@@ -12,7 +12,7 @@ use crate::steps::Verdict;
 use crate::wasm;
 
 /// `crdt-wasm` is shipped as the npm package.
-const CRATES: [&str; 2] = ["crdt-core", "crdt-sync"];
+const CRATES: [&str; 3] = ["crdt-core-derive", "crdt-core", "crdt-sync"];
 
 /// The two manifests of the npm package may differ only in these.
 const OWN_FIELDS: [&str; 5] = ["devDependencies", "files", "private", "publishConfig", "scripts"];
@@ -47,8 +47,8 @@ fn build() -> Outcome {
     Ok(())
 }
 
-/// Packs the crates. Both at once, or cargo would look for crdt-core on crates.io.
-fn crates() -> Result<[PathBuf; 2], Failure> {
+/// Packs the crates. All at once, or cargo would look for crdt-core on crates.io.
+fn crates() -> Result<[PathBuf; 3], Failure> {
     let mut package = run::cargo(["package", "--locked", "--allow-dirty", "--quiet", "--no-verify"]);
     package.arg("--target-dir").arg(run::target_dir());
     run::run(package.args(CRATES.map(|name| format!("--package={name}"))))?;

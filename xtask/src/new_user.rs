@@ -120,7 +120,7 @@ fn run_each(name: &str, dependencies: &str, programs: &[String]) -> Outcome {
 
 /// Dependencies on crdt-core and what its feature `serde` is used with.
 fn all_of_core() -> String {
-    let lines = "crdt-core = { version = \"*\", features = [\"serde\"] }\n\
+    let lines = "crdt-core = { version = \"*\", features = [\"derive\", \"serde\"] }\n\
                  serde = { version = \"1\", features = [\"derive\"] }\n\
                  serde_json = \"1\"\n";
     dependencies(lines, &run::root()).expect("a line names crdt-core")

@@ -4,6 +4,7 @@ mod anchors;
 mod codec;
 mod converge;
 mod custom;
+mod derive;
 mod golden;
 mod identity;
 mod laws;

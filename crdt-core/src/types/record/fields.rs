@@ -85,10 +85,36 @@ macro_rules! fields {
             __unknown: $crate::Document,
         }
 
+        $crate::fields!(@store $name, __unknown, $($(#[$field_meta])* $field ($crate::types::record::field_name(::core::stringify!($field))): $store),*);
+
+        #[allow(clippy::all)]
+        const _: () = {
+            impl ::core::cmp::PartialEq for $name {
+                fn eq(&self, other: &Self) -> bool {
+                    $(self.$field == other.$field &&)* self.__unknown == other.__unknown
+                }
+            }
+
+            impl ::core::cmp::Eq for $name {}
+
+            impl ::core::fmt::Debug for $name {
+                fn fmt(&self, f: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
+                    let mut f = f.debug_struct(::core::stringify!($name));
+                    $(f.field($crate::types::record::field_name(::core::stringify!($field)), &self.$field);)*
+                    if !self.__unknown.is_empty() {
+                        f.field("unknown", &self.__unknown);
+                    }
+                    f.finish()
+                }
+            }
+        };
+    };
+    // What `#[derive(Crdt)]` expands to as well. `$stored` is the name of a field in the encoded data.
+    (@store $name:ident, $unknown:ident, $($(#[$field_meta:meta])* $field:ident ($stored:expr): $store:ty),*) => {
         #[allow(non_camel_case_types, missing_docs, clippy::all)]
         const _: () = {
             $(::core::assert!(
-                $crate::types::record::field_name(::core::stringify!($field)).len() <= $crate::codec::NAME_BYTES_MAX,
+                $stored.len() <= $crate::codec::NAME_BYTES_MAX,
                 "the name of a field is longer than 1 KiB",
             );)*
 
@@ -184,19 +210,19 @@ macro_rules! fields {
                 fn with_seed(seed: u64) -> Self {
                     Self {
                         $($field: <$store as $crate::DotStore>::with_seed(seed),)*
-                        __unknown: <$crate::Document as $crate::DotStore>::with_seed(seed),
+                        $unknown: <$crate::Document as $crate::DotStore>::with_seed(seed),
                     }
                 }
 
                 fn is_bottom(&self) -> bool {
-                    $($crate::DotStore::is_bottom(&self.$field) &&)* $crate::DotStore::is_bottom(&self.__unknown)
+                    $($crate::DotStore::is_bottom(&self.$field) &&)* $crate::DotStore::is_bottom(&self.$unknown)
                 }
 
                 fn graft(&mut self, dot: $crate::Dot, entry: Entry) -> Place {
                     match entry {
                         $(Entry::$field(entry) => Place::$field($crate::DotStore::graft(&mut self.$field, dot, entry)),)*
                         Entry::__unknown(entry) => {
-                            Place::__unknown($crate::DotStore::graft(&mut self.__unknown, dot, entry))
+                            Place::__unknown($crate::DotStore::graft(&mut self.$unknown, dot, entry))
                         }
                     }
                 }
@@ -207,9 +233,9 @@ macro_rules! fields {
                             Place::$field($crate::DotStore::graft_from(&mut self.$field, dots, &from.$field, place))
                         })*
                         Place::__unknown(place) => Place::__unknown($crate::DotStore::graft_from(
-                            &mut self.__unknown,
+                            &mut self.$unknown,
                             dots,
-                            &from.__unknown,
+                            &from.$unknown,
                             place,
                         )),
                     }
@@ -229,7 +255,7 @@ macro_rules! fields {
                     let below = levels.checked_sub(1)?;
                     match entry {
                         $(Entry::$field(entry) => {
-                            let name = <Self as $crate::DotStore>::STORE_WEIGHT + $crate::types::record::field_name(::core::stringify!($field)).len();
+                            let name = <Self as $crate::DotStore>::STORE_WEIGHT + $stored.len();
                             ::core::option::Option::Some(name + <$store as $crate::DotStore>::weigh(entry, below)?)
                         })*
                         // Unknown fields lie beside the known ones, not below them.
@@ -240,14 +266,14 @@ macro_rules! fields {
                 fn prune(&mut self, dot: $crate::Dot, place: &Place) {
                     match place {
                         $(Place::$field(place) => $crate::DotStore::prune(&mut self.$field, dot, place),)*
-                        Place::__unknown(place) => $crate::DotStore::prune(&mut self.__unknown, dot, place),
+                        Place::__unknown(place) => $crate::DotStore::prune(&mut self.$unknown, dot, place),
                     }
                 }
 
                 fn prune_run(&mut self, dots: $crate::DotRun, place: &Place) {
                     match place {
                         $(Place::$field(place) => $crate::DotStore::prune_run(&mut self.$field, dots, place),)*
-                        Place::__unknown(place) => $crate::DotStore::prune_run(&mut self.__unknown, dots, place),
+                        Place::__unknown(place) => $crate::DotStore::prune_run(&mut self.$unknown, dots, place),
                     }
                 }
 
@@ -261,13 +287,13 @@ macro_rules! fields {
                 fn take_back(&mut self, dots: $crate::DotRun, place: &Place) {
                     match place {
                         $(Place::$field(place) => $crate::DotStore::take_back(&mut self.$field, dots, place),)*
-                        Place::__unknown(place) => $crate::DotStore::take_back(&mut self.__unknown, dots, place),
+                        Place::__unknown(place) => $crate::DotStore::take_back(&mut self.$unknown, dots, place),
                     }
                 }
 
                 fn forget_removed(&mut self) {
                     $($crate::DotStore::forget_removed(&mut self.$field);)*
-                    $crate::DotStore::forget_removed(&mut self.__unknown);
+                    $crate::DotStore::forget_removed(&mut self.$unknown);
                 }
 
                 fn locate(
@@ -278,7 +304,7 @@ macro_rules! fields {
                 ) {
                     match place {
                         $(Place::$field(place) => $crate::DotStore::locate(&self.$field, dots, place, visit),)*
-                        Place::__unknown(place) => $crate::DotStore::locate(&self.__unknown, dots, place, visit),
+                        Place::__unknown(place) => $crate::DotStore::locate(&self.$unknown, dots, place, visit),
                     }
                 }
 
@@ -288,12 +314,12 @@ macro_rules! fields {
                 ) -> ::core::option::Option<(&'s $crate::BoundedCounter, &'e mut $crate::types::counter::Rights)> {
                     match entry {
                         $(Entry::$field(entry) => $crate::DotStore::rights_at(&self.$field, entry),)*
-                        Entry::__unknown(entry) => $crate::DotStore::rights_at(&self.__unknown, entry),
+                        Entry::__unknown(entry) => $crate::DotStore::rights_at(&self.$unknown, entry),
                     }
                 }
 
                 fn untyped(&self) -> ::core::option::Option<&$crate::Document> {
-                    ::core::option::Option::Some(&self.__unknown)
+                    ::core::option::Option::Some(&self.$unknown)
                 }
 
                 fn undo(
@@ -308,7 +334,7 @@ macro_rules! fields {
                             <$store as $crate::DotStore>::undo(entry, now, removed, undoing);
                         })*
                         Entry::__unknown(entry) => {
-                            let (now, removed) = (now.map(|all| &all.__unknown), removed.map(|all| &all.__unknown));
+                            let (now, removed) = (now.map(|all| &all.$unknown), removed.map(|all| &all.$unknown));
                             <$crate::Document as $crate::DotStore>::undo(entry, now, removed, undoing);
                         }
                     }
@@ -318,30 +344,31 @@ macro_rules! fields {
                     match place {
                         $(Place::$field(place) => Entry::$field($crate::DotStore::entry(&self.$field, dot, place)),)*
                         Place::__unknown(place) => {
-                            Entry::__unknown($crate::DotStore::entry(&self.__unknown, dot, place))
+                            Entry::__unknown($crate::DotStore::entry(&self.$unknown, dot, place))
                         }
                     }
                 }
 
                 fn visit(&self, visit: &mut dyn ::core::ops::FnMut($crate::DotRun, Place)) {
                     $($crate::DotStore::visit(&self.$field, &mut |dots, place| visit(dots, Place::$field(place)));)*
-                    $crate::DotStore::visit(&self.__unknown, &mut |dots, place| visit(dots, Place::__unknown(place)));
+                    $crate::DotStore::visit(&self.$unknown, &mut |dots, place| visit(dots, Place::__unknown(place)));
                 }
 
                 fn observe(&self, entry: &Entry, path: &mut $crate::Path) -> $crate::Observed {
                     match entry {
                         $(Entry::$field(entry) => {
-                            path.push($crate::Step::Field(::core::convert::From::from($crate::types::record::field_name(::core::stringify!($field)))));
+                            path.push($crate::Step::Field(::core::convert::From::from($stored)));
                             $crate::DotStore::observe(&self.$field, entry, path)
                         })*
-                        Entry::__unknown(entry) => $crate::DotStore::observe(&self.__unknown, entry, path),
+                        Entry::__unknown(entry) => $crate::DotStore::observe(&self.$unknown, entry, path),
                     }
                 }
 
                 fn encode_many(stores: &[&Self], to: &mut $crate::codec::Encoder<'_>) {
                     let mut columns = $crate::types::record::Columns::new(stores.len());
-                    $(columns.field($crate::types::record::field_name(::core::stringify!($field)), stores.iter().map(|store| &store.$field));)*
-                    $crate::fields!(@unknown stores, columns);
+                    $(columns.field($stored, stores.iter().map(|store| &store.$field));)*
+                    let unknown: $crate::codec::StoreVec<&$crate::Document> = stores.iter().map(|store| &store.$unknown).collect();
+                    $crate::Document::add_columns(&unknown, &mut columns);
                     columns.write(to);
                 }
 
@@ -352,20 +379,20 @@ macro_rules! fields {
                     let (seed, mut stores) = (from.seed(), $crate::codec::StoreVec::new());
                     stores.resize_with(count, || <Self as $crate::DotStore>::with_seed(seed));
                     $crate::types::record::read(count, from, &mut |name, kind, present, from| {
-                        $(if name == $crate::types::record::field_name(::core::stringify!($field)) && kind == <$store as $crate::DotStore>::KIND {
+                        $(if name == $stored && kind == <$store as $crate::DotStore>::KIND {
                             let fields = <$store as $crate::DotStore>::decode_many(present.len(), from)?;
                             for (at, field) in present.iter().zip(fields) {
                                 stores[*at].$field = field;
                             }
                             return ::core::result::Result::Ok(());
                         })*
-                        $crate::Document::read_field(&mut stores, |store| &mut store.__unknown, name, kind, present, from)
+                        $crate::Document::read_field(&mut stores, |store| &mut store.$unknown, name, kind, present, from)
                     })?;
                     ::core::result::Result::Ok(stores)
                 }
 
                 fn heap_bytes(&self) -> usize {
-                    $($crate::DotStore::heap_bytes(&self.$field) +)* $crate::DotStore::heap_bytes(&self.__unknown)
+                    $($crate::DotStore::heap_bytes(&self.$field) +)* $crate::DotStore::heap_bytes(&self.$unknown)
                 }
             }
 
@@ -374,30 +401,7 @@ macro_rules! fields {
                 $(for<'a> $store: $crate::types::record::RemovableField<'a>,)*
             {
             }
-
-            impl ::core::cmp::PartialEq for $name {
-                fn eq(&self, other: &Self) -> bool {
-                    $(self.$field == other.$field &&)* self.__unknown == other.__unknown
-                }
-            }
-
-            impl ::core::cmp::Eq for $name {}
-
-            impl ::core::fmt::Debug for $name {
-                fn fmt(&self, f: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
-                    let mut f = f.debug_struct(::core::stringify!($name));
-                    $(f.field($crate::types::record::field_name(::core::stringify!($field)), &self.$field);)*
-                    if !self.__unknown.is_empty() {
-                        f.field("unknown", &self.__unknown);
-                    }
-                    f.finish()
-                }
-            }
         };
-    };
-    (@unknown $stores:ident, $columns:ident) => {
-        let unknown: $crate::codec::StoreVec<&$crate::Document> = $stores.iter().map(|store| &store.__unknown).collect();
-        $crate::Document::add_columns(&unknown, &mut $columns);
     };
 }
 

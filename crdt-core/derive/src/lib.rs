@@ -1,0 +1,82 @@
+//! `#[derive(Crdt)]`. It checks a struct and hands its fields to the code behind `crdt_core::fields!`, so both give the same bytes.
+#![forbid(unsafe_code)]
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use syn::ext::IdentExt as _;
+use syn::{Data, DataStruct, DeriveInput, Error, Fields, Ident, LitStr, Path, Result, parse_macro_input, parse_quote};
+
+/// The macro lives in the crate `crdt-core-derive`.
+#[proc_macro_derive(Crdt, attributes(crdt))]
+pub fn derive(input: proc_macro::TokenStream) -> proc_macro::TokenStream {
+    expand(&parse_macro_input!(input)).unwrap_or_else(Error::into_compile_error).into()
+}
+
+fn expand(input: &DeriveInput) -> Result<TokenStream> {
+    let Data::Struct(DataStruct { fields: Fields::Named(fields), .. }) = &input.data else {
+        return Err(Error::new_spanned(&input.ident, "`Crdt` needs a struct with named fields"));
+    };
+    if !input.generics.params.is_empty() {
+        return Err(Error::new_spanned(&input.generics, "`Crdt` takes no generic parameters"));
+    }
+    let (mut unknown, mut names, mut known) = (None, Vec::new(), Vec::new());
+    for (field, ident) in fields.named.iter().filter_map(|field| Some((field, field.ident.as_ref()?))) {
+        let Some(name) = stored_name(field, ident)? else {
+            if unknown.replace(ident).is_some() {
+                return Err(Error::new_spanned(ident, "only one field can be `#[crdt(unknown)]`"));
+            }
+            continue;
+        };
+        if names.contains(&name.value()) {
+            return Err(Error::new(name.span(), format!("another field is stored as {:?}", name.value())));
+        }
+        names.push(name.value());
+        let (docs, store) = (field.attrs.iter().filter(|attribute| attribute.path().is_ident("doc")), &field.ty);
+        known.push(quote!(#(#docs)* #ident (#name): #store));
+    }
+    let unknown = unknown.ok_or_else(|| {
+        Error::new_spanned(
+            &input.ident,
+            "add `#[crdt(unknown)] unknown: Document`, which keeps the fields that newer programs write",
+        )
+    })?;
+    let (library, name) = (library(input)?, &input.ident);
+    Ok(quote!(#library::fields!(@store #name, #unknown, #(#known),*);))
+}
+
+/// The name of a field in the encoded data. The field for unknown ones has none.
+fn stored_name(field: &syn::Field, ident: &Ident) -> Result<Option<LitStr>> {
+    let (mut name, mut is_set) = (Some(LitStr::new(&ident.unraw().to_string(), ident.span())), false);
+    for attribute in field.attrs.iter().filter(|attribute| attribute.path().is_ident("crdt")) {
+        attribute.parse_nested_meta(|setting| {
+            let is_first = !std::mem::replace(&mut is_set, true);
+            name = match setting.path.get_ident() {
+                Some(key) if is_first && key == "rename" => Some(setting.value()?.parse()?),
+                Some(key) if is_first && key == "unknown" => None,
+                _ => return Err(setting.error("a field takes either `rename = \"name\"` or `unknown`")),
+            };
+            Ok(())
+        })?;
+    }
+    match name {
+        Some(name) if name.value() == "$voters" => {
+            Err(Error::new(name.span(), "crdt-sync keeps the voters under this name"))
+        }
+        name => Ok(name),
+    }
+}
+
+/// Where crdt-core is.
+fn library(input: &DeriveInput) -> Result<Path> {
+    let mut library = parse_quote!(::crdt_core);
+    for attribute in input.attrs.iter().filter(|attribute| attribute.path().is_ident("crdt")) {
+        attribute.parse_nested_meta(|setting| {
+            if !setting.path.is_ident("crate") {
+                return Err(setting.error("a struct takes only `crate = \"path\"`"));
+            }
+            library = setting.value()?.parse::<LitStr>()?.parse()?;
+            Ok(())
+        })?;
+    }
+    Ok(library)
+}
