@@ -220,8 +220,8 @@ pub enum Event {
     Withheld {
         /// The link.
         peer: PeerId,
-        /// The dots that only the writer has.
-        dots: DotSet,
+        /// One of the dots that only the writer has.
+        dot: Dot,
     },
 }
 

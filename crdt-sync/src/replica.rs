@@ -150,7 +150,7 @@ pub struct Replica<S: DotStore> {
     stored: Stored,
     disk: Disk,
     peers: Few<PeerId, Peer>,
-    withheld: rank::Withheld,
+    ranks: rank::Ranks,
     /// The link by which each writer's records come.
     ways: Few<ReplicaId, PeerId>,
     gaps: Gaps,

@@ -202,7 +202,14 @@ impl Relay {
         let new = Settings::read(config)?;
         let bound = |config: &RelayConfig| {
             let files = (config.data.clone(), config.documents_max, config.documents_open_max);
-            (config.address, config.status, files, config.engine.clone(), voters::by_document(config))
+            (
+                config.address,
+                config.status,
+                files,
+                config.engine.clone(),
+                voters::by_document(config),
+                config.later_voters.clone(),
+            )
         };
         if bound(&new.config) != bound(&old.config) {
             tracing::warn!(

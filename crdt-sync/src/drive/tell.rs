@@ -19,8 +19,8 @@ pub(super) fn event(me: ReplicaId, event: &Event) {
         Event::Incompatible { peer, reason } => warn!(%me, peer = peer.0, ?reason, "peer refused"),
         Event::ReadOnly { peer } => warn!(%me, peer = peer.0, "the peer accepts no edits from this replica: read only"),
         Event::BadFrame { peer, error } => warn!(%me, peer = peer.0, %error, "frame refused"),
-        Event::Withheld { peer, dots } => {
-            warn!(%me, peer = peer.0, first = ?dots.iter().next(), "a client waits: it has commits or voters' edits that no server has brought")
+        Event::Withheld { peer, dot } => {
+            warn!(%me, peer = peer.0, ?dot, "a client waits: it has commits or voters' edits that no server has brought")
         }
         Event::Close { peer } => debug!(%me, peer = peer.0, "closing the link"),
         Event::Skewed { replica, by_ms } => warn!(%me, %replica, by_ms, "the clock of a replica is ahead"),

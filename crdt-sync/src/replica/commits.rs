@@ -147,6 +147,10 @@ impl<S: DotStore> Proposals<S> {
         self.waiting.iter().any(|one| !matches!(one.origin, Origin::Here { waiting: None, .. }))
     }
 
+    pub(super) fn count_from(&self, link: PeerId) -> usize {
+        self.waiting.iter().filter(|one| matches!(one.origin, Origin::Peer(from, _) if from == link)).count()
+    }
+
     fn is_silent(&self, link: PeerId, now: Now) -> bool {
         self.unanswered.get(&link).is_some_and(|since| *since + PATIENCE <= now.steady)
     }

@@ -147,10 +147,13 @@ impl<S: DotStore> Replica<S> {
         self.commit(now);
     }
 
-    /// What a relay still waits for after it has lost its temporary id. Other relays may not know that id, and take dots of it from
+    /// What a voter still waits for after it has lost its temporary id. Other servers may not know that id, and take dots of it from
     /// a client. That must not cost the vote, so it counts as one more start of the machine.
     pub(super) fn stand_anew(&mut self) -> Option<crate::FormerId> {
-        self.former.take_if(|_| self.back.is_relay).map(|former| crate::FormerId { met: Vec::new(), ..former })
+        let votes = |id| self.config.voters.as_ref().is_some_and(|voters| voters.contains(id));
+        self.former
+            .take_if(|former| self.back.is_relay || votes(former.replica))
+            .map(|former| crate::FormerId { met: Vec::new(), ..former })
     }
 
     /// Goes on under another id. What is open has to be committed before.

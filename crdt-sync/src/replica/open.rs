@@ -177,7 +177,7 @@ impl<S: DotStore> Replica<S> {
                 clean: false,
             },
             peers: Few::new(),
-            withheld: super::rank::Withheld::new(),
+            ranks: super::rank::Ranks::new(),
             ways: Few::new(),
             gaps: Gaps::default(),
             due: Due { repair, known, announce: None, fresh_id: now.steady, fold: now.steady, rounds_to_forget: 0 },

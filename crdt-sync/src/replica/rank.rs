@@ -9,7 +9,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{Delta, Dot, DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use crate::few::Few;
@@ -23,22 +23,30 @@ use crate::{
 /// Servers have had this long to bring a dot before the application hears that a client waits for it.
 const REPORT_AFTER: Duration = Duration::from_secs(5);
 
-/// The writers whose messages were withheld.
-pub(super) struct Withheld(Few<PeerId, Wait>);
+/// An honest client proposes one commit at a time, and passes on those of its other tabs.
+const PROPOSALS_OF_WRITER_MAX: usize = 16;
+
+pub(super) struct Ranks {
+    /// Ids that the application has reserved.
+    reserved: Few<ReplicaId, ()>,
+    /// The writers whose messages were withheld.
+    withheld: Few<PeerId, Wait>,
+}
 
 struct Wait {
-    dots: DotSet,
+    /// One of those that it has named. The repair shows whether more are missing.
+    dot: Dot,
     /// `None` once it was reported.
     report_at: Option<Steady>,
 }
 
-impl Withheld {
+impl Ranks {
     pub(super) fn new() -> Self {
-        Self(Few::new())
+        Self { reserved: Few::new(), withheld: Few::new() }
     }
 
     pub(super) fn due(&self) -> Option<Steady> {
-        self.0.values().filter_map(|wait| wait.report_at).min()
+        self.withheld.values().filter_map(|wait| wait.report_at).min()
     }
 }
 
@@ -54,18 +62,29 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
+    /// Protects an id from readers and writers like that of a voter. Call this for each voter that was added by a change: this
+    /// replica may meet a client before it has heard of that change.
+    pub fn reserve_id(&mut self, id: ReplicaId) {
+        self.ranks.reserved.insert(id, ());
+    }
+
     pub(super) fn rank(&self, link: PeerId) -> Rank {
         self.peers.get(&link).map_or(Rank::Server, |peer| peer.rank)
     }
 
     /// Whether only servers speak for this id. Any server may get a vote, and has another id for a while after a restart.
     ///
-    /// Without voters no id is reserved: only its clients can tell a lone server that its store was put back.
+    /// Without voters, its own id is not reserved: only its clients can tell a lone server that its store was put back.
     fn is_reserved(&self, id: ReplicaId) -> bool {
         let is_its = |peer: &Peer| peer.rank == Rank::Server && peer.names().any(|name| name == id);
         let is_voter = |all: &Electorate| all.everybody().any(|voter| voter == id);
         let is_server = || self.is_own(id) || self.peers.values().any(is_its);
-        self.electorate().is_some_and(|all| id == self.order.group || is_voter(all) || is_server())
+        let is_named = id == self.order.group || self.ranks.reserved.contains_key(&id);
+        self.has_order() && (is_named || self.electorate().is_some_and(|all| is_voter(all) || is_server()))
+    }
+
+    fn has_order(&self) -> bool {
+        self.electorate.is_some() || self.is_sequenced()
     }
 
     fn is_own(&self, id: ReplicaId) -> bool {
@@ -90,17 +109,20 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn credible<'d>(&self, link: PeerId, dots: &'d DotSet) -> Cow<'d, DotSet> {
         match self.rank(link) {
             Rank::Reader => Cow::Owned(dots.intersection(&self.received)),
-            Rank::Writer if self.electorate().is_some() => Cow::Owned(dots.difference(&self.unvouched([dots]))),
+            Rank::Writer if self.has_order() => Cow::Owned(dots.difference(&self.unvouched([dots]))),
             Rank::Writer | Rank::Server => Cow::Borrowed(dots),
         }
     }
 
     /// The dots of reserved ids in these sets that no server has brought.
     fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
-        let mut dots = DotSet::new();
-        for set in sets.into_iter().filter(|_| self.electorate().is_some()) {
+        let (mut dots, mut checked) = (DotSet::new(), None);
+        for set in sets.into_iter().filter(|_| self.has_order()) {
             for (id, first, last) in set.difference(self.state.seen()).runs() {
-                if self.is_reserved(id) {
+                if checked.is_none_or(|(before, _)| before != id) {
+                    checked = Some((id, self.is_reserved(id)));
+                }
+                if checked == Some((id, true)) {
                     dots.insert_run(id, first, last);
                 }
             }
@@ -111,7 +133,7 @@ impl<S: DotStore> Replica<S> {
     /// Whether a delta has another entry under a reserved dot, or removes a step of a change of the voters.
     fn tampers(&self, delta: &Delta<S>) -> bool {
         let rewrites = || self.state.equivocations(delta).into_iter().any(|dot| self.is_reserved(dot.replica()));
-        self.electorate().is_some() && (Electorate::is_removed_by(delta, &self.state, self.order.group) || rewrites())
+        self.has_order() && (Electorate::is_removed_by(delta, &self.state, self.order.group) || rewrites())
     }
 
     /// Returns what may be handled of a message. It has no arm for "all others", so each new kind needs a decision.
@@ -220,7 +242,7 @@ impl<S: DotStore> Replica<S> {
         mut records: Vec<Arc<Record<S>>>,
         now: Now,
     ) -> Option<Vec<Arc<Record<S>>>> {
-        if self.electorate().is_none() {
+        if !self.has_order() {
             return Some(records);
         }
         let (mut unvouched, mut tampers) = (DotSet::new(), false);
@@ -254,11 +276,14 @@ impl<S: DotStore> Replica<S> {
             self.refuse(from, kind, RefuseReason::Forbidden);
             return false;
         }
-        let is_withheld = self.withhold(from, self.unvouched_causes(record), now);
-        if is_withheld {
+        // One that cannot be decided would keep its place for a minute, here and at the leader.
+        let is_early = record.own.first > self.slot() + 1 || !record.after.is_subset(&self.received);
+        let is_greedy = self.order.proposals.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
+        let waits = self.withhold(from, self.unvouched_causes(record), now) || is_early || is_greedy;
+        if waits {
             self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
         }
-        !is_withheld
+        !waits
     }
 
     /// Whether a step of a repair may be carried out. If not, that repair has ended.
@@ -291,29 +316,26 @@ impl<S: DotStore> Replica<S> {
 
     /// Notes that a writer waits for these dots. Returns false if there are none.
     fn withhold(&mut self, from: PeerId, dots: DotSet, now: Now) -> bool {
-        if dots.is_empty() {
-            return false;
-        }
-        self.withheld.0.get_or_insert_with(from, || Wait { dots, report_at: Some(now.steady + REPORT_AFTER) });
+        let Some(dot) = dots.runs().last().and_then(|(id, _, last)| Dot::new(id, last)) else { return false };
+        self.ranks.withheld.get_or_insert_with(from, || Wait { dot, report_at: Some(now.steady + REPORT_AFTER) });
         true
     }
 
     /// Opens a repair with each writer whose dots have arrived, and reports those that have waited for long.
     pub(super) fn look_at_withheld(&mut self, now: Now) {
-        let links = self.withheld.0.iter().map(|(link, _)| *link).into_vec();
+        let links = self.ranks.withheld.iter().map(|(link, _)| *link).into_vec();
         for peer in links {
-            let Some(mut wait) = self.withheld.0.remove(&peer).filter(|_| self.peers.contains_key(&peer)) else {
+            let Some(mut wait) = self.ranks.withheld.remove(&peer).filter(|_| self.peers.contains_key(&peer)) else {
                 continue;
             };
-            let dots = self.unvouched([&wait.dots]);
-            if dots.is_empty() {
+            if self.state.seen().contains(wait.dot) {
                 self.repair_with(peer, now);
                 continue;
             }
             if wait.report_at.take_if(|due| *due <= now.steady).is_some() {
-                self.events.push_back(Event::Withheld { peer, dots });
+                self.events.push_back(Event::Withheld { peer, dot: wait.dot });
             }
-            self.withheld.0.insert(peer, wait);
+            self.ranks.withheld.insert(peer, wait);
         }
     }
 

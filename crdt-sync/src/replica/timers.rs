@@ -37,7 +37,7 @@ impl<S: DotStore> Replica<S> {
             self.due.announce,
             self.batch_due(),
             self.gaps.due,
-            self.withheld.due(),
+            self.ranks.due(),
             self.repairs.deadline(),
             self.calls.due,
             self.order.due,

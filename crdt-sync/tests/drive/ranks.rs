@@ -49,7 +49,8 @@ fn token_of(user: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn clients_under_the_ids_of_voters_are_refused_and_commits_go_on() {
     let mut cluster = Electorate::new(3).await;
-    cluster.lines += TOKENS;
+    let later = ReplicaId::from_u128(9);
+    cluster.lines = format!("later_voters = ['{later}']\n{}{TOKENS}", cluster.lines);
     let _relays: Vec<_> = (0..3).map(|at| cluster.start(at)).collect();
     let link = |node: &Node<Board>, at: usize, token| {
         websocket::connect_with_token(node, cluster.addresses[at].clone(), token)
@@ -59,8 +60,8 @@ async fn clients_under_the_ids_of_voters_are_refused_and_commits_go_on() {
     let forbidden = commit(&reader).await;
     assert!(matches!(forbidden, Err(CommitError::Node(NodeError::Refused(EditError::Forbidden)))), "{forbidden:?}");
     commit(&writer).await.unwrap();
-    for (voter, at, token) in [(0, 0, "read"), (1, 1, "read"), (0, 2, "write"), (1, 2, "write")] {
-        let double = node_as(cluster.ids[voter], &[]);
+    for (voter, at, token) in [(0, 0, "read"), (1, 1, "read"), (0, 2, "write"), (1, 2, "write"), (3, 2, "write")] {
+        let double = node_as(*cluster.ids.get(voter).unwrap_or(&later), &[]);
         double.edit(|board| board.notes().entry("forged").write("x")).await.unwrap();
         let (mut events, _link) = (double.subscribe(), link(&double, at, token));
         let is_refusal = |event| {

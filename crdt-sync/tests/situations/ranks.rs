@@ -482,3 +482,35 @@ fn commits_do_not_wait_for_the_next_batch() {
         assert!(c.commit(CLIENT, tag, 0).is_some(), "{tag}");
     }
 }
+
+#[test]
+fn proposals_that_cannot_be_decided_keep_no_commit_out() {
+    for (slot, cause) in [(9, None), (2, Some(id(50)))] {
+        needs(Server, "blocking", |c| {
+            let after = cause.map(|cause| c.next(cause).to_dot_set()).unwrap_or_default();
+            let value = edit(Own { replica: c.group, first: slot, last: slot }, after, DotSet::new());
+            for at in 60..80 {
+                let mut greedy = c.stranger(at);
+                for call in 0..16 {
+                    c.net.say(
+                        &mut greedy,
+                        Message::Slot(SlotMessage::Propose { call, hops: 0, within_ms: 60_000, value: value.clone() }),
+                    );
+                }
+            }
+            c.net.link(0, CLIENT);
+            c.commit(CLIENT, "second", 1_000).is_none()
+        });
+    }
+}
+
+#[test]
+fn a_restarted_voter_that_loses_its_temporary_id_gets_its_vote_back() {
+    let mut c = Cluster::new(Writer, |_| ());
+    c.net.reboot(2, c.net.replicas[2].1.clone(), 200);
+    let now = c.net.now();
+    c.at(2).adopt_id(id(200), now);
+    [0, 1].into_iter().for_each(|other| c.net.link(other, 2));
+    c.net.pass(5_000);
+    assert!(c.at(2).votes());
+}

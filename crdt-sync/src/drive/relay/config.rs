@@ -73,6 +73,9 @@ pub struct RelayConfig {
     /// to be among the `peers` of all others. Default: none.
     #[serde(deserialize_with = "relays")]
     pub voters: Option<Voters>,
+    /// The ids that get a vote by a change of the voters. No client may use them. Default: none.
+    #[serde(deserialize_with = "relays")]
+    pub later_voters: Option<Voters>,
     /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
     /// Default: none.
     pub servers: Tokens,
@@ -91,7 +94,7 @@ pub struct RelayConfig {
     pub document_idle_seconds: u64,
     /// The maximum number of connections. Default: 4,096.
     pub sockets_max: usize,
-    /// The maximum number of clients in one document. Readers get at most three quarters of these places. Servers need none.
+    /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 512.
     pub document_sockets_max: usize,
 }
@@ -435,6 +438,7 @@ impl Default for RelayConfig {
             hook: None,
             peers: Vec::new(),
             voters: None,
+            later_voters: None,
             servers: Tokens::default(),
             trust_writers: false,
             engine: None,

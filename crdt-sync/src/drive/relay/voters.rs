@@ -19,6 +19,7 @@ pub(super) struct Electorate {
     /// This relay, if there is anything to vote on.
     me: Option<ReplicaId>,
     voters: BTreeMap<Option<ScopeId>, Voters>,
+    later: Option<Voters>,
 }
 
 /// The voters that a configuration names: those of single documents, and under `None` those of all others.
@@ -32,7 +33,7 @@ impl Electorate {
     pub(super) fn new(config: &RelayConfig) -> Result<Self, RelayConfigError> {
         let voters = by_document(config);
         if voters.is_empty() {
-            return Ok(Self { me: None, voters });
+            return Ok(Self { me: None, voters, later: None });
         }
         let id = config.id()?;
         if voters.values().any(|voters| voters.ids() == [id]) {
@@ -45,7 +46,7 @@ impl Electorate {
         } else {
             warn!(%id, "this relay has no vote on new documents: its id is not among the voters");
         }
-        Ok(Self { me: Some(id), voters })
+        Ok(Self { me: Some(id), voters, later: config.later_voters.clone() })
     }
 
     /// How a document is opened.
@@ -60,6 +61,7 @@ impl Electorate {
         node.core.ask(|replica, _, _| {
             if replica.electorate().is_some() {
                 replica.stand_as(me);
+                self.later.iter().flat_map(Voters::ids).for_each(|id| replica.reserve_id(*id));
             }
         })
     }
