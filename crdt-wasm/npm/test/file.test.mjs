@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { openDoc, t } from "crdt-wasm";
 import { packRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
+import { folderName } from "../dist/store/name.js";
 import { sleep, until } from "./help.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
@@ -175,7 +176,7 @@ test("folding ignores the file that a crash has left of an earlier try", async (
   const rows = packRows([[Uint8Array.of(1), Uint8Array.of(2)]]);
   await kept.load();
   await kept.append(rows);
-  const data = join(folder, "stale", "d");
+  const data = join(folder, "stale", folderName("d"));
   writeFileSync(join(data, readdirSync(data)[0], "rows.new"), "half of a piece");
   await kept.compact((all) => all);
   assert.deepEqual(await kept.load(), [rows]);
@@ -194,7 +195,7 @@ test("a store that has lost saved edits at its end says so, and takes a new id",
     for (let tag = 0; tag < 5; tag++) await doc.edit(() => doc.root.tags.add(tag)).stored;
     const id = doc.replicaId;
     await doc.dispose();
-    const rows = join(folder, `end-${name}`, "d", "closed", "rows");
+    const rows = join(folder, `end-${name}`, folderName("d"), "closed", "rows");
     writeFileSync(rows, damage(readFileSync(rows)));
     const again = await open(`end-${name}`);
     const notices = [];

@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { packRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
+import { folderName } from "../dist/store/name.js";
 import { portPair } from "crdt-wasm/testing";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
@@ -19,7 +20,7 @@ const plain = { tags: t.orSet() };
 const withRights = { ...plain, halls: t.growMap(t.boundedCounter()) };
 const open = (path, options) => openDoc({ schema: plain, documentId: "d", store: fileStore(path), ...options });
 const add = (doc, tag) => doc.edit(() => doc.root.tags.add(tag)).stored;
-const fileOf = (path, name) => join(path, "d", readdirSync(join(path, "d"))[0], name);
+const fileOf = (path, name) => join(path, folderName("d"), readdirSync(join(path, folderName("d")))[0], name);
 
 async function idOf(path, options) {
   const doc = await open(path, options);
@@ -34,7 +35,7 @@ function imageOf(path) {
   linkSync(fileOf(path, "id"), id);
   return (to = path) => {
     rmSync(to, { recursive: true, force: true });
-    mkdirSync(join(to, "d", "closed"), { recursive: true });
+    mkdirSync(join(to, folderName("d"), "closed"), { recursive: true });
     linkSync(id, fileOf(to, "id"));
     writeFileSync(fileOf(to, "rows"), rows);
   };

@@ -8,6 +8,7 @@ import { after, test } from "node:test";
 import { createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore, packRows, splitRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
+import { folderName } from "../dist/store/name.js";
 import { portPair } from "crdt-wasm/testing";
 
 import { openPieces, writePiece } from "../dist/store/pieces.js";
@@ -35,7 +36,7 @@ test("a store with a newer row is not opened, and not written", async () => {
   const kept = await store.open("d");
   await kept.append(newerRow);
   await kept.close();
-  const read = () => readFileSync(join(folder, "row/d/closed/rows"));
+  const read = () => readFileSync(join(folder, "row", folderName("d"), "closed/rows"));
   const before = read();
   await assert.rejects(openDoc({ ...options, store }), NEWER);
   assert.deepEqual(read(), before);
@@ -53,7 +54,7 @@ test("a tab does not fold the rows of a newer tab away, and goes on saving", asy
 });
 
 test("the files of a newer version stay as they are", async () => {
-  const data = join(folder, "files/d/closed");
+  const data = join(folder, "files", folderName("d"), "closed");
   mkdirSync(data, { recursive: true });
   writeFileSync(join(data, "id"), "a new kind of id");
   const file = await openPieces(join(data, "rows"));

@@ -236,7 +236,7 @@ test("a folder is open once at a time", async () => {
   const doc = await open(fileStore(path));
   await assert.rejects(open(fileStore(path)), { code: "STORAGE" });
   await doc.dispose();
-  assert.deepEqual(readdirSync(dataOf(path)).sort(), ["id", "rows"]);
+  assert.deepEqual(readdirSync(dataOf(path)).sort(), ["id", "name", "rows"]);
   await assert.rejects(open(fileStore("/dev/null/nowhere")), { code: "STORAGE" });
 });
 

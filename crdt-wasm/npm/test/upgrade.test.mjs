@@ -1,4 +1,4 @@
-// A `fileStore` in the flat layout is upgraded at its opening, and nothing that happens meanwhile loses an edit.
+// A `fileStore` of an earlier release is upgraded at its opening, and nothing that happens meanwhile loses an edit.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { appendFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import { after, test } from "node:test";
 import { openDoc, t } from "crdt-wasm";
 import { fileStore } from "crdt-wasm/store/file";
 
+import { folderName } from "../dist/store/name.js";
 import { fixture, placeFiles } from "./releases/fixtures.mjs";
 import { dataOf, documentId, schemaOf } from "./releases/sample.mjs";
 
@@ -19,6 +20,7 @@ after(() => rmSync(root, { recursive: true }));
 const expected = fixture(FLAT, "files");
 const fresh = () => placeFiles(FLAT, mkdtempSync(join(root, "store-")));
 const at = (folder, name = "") => join(folder, documentId, name);
+const moved = (folder, name = "") => join(folder, folderName(documentId), name);
 const open = (folder) => openDoc({ schema: schemaOf(t, Object.keys(expected.data)), documentId, store: fileStore(folder) });
 const rows = readFileSync(at(fresh(), "rows"));
 
@@ -42,10 +44,10 @@ for (const [what, fault, end] of [["a kill", "kill", "SIGKILL"], ["a full disk",
     for (const [step, name] of steps.entries()) {
       const [folder, why] = [fresh(), `step ${step}, ${name}`];
       assert.equal(interrupted(folder, fault, step).end, end, why);
-      assert.deepEqual(readFileSync(at(folder, "rows")), rows, why);
+      assert.deepEqual(readFileSync([at, moved].map((place) => place(folder, "rows")).find(existsSync)), rows, why);
       await opensWhole(folder, why);
-      assert.deepEqual(readFileSync(at(folder, "original/rows")), rows, why);
-      assert.ok(!existsSync(at(folder, "id")), why);
+      assert.deepEqual(readFileSync(moved(folder, "original/rows")), rows, why);
+      assert.ok(!existsSync(at(folder)) && !existsSync(moved(folder, "id")), why);
     }
   });
 }
@@ -61,7 +63,7 @@ test("of several who upgrade at once, each has all data, one after the other", a
   const tries = await Promise.allSettled([0, 1, 2, 3].map(() => opensWhole(folder)));
   for (const { reason } of tries) if (reason) assert.match(reason.message, /has it open/);
   await opensWhole(folder);
-  assert.deepEqual(readdirSync(at(folder)).sort(), ["closed", "original"]);
+  assert.deepEqual(readdirSync(moved(folder)).sort(), ["closed", "original"]);
 });
 
 test("a folder that the older version has open is left alone, and the lock of a dead process is ignored", async () => {
@@ -107,5 +109,30 @@ test("a flat backup that is copied over an upgraded folder adds its edits, and t
   const again = await open(placeFiles(FLAT, folder));
   assert.ok(again.root.orSet.has("unsent") && again.root.orSet.has("later"));
   await again.dispose();
-  assert.equal(readdirSync(at(folder, "original")).filter((name) => name.startsWith("rows")).length, 2, "both originals are kept");
+  assert.equal(readdirSync(moved(folder), { recursive: true }).filter((name) => /^(original|joined.*)\/rows$/.test(name)).length, 2, "both originals are kept");
 });
+
+for (const [release, isBeside] of [["acf4c4a", false], ["acf4c4a", true], [FLAT, true]]) {
+  const skip = process.env.SHORT && release === FLAT;
+  test(`a kill at any step loses nothing of a folder of ${release}${isBeside ? ", or of the present one beside it" : ""}`, { skip }, async () => {
+    const { data, rights } = fixture(release, "files");
+    const schema = { ...schemaOf(t, Object.keys(data)), later: t.ewFlag() };
+    let step = 0;
+    for (let end; end !== "opened"; step++) {
+      const folder = mkdtempSync(join(root, "store-"));
+      const options = { schema, documentId, store: fileStore(folder) };
+      if (isBeside) {
+        const present = await openDoc(options);
+        present.root.later.enable();
+        await present.dispose();
+      }
+      ({ end } = interrupted(placeFiles(release, folder), "kill", step));
+      assert.notEqual(end, "failed");
+      const doc = await openDoc(options);
+      const found = [dataOf(doc), doc.root.boundedCounter.rights, readdirSync(folder)];
+      await doc.dispose();
+      assert.deepEqual(found, [{ ...data, later: isBeside }, isBeside ? 0 : rights, [folderName(documentId)]], `step ${step}`);
+    }
+    assert.ok(step >= 10, `${step} steps`);
+  });
+}

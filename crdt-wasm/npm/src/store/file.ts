@@ -1,12 +1,15 @@
 /// <reference types="node" />
-import { mkdir, rename } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 import { unhex } from "../bytes.js";
 import { CrdtError } from "../errors.js";
+import { move } from "./disk.js";
+import { findFolder, readJoining } from "./escaped.js";
 import { type Flat, openFlat } from "./flat.js";
 import { type Hold, hold } from "./hold.js";
 import { claimId, syncFolder, writeId } from "./id.js";
+import { claimName } from "./name.js";
 import { openPieces, readPieces, seal, takeBack, writePiece, writeSealed } from "./pieces.js";
 import { countRows, joinRows, type Kept, type Store } from "./store.js";
 
@@ -42,12 +45,11 @@ export function fileStore(folder: string): Store {
 
 async function openKept(root: string, documentId: string, needs: (id: string) => boolean): Promise<Kept> {
   await mkdir(root, { recursive: true });
-  // Any name makes a safe folder's name, and no two make the same.
-  const folder = join(root, encodeURIComponent(documentId).replaceAll(".", "%2E").replaceAll("*", "%2A"));
+  const folder = await findFolder(root, documentId);
   const flat = await openFlat(folder);
   const held = await hold(folder);
   try {
-    const kept = await keep(held, folder, needs, flat);
+    const kept = await keep(held, folder, documentId, needs, flat);
     // The error of a write names no file: "ENOSPC: no space left on device, write".
     const named = (cause: Error): never => {
       throw CrdtError.is(cause) ? cause : new CrdtError("STORAGE", `${folder}: ${cause.message}`, { cause });
@@ -59,26 +61,32 @@ async function openKept(root: string, documentId: string, needs: (id: string) =>
   }
 }
 
-async function keep(held: Hold, folder: string, needs: (id: string) => boolean, flat: Flat | undefined): Promise<Kept> {
+async function keep(held: Hold, folder: string, documentId: string, needs: (id: string) => boolean, flat: Flat | undefined): Promise<Kept> {
   const path = join(held.path, "rows");
   let file = await openPieces(path);
   let writes = 0;
   const replace = async (rows: Uint8Array) => {
     await writeSealed(`${path}.new`, rows, writes);
     await held.check();
-    await rename(`${path}.new`, path);
-    await syncFolder(held.path);
     await file.close();
-    file = await openPieces(path);
+    try {
+      await move(`${path}.new`, path);
+      await syncFolder(held.path);
+    } finally {
+      file = await openPieces(path);
+    }
   };
   try {
     const content = await readPieces(file, folder);
     const { isCut } = content;
-    const pieces = content.pieces.concat(flat?.pieces ?? []);
+    await claimName(held.path, documentId, folder);
+    const joining = await readJoining(folder);
+    const pieces = content.pieces.concat(flat?.pieces ?? [], joining.pieces);
     const [identity, witness, rolledBack] = await claimId(held.path, content, needs, flat?.id);
     writes = content.writes;
     // Whoever had the file before may write into it for a while. Nobody reads that any more.
-    if (held.takenOver || isCut || flat) await replace(joinRows(pieces));
+    if (held.takenOver || isCut || flat || joining.pieces.length > 0) await replace(joinRows(pieces));
+    await joining.setAside();
     await flat?.setAside();
     let first: readonly Uint8Array[] | undefined = pieces;
     let isIdRenewed = false;
@@ -111,7 +119,7 @@ async function keep(held: Hold, folder: string, needs: (id: string) => boolean, 
         if (await witness.advance(writes)) return;
         // The other copy may have used the names of these edits, so nobody may ever see them.
         needsSeal = false;
-        await takeBack(file, rows);
+        await takeBack(path, rows);
         throw new CrdtError("STORAGE", `a copy of ${folder} writes under the same replica id: open the document again`);
       },
       async compact(fold) {

@@ -4,18 +4,21 @@
 // Rows mean the same in any order and any number of times. So an opening adds the flat rows to the data, and only then sets them
 // aside. If it is interrupted, the next opening does all of it again.
 import { randomUUID } from "node:crypto";
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { uptime } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 
 import { CrdtError } from "../errors.js";
+import { move } from "./disk.js";
 import { CLOSED, isData, isRunning, orNothing } from "./hold.js";
 import { syncFolder } from "./id.js";
 import { damaged } from "./pieces.js";
 
-/** The files of this layout, and their temporary forms. */
-const FLAT = /^(rows|id|lock)(\.new|\.[0-9a-f-]{36})?$/;
+/** Whether this entry of a folder is a file of this layout, or its temporary form. */
+export function isFlat(entry: string): boolean {
+  return /^(rows|id|lock)(\.new|\.[0-9a-f-]{36})?$/.test(entry);
+}
 
 /** The folder that keeps the flat rows afterwards. */
 const ORIGINAL = "original";
@@ -38,12 +41,11 @@ export interface Flat {
  */
 export async function openFlat(folder: string): Promise<Flat | undefined> {
   const entries = await readdir(folder).catch(orNothing([]));
-  const files = entries.filter((entry) => FLAT.test(entry));
+  const files = entries.filter(isFlat);
   if (files.length === 0) return undefined;
   const read = (name: string) => readFile(join(folder, name)).catch(orNothing(undefined));
-  await checkUnlocked(folder);
-  const [id, rows] = [String(await read("id")), await read("rows")];
-  const pieces = rows ? piecesOf(rows, folder) : [];
+  const id = String(await read("id"));
+  const { rows, pieces } = await readFlat(folder);
   if (!entries.some(isData)) await addData(folder);
   return {
     id: /^[0-9a-f]{32}$/.test(id) ? id : undefined,
@@ -58,9 +60,16 @@ export async function openFlat(folder: string): Promise<Flat | undefined> {
       for (const name of files) if (name !== "rows") await rm(join(folder, name), { force: true });
       await syncFolder(folder);
       const isFirst = !(await readdir(join(folder, ORIGINAL))).includes("rows");
-      if (now) await rename(join(folder, "rows"), join(folder, ORIGINAL, isFirst ? "rows" : `rows.${randomUUID()}`));
+      if (now) await move(join(folder, "rows"), join(folder, ORIGINAL, isFirst ? "rows" : `rows.${randomUUID()}`));
     },
   };
+}
+
+/** The flat file of rows, and the pieces in it. @throws `STORAGE` if it is damaged or in use. */
+export async function readFlat(folder: string): Promise<{ rows: Buffer | undefined; pieces: Uint8Array[] }> {
+  await checkUnlocked(folder);
+  const rows = await readFile(join(folder, "rows")).catch(orNothing(undefined));
+  return { rows, pieces: rows ? piecesOf(rows, folder) : [] };
 }
 
 /**
@@ -74,12 +83,12 @@ async function addData(folder: string): Promise<void> {
     await mkdir(join(fresh, CLOSED), { recursive: true });
     await writeFile(join(fresh, "README"), NOTE);
     await syncFolder(fresh);
-    await rename(fresh, original);
+    await move(fresh, original);
   } catch (error) {
     await rm(fresh, { recursive: true, force: true });
     if (!(await readdir(folder)).includes(ORIGINAL)) throw error;
   }
-  await rename(join(original, CLOSED), join(folder, CLOSED)).catch(orNothing(undefined));
+  await move(join(original, CLOSED), join(folder, CLOSED)).catch(orNothing(undefined));
 }
 
 async function checkUnlocked(folder: string): Promise<void> {

@@ -6,6 +6,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 
 import { CrdtError } from "../errors.js";
+import { hasCode, move } from "./disk.js";
 
 /** The data of a folder, which nobody else writes. */
 export interface Hold {
@@ -60,7 +61,7 @@ export async function hold(folder: string): Promise<Hold> {
     const takenOver = found !== CLOSED;
     if (takenOver) await outlast(join(folder, found, found), found.split("."), machine);
     try {
-      await rename(join(folder, found), path);
+      await move(join(folder, found), path);
     } catch (error) {
       // Somebody else was faster.
       if (isMissing(error)) continue;
@@ -73,6 +74,12 @@ export async function hold(folder: string): Promise<Hold> {
     return held(folder, path, sign, takenOver, await isLocal(path));
   }
   throw new CrdtError("STORAGE", `${folder} does not contain a document that this version knows: if a newer one wrote it, update crdt-wasm`);
+}
+
+/** Waits until nobody holds the data in a folder, without taking it. @throws as {@link hold}. */
+export async function awaitVacant(folder: string): Promise<void> {
+  const found = await find(folder);
+  if (found !== undefined && found !== CLOSED) await outlast(join(folder, found, found), found.split("."), await thisMachine());
 }
 
 function held(folder: string, path: string, sign: string, takenOver: boolean, local: boolean): Hold {
@@ -99,7 +106,7 @@ function held(folder: string, path: string, sign: string, takenOver: boolean, lo
     async release() {
       clearInterval(beat);
       await rm(sign, { force: true });
-      await rename(path, join(folder, CLOSED)).catch(orNothing(undefined));
+      await move(path, join(folder, CLOSED)).catch(orNothing(undefined));
     },
   };
 }
@@ -180,7 +187,7 @@ export function isRunning(pid: number): boolean {
 }
 
 function isMissing(error: unknown): boolean {
-  return ["ENOENT", "ESTALE"].includes((error as NodeJS.ErrnoException).code as string);
+  return hasCode(error, "ENOENT", "ESTALE");
 }
 
 /** For `catch`: a missing file gives this value. */

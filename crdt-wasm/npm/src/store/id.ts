@@ -1,7 +1,8 @@
 /// <reference types="node" />
-import { type FileHandle, open, rename } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 
+import { move } from "./disk.js";
 import { freshId } from "./fresh.js";
 import type { Content } from "./pieces.js";
 import { Witness } from "./witness.js";
@@ -85,7 +86,7 @@ export async function writeId(folder: string, identity: Identity): Promise<void>
   } finally {
     await file.close();
   }
-  await rename(`${path}.new`, path);
+  await move(`${path}.new`, path);
   await syncFolder(folder);
 }
 

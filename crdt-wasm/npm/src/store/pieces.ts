@@ -116,9 +116,15 @@ function writeFrom(file: FileHandle, bytes: Buffer, at: number): Promise<number>
 }
 
 /** Removes the last piece, which has these rows. */
-export async function takeBack(file: FileHandle, rows: Uint8Array): Promise<void> {
-  await file.truncate((await file.stat()).size - HEAD - rows.length);
-  await file.datasync();
+export async function takeBack(path: string, rows: Uint8Array): Promise<void> {
+  // Windows does not shorten a file through a handle that appends.
+  const file = await open(path, "r+");
+  try {
+    await file.truncate((await file.stat()).size - HEAD - rows.length);
+    await file.datasync();
+  } finally {
+    await file.close();
+  }
 }
 
 /**
