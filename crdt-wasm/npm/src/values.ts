@@ -1,5 +1,6 @@
 import { type Bytes, narrow, Reader, Writer } from "./bytes.js";
 import { CrdtError } from "./errors.js";
+import { placed } from "./path.js";
 
 /**
  * What sets, registers and keys can hold: plain data, compared by its content. `{ a: 1, b: 2 }` and `{ b: 2, a: 1 }` are the same
@@ -43,14 +44,20 @@ const enum Tag {
 /** A writer that nobody uses now: most values are short, and many are written in a row. */
 let spare: Writer | undefined;
 
-/** The one spelling of a value in bytes. */
-export function encodeValue(value: Value): Bytes {
+/** The way to the part of a value that is being written. After an error, it leads to the part that was refused. */
+type Way = (string | number)[];
+
+/** The one spelling of a value in bytes. An error says which part of `what` was refused. */
+export function encodeValue(value: Value, what = "value"): Bytes {
+  const way: Way = [];
   const to = spare ?? new Writer(BYTES_MAX);
   // A getter of an object may come here again.
   spare = undefined;
   try {
-    writeValue(value, to, 0);
+    writeValue(value, to, way);
     return to.done();
+  } catch (error) {
+    throw placed(error, [what, ...way]);
   } finally {
     spare = to.clear();
   }
@@ -85,7 +92,7 @@ function writeInt(int: number | bigint, to: Writer): void {
   }
 }
 
-function writeValue(value: Value, to: Writer, depth: number): void {
+function writeValue(value: Value, to: Writer, way: Way): void {
   switch (typeof value) {
     case "string":
       to.byte(Tag.Text);
@@ -102,34 +109,42 @@ function writeValue(value: Value, to: Writer, depth: number): void {
       return to.byte(value ? Tag.True : Tag.False);
     case "object":
       if (value === null) return to.byte(Tag.Null);
-      return writeObject(value, to, depth);
+      return writeObject(value, to, way);
     default:
       throw bad(`${typeof value} is no value`);
   }
 }
 
-function writeObject(value: Exclude<Value & object, null>, to: Writer, depth: number): void {
+function writeObject(value: Exclude<Value & object, null>, to: Writer, way: Way): void {
   if (value instanceof Uint8Array) {
     to.byte(Tag.Bytes);
     return to.bytes(value);
   }
-  if (depth === DEPTH_MAX) throw bad(`nested deeper than ${DEPTH_MAX}`);
+  if (way.length === DEPTH_MAX) throw bad(`nested deeper than ${DEPTH_MAX}, or contains itself`);
   if (Array.isArray(value)) {
     to.byte(Tag.List);
     to.varint(value.length);
     // Not `for of`: holes would be skipped by other ways, and are `undefined` here.
-    for (let at = 0; at < value.length; at++) writeValue(value[at], to, depth + 1);
+    for (let at = 0; at < value.length; at++) {
+      way.push(at);
+      writeValue(value[at], to, way);
+      way.pop();
+    }
     return;
   }
   const prototype: unknown = Object.getPrototypeOf(value);
   // A plain object of another window has another prototype, of which nothing is above.
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) throw bad("an instance of a class");
+  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
+    throw bad(`an instance of ${value.constructor?.name || "a class"} is no value: turn it into plain data`);
+  }
   const fields = Object.entries(value).sort(([left], [right]) => byCodePoint(left, right));
   to.byte(Tag.Record);
   to.varint(fields.length);
   for (const [name, field] of fields) {
+    way.push(name);
     writeText(name, to);
-    writeValue(field, to, depth + 1);
+    writeValue(field, to, way);
+    way.pop();
   }
 }
 

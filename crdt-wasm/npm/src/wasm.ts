@@ -26,7 +26,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   UNSUPPORTED_FORMAT: "these bytes were written by a newer version: keep them, and update crdt-wasm",
   TOO_LARGE: "too large to be sent",
   BAD_VALUE: "a document cannot hold this",
-  OUT_OF_RANGE: "not an integer, too large, beyond the end, or in an item that was removed",
+  OUT_OF_RANGE: "a number is negative, too large, or not an integer",
   SCHEMA: "field type not allowed here",
   WRONG_DOCUMENT: "these bytes belong to another document",
   ASYNC_EDIT: "the function of a commit may only read and edit fields",

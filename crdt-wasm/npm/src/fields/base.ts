@@ -1,11 +1,13 @@
+import type { Bytes } from "../bytes.js";
 import type { Batch } from "../change.js";
 import type { Core } from "../core.js";
 import { type Field, type Path, START_SNAPSHOT } from "../field.js";
-import { CrdtError } from "../errors.js";
+import { CrdtError, type CrdtErrorCode } from "../errors.js";
 import { Listeners } from "../listeners.js";
+import { placed, spell } from "../path.js";
 import { type AnyType, KINDS } from "../schema.js";
 import type { Splice } from "../splice.js";
-import type { Value } from "../values.js";
+import { encodeValue, type Value } from "../values.js";
 import { ok, seam } from "../wasm.js";
 
 /** What is needed where a place is read or listened to: most that are written are neither. */
@@ -68,6 +70,13 @@ export abstract class Base<V> implements Field<V> {
   /** The current content; see {@link Field.snapshot}. */
   get snapshot(): () => V {
     return (this.#read.snapshot ??= () => this.current());
+  }
+
+  /** The {@link snapshot}, for `JSON.stringify`. */
+  toJSON(): unknown {
+    const snapshot = this.current();
+    // `JSON.stringify` does not ask the result again.
+    return this.type.large ? (snapshot as { toJSON(): unknown }).toJSON() : snapshot;
   }
 
   /** @internal */
@@ -199,16 +208,49 @@ export abstract class Base<V> implements Field<V> {
     });
   }
 
-  /** @internal A number that Rust answers about this place. */
-  ask(f: (doc: number, handle: number) => number): number {
-    return this.reach((handle) => ok(f(this.core.doc, handle)));
+  /** @internal An error that names this place. */
+  refusal(code: CrdtErrorCode, why: string): CrdtError {
+    return new CrdtError(code, `${spell(this.path)}: ${why}`);
+  }
+
+  /** @internal The bytes of a value or a key for this place. */
+  encode(value: Value, what?: "key"): Bytes {
+    try {
+      return encodeValue(value, what);
+    } catch (error) {
+      throw placed(error, this.path);
+    }
+  }
+
+  /** @internal Whether this is a list without that item. */
+  lacks(_id: string | number): boolean {
+    return false;
+  }
+
+  #isRemoved(): boolean {
+    return this.up !== undefined && (this.up.lacks(this.name) || this.up.#isRemoved());
+  }
+
+  /** @internal Rust refuses with a code alone. This adds the place and the cause. */
+  explained(error: unknown, outOfRange?: () => string): unknown {
+    if (!CrdtError.is(error) || error.code !== "OUT_OF_RANGE") return placed(error, this.path);
+    return this.refusal(error.code, this.#isRemoved() ? "the item was removed from its list" : (outOfRange?.() ?? error.message));
+  }
+
+  /** @internal A number that Rust answers about this place. `outOfRange` says why, if Rust refuses with that. */
+  ask(f: (doc: number, handle: number) => number, outOfRange?: () => string): number {
+    try {
+      return this.reach((handle) => ok(f(this.core.doc, handle)));
+    } catch (error) {
+      throw this.explained(error, outOfRange);
+    }
   }
 
   /** @internal An edit of this place: whether it changed anything. */
-  edit(f: (doc: number, handle: number) => number): boolean {
+  edit(f: (doc: number, handle: number) => number, outOfRange?: () => string): boolean {
     return this.core.step(() => {
       this.core.admit(this as Base<unknown>);
-      const changed = this.ask(f) > 0;
+      const changed = this.ask(f, outOfRange) > 0;
       if (changed) this.touch();
       return changed;
     });

@@ -1,6 +1,5 @@
 import { Base } from "./base.js";
 import { unhex } from "../bytes.js";
-import { CrdtError } from "../errors.js";
 import { answerOf, seam } from "../wasm.js";
 
 /** What all counters have. */
@@ -11,7 +10,7 @@ abstract class Counting extends Base<number | bigint> {
    */
   get value(): number {
     const value = this.make();
-    if (typeof value === "bigint") throw new CrdtError("OUT_OF_RANGE", "the count is beyond 2^53: use valueBigInt");
+    if (typeof value === "bigint") throw this.refusal("OUT_OF_RANGE", "the count is beyond 2^53: use valueBigInt");
     return value;
   }
 
@@ -32,14 +31,21 @@ abstract class Counting extends Base<number | bigint> {
 
   /** @internal */
   by(by: number): boolean {
-    if (!Number.isSafeInteger(by)) throw new CrdtError("OUT_OF_RANGE", `${by} is no safe integer`);
-    return this.edit((doc, handle) => seam.add(doc, handle, by));
+    this.#checkInteger(by);
+    return this.edit((doc, handle) => seam.add(doc, handle, by), () => "the count would overflow");
   }
-}
 
-function positive(by: number): number {
-  if (!(by >= 0)) throw new CrdtError("OUT_OF_RANGE", `${by} is below 0`);
-  return by;
+  /** @internal */
+  positive(by: number): number {
+    // Not `by` itself: `grant` and `tryDecrement` take what converts to an integer.
+    this.#checkInteger(Number(by));
+    if (by < 0) throw this.refusal("OUT_OF_RANGE", `${by} is below 0`);
+    return by;
+  }
+
+  #checkInteger(by: number): void {
+    if (!Number.isSafeInteger(by)) throw this.refusal("OUT_OF_RANGE", `the ${typeof by} ${by} is no safe integer`);
+  }
 }
 
 /** A counter that only goes up. Concurrent counts add up, and each counts once, however often it arrives. */
@@ -49,7 +55,7 @@ export class GCounter extends Counting {
    * @throws `OUT_OF_RANGE` if `by` is negative or not an integer, or if the count would overflow.
    */
   increment(by = 1): void {
-    this.by(positive(by));
+    this.by(this.positive(by));
   }
 }
 
@@ -83,7 +89,7 @@ export class BoundedCounter extends Counting {
    * Counts up, and gives this replica the rights to count down by the same amount. @throws `OUT_OF_RANGE` as with other counters.
    */
   increment(by = 1): void {
-    this.by(positive(by));
+    this.by(this.positive(by));
   }
 
   /**
@@ -92,7 +98,7 @@ export class BoundedCounter extends Counting {
    * the rights, and `doc.rights` fetches them.
    */
   tryDecrement(by = 1): boolean {
-    return positive(by) === 0 || this.#use(by, () => this.by(-by));
+    return this.positive(by) === 0 || this.#use(by, () => this.by(-by));
   }
 
   /** How far this replica can count down without asking others. */
@@ -126,7 +132,7 @@ export class BoundedCounter extends Counting {
    */
   grant(replicaId: string, amount: number): boolean {
     const to = unhex(replicaId);
-    if (to.length !== 16) throw new CrdtError("BAD_VALUE", `"${replicaId}" is no replica id`);
-    return this.#use(positive(amount), () => this.edit((doc, handle) => seam.grant(doc, handle, to, amount)));
+    if (to.length !== 16) throw this.refusal("BAD_VALUE", `"${replicaId}" is no replica id`);
+    return this.#use(this.positive(amount), () => this.edit((doc, handle) => seam.grant(doc, handle, to, amount)));
   }
 }

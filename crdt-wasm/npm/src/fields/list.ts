@@ -1,7 +1,7 @@
 import { Entries } from "./entries.js";
 import { counterOf, Order } from "./order.js";
 import { hex, type Reader, unhex, Writer } from "../bytes.js";
-import { CrdtError } from "../errors.js";
+import { attempt } from "../host.js";
 import { answerOf, seam } from "../wasm.js";
 
 /** An item of a list: a field with an id that never changes. Use the id as the `key` of a component. */
@@ -88,7 +88,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   }
 
   /**
-   * Inserts an item before the one at `index`. The function fills it, in the same edit.
+   * Inserts an item before the one at `index`. The function fills it, in the same edit. If it throws, the item is removed again.
    *
    * ```ts
    * todo.insert(0, (item) => item.title.set("milk"));
@@ -96,9 +96,18 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
    * @throws `OUT_OF_RANGE` for an index beyond the end.
    */
   insert(index: number, fill?: (item: Item<F>) => void): Item<F> {
+    if (fill !== undefined && fill !== null && typeof fill !== "function") {
+      throw this.refusal("BAD_VALUE", `a new item is filled by a function, as in push((item) => item.set(value)), not by this ${typeof fill}`);
+    }
     return this.core.step(() => {
-      const item = this.get(this.#ownId(this.#arrange(-1, checked(index))));
-      fill?.(item);
+      const id = this.#ownId(this.#arrange(-1, this.#checked(index)));
+      const item = this.get(id);
+      try {
+        fill?.(item);
+      } catch (error) {
+        attempt(() => this.remove(id));
+        throw error;
+      }
       return item;
     });
   }
@@ -106,7 +115,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   /** Removes an item, given by its index or id, with all that this replica has seen in it. @returns whether it was there. */
   remove(item: number | string): boolean {
     const order = this.#ordered();
-    const index = typeof item === "string" ? order.indexOf(item) : checked(item);
+    const index = typeof item === "string" ? order.indexOf(item) : this.#checked(item);
     if (index < 0) return false;
     const id = order.ids[index] as string;
     return this.core.step(() => {
@@ -118,8 +127,8 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** Moves an item, given by its index or id. Afterwards it is at index `to`. @returns whether anything changed. */
   move(item: number | string, to: number): boolean {
-    const index = typeof item === "string" ? this.#ordered().indexOf(item) : checked(item);
-    return index >= 0 && this.#arrange(index, checked(to)) > 0;
+    const index = typeof item === "string" ? this.#ordered().indexOf(item) : this.#checked(item);
+    return index >= 0 && this.#arrange(index, this.#checked(to)) > 0;
   }
 
   /** Removes all items that this replica has seen. */
@@ -136,7 +145,8 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
       this.core.admit(this);
       const list = this.known() as this | undefined;
       const order = list && list.#knownOrder();
-      const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to));
+      const beyond = () => `index ${Math.max(from, to)} is beyond the end of the list: its length is ${this.length}`;
+      const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to), beyond);
       if (answer === 0) return 0;
       this.touch();
       if (order) {
@@ -147,13 +157,23 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     });
   }
 
+  #checked(index: number): number {
+    if (Number.isSafeInteger(index) && index >= 0) return index;
+    throw this.refusal("OUT_OF_RANGE", `${index} is no index in a list`);
+  }
+
+  /** @internal */
+  override lacks(id: string | number): boolean {
+    return !this.readIds().includes(id as string);
+  }
+
   #ownId(counter: number): string {
     return `${this.core.writer}:${counter}`;
   }
 
   /** @internal */
   override bytesOf(id: string): Uint8Array {
-    if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw new CrdtError("BAD_VALUE", `"${id}" is no id of an item`);
+    if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw this.refusal("BAD_VALUE", `"${id}" is no id of an item`);
     const to = new Writer(24);
     to.raw(unhex(id.slice(0, 32)));
     to.float(counterOf(id));
@@ -170,9 +190,4 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     }
     return last?.length === items.length && items.every((item, at) => item === last[at]) ? last : Object.freeze(items);
   }
-}
-
-function checked(index: number): number {
-  if (Number.isSafeInteger(index) && index >= 0) return index;
-  throw new CrdtError("OUT_OF_RANGE", `${index} is no index in a list`);
 }

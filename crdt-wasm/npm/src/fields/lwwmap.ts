@@ -2,7 +2,7 @@ import { Base } from "./base.js";
 import { type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
-import { decodeValue, encodeValue, readValue, type Value } from "../values.js";
+import { decodeValue, readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
 
 /**
@@ -23,7 +23,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** Writes a value under a key. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   set(key: string, value: T): void {
-    const [name, bytes] = [encodeValue(key), encodeValue(value)];
+    const [name, bytes] = [this.encode(key, "key"), this.encode(value)];
     this.edit((doc, handle) => {
       const changed = seam.write_entry(doc, handle, name, bytes);
       // It was written after all that is here was seen, so it is what is shown.
@@ -34,13 +34,13 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** Whether there is a value under a key, including one that fails the schema's check. Fast, even in a large map. */
   has(key: string): boolean {
-    const bytes = encodeValue(key);
+    const bytes = this.encode(key, "key");
     return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
   }
 
   /** Removes the value under a key. @returns whether there was one. If not, nothing is written. */
   delete(key: string): boolean {
-    const bytes = encodeValue(key);
+    const bytes = this.encode(key, "key");
     return this.edit((doc, handle) => {
       const there = seam.has(doc, handle, bytes);
       const removed = there > 0 ? seam.remove(doc, handle, bytes) : there;

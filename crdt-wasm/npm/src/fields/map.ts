@@ -2,9 +2,8 @@ import { Entries } from "./entries.js";
 import { type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
-import { CrdtError } from "../errors.js";
 import { KINDS } from "../schema.js";
-import { encodeValue, readValue, type Value } from "../values.js";
+import { readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
 
 /**
@@ -81,8 +80,8 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
 
   /** @internal */
   override bytesOf(key: K): Uint8Array {
-    if (!this.takes(key)) throw new CrdtError("BAD_VALUE", `the keys of this map are ${this.type.keys ?? "text"}s, not ${typeof key}`);
-    return encodeValue(key);
+    if (!this.takes(key)) throw this.refusal("BAD_VALUE", `the keys of this map are ${this.type.keys ?? "text"}s, not ${typeof key}`);
+    return this.encode(key, "key");
   }
 
   /** @internal */

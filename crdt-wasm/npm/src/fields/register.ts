@@ -1,6 +1,6 @@
 import { Base } from "./base.js";
 import { hex } from "../bytes.js";
-import { encodeValue, readValue, type Value } from "../values.js";
+import { readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
 
 /**
@@ -15,7 +15,7 @@ export class LwwRegister<T extends Value> extends Base<T | undefined> {
 
   /** Writes a value. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   set(value: T): void {
-    const bytes = encodeValue(value);
+    const bytes = this.encode(value);
     this.edit((doc, handle) => seam.write(doc, handle, bytes));
   }
 
@@ -69,7 +69,7 @@ export class MvRegister<T extends Value> extends Base<readonly T[]> {
 
   /** Writes a value that replaces all current ones. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   set(value: T): void {
-    const bytes = encodeValue(value);
+    const bytes = this.encode(value);
     this.edit((doc, handle) => seam.write(doc, handle, bytes));
   }
 

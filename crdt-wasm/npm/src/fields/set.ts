@@ -2,7 +2,7 @@ import { Base } from "./base.js";
 import { Sorted } from "./sorted.js";
 import { type Key, keysOf } from "./tree.js";
 import type { Reader } from "../bytes.js";
-import { encodeValue, readValue, type Value } from "../values.js";
+import { readValue, type Value } from "../values.js";
 import { answerOf, seam } from "../wasm.js";
 
 /** Elements whose order among each other is known here. */
@@ -19,7 +19,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** Adds an element. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */
   add(element: T): void {
-    const bytes = encodeValue(element);
+    const bytes = this.encode(element);
     this.edit((doc, handle) => {
       const changed = seam.insert(doc, handle, bytes);
       if (changed > 0) this.known()?.note(element, element);
@@ -29,7 +29,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 
   /** Whether the set has this element. */
   has(element: T): boolean {
-    const bytes = encodeValue(element);
+    const bytes = this.encode(element);
     return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
   }
 
@@ -83,7 +83,7 @@ export class GrowSet<T extends Value> extends Base<readonly T[]> implements Iter
 export class ValueSet<T extends Value> extends GrowSet<T> {
   /** Removes an element. @returns whether it was there. */
   delete(element: T): boolean {
-    const bytes = encodeValue(element);
+    const bytes = this.encode(element);
     return this.edit((doc, handle) => {
       const removed = seam.remove(doc, handle, bytes);
       if (removed > 0) this.known()?.note(element);

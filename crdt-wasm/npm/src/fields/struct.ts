@@ -107,9 +107,9 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
       this.#struct = struct;
     }
 
-    static define(name: string | symbol, get: (struct: StructField) => unknown): void {
+    static define(name: string | symbol, get: (struct: StructField) => unknown, enumerable = typeof name === "string"): void {
       Object.defineProperty(Face.prototype, name, {
-        enumerable: typeof name === "string",
+        enumerable,
         get(this: Face) {
           return get(this.#struct);
         },
@@ -125,6 +125,7 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
     if (!("id" in fields)) Face.define("id", (struct) => struct.id);
     Face.define(START_SNAPSHOT, (struct) => struct[START_SNAPSHOT]);
   }
+  if (!("toJSON" in fields)) Face.define("toJSON", (struct) => struct.snapshot, false);
   for (const name of Object.keys(fields)) Face.define(name, (struct) => struct.part(name).face);
   return Face;
 }

@@ -1,7 +1,6 @@
 import { Base } from "./base.js";
 import { isBytes, Writer } from "../bytes.js";
 import type { Batch } from "../change.js";
-import { CrdtError } from "../errors.js";
 import { Listeners } from "../listeners.js";
 import { type Splice, spliced } from "../splice.js";
 import { writeText } from "../values.js";
@@ -78,7 +77,7 @@ export class TextField extends Base<string> {
       if (retain !== 0) put();
       at += retain;
       count += gone;
-      text += checked(insert);
+      text += this.#checked(insert);
     }
     put();
     this.#replace(pieces, options.origin);
@@ -89,14 +88,18 @@ export class TextField extends Base<string> {
    * after what is inserted exactly there.
    */
   anchor(at: number, side: "before" | "after"): Uint8Array {
-    if (side !== "before" && side !== "after") throw new CrdtError("BAD_VALUE", 'a side is "before" or "after"');
+    if (side !== "before" && side !== "after") throw this.refusal("BAD_VALUE", 'a side is "before" or "after"');
     const position = typeof at === "number" ? at : -1;
-    return this.reach((handle) => bytesOf(seam.anchor(this.core.doc, handle, position, side === "after" ? 1 : 0)));
+    try {
+      return this.reach((handle) => bytesOf(seam.anchor(this.core.doc, handle, position, side === "after" ? 1 : 0)));
+    } catch (error) {
+      throw this.explained(error, () => misplaced([[at, 0, ""]], this.length));
+    }
   }
 
   /** Where an {@link anchor} is now. That works on every replica, also if the text around it is gone. @throws `BAD_BYTES` for no anchor. */
   resolve(anchor: Uint8Array): number {
-    if (!isBytes(anchor)) throw new CrdtError("BAD_BYTES", "not a Uint8Array");
+    if (!isBytes(anchor)) throw this.refusal("BAD_BYTES", "not a Uint8Array");
     return this.ask((doc, handle) => seam.resolve(doc, handle, anchor));
   }
 
@@ -162,36 +165,36 @@ export class TextField extends Base<string> {
   #replace(pieces: readonly Piece[], origin: unknown): void {
     const to = writer.clear();
     for (const [at, count, text] of pieces) {
-      for (const int of [at, count]) if (!Number.isSafeInteger(int) || int < 0) throw outOfRange(`${int} is no position in a text`);
-      to.varint(at);
-      to.varint(count);
-      writeText(checked(text), to);
+      for (const int of [at, count]) if (!Number.isSafeInteger(int) || int < 0) throw this.refusal("OUT_OF_RANGE", noPosition(int));
+      this.#checked(text);
+      try {
+        to.varint(at);
+        to.varint(count);
+        writeText(text, to);
+      } catch (error) {
+        throw this.explained(error);
+      }
     }
     const bytes = to.done();
     to.clear();
-    this.core.step(() => {
-      try {
-        this.edit((doc, handle) => seam.splice(doc, handle, bytes));
-      } catch (error) {
-        throw CrdtError.is(error) && error.code === "OUT_OF_RANGE" ? misplaced(pieces, this.length) : error;
-      }
-    }, origin);
+    this.core.step(() => this.edit((doc, handle) => seam.splice(doc, handle, bytes), () => misplaced(pieces, this.length)), origin);
+  }
+
+  /** What Quill inserts may be an image, too. */
+  #checked(text: unknown): string {
+    if (typeof text === "string") return text;
+    throw this.refusal("BAD_VALUE", `a text takes strings, not ${typeof text}`);
   }
 }
 
-/** What Quill inserts may be an image, too. */
-function checked(text: unknown): string {
-  if (typeof text === "string") return text;
-  throw new CrdtError("BAD_VALUE", `a text takes strings, not ${typeof text}`);
-}
-
-const outOfRange = (message: string) => new CrdtError("OUT_OF_RANGE", message);
+const noPosition = (at: number) => `${at} is no position in a text`;
 
 /** What was wrong with the positions in a text of this length. */
-function misplaced(pieces: readonly Piece[], length: number): CrdtError {
+function misplaced(pieces: readonly Piece[], length: number): string {
   for (const [at, count, text] of pieces) {
-    if (at + count > length) return outOfRange(`position ${at + count} is beyond the end of the text: its length is ${length}`);
+    if (!Number.isSafeInteger(at) || at < 0) return noPosition(at);
+    if (at + count > length) return `position ${at + count} is beyond the end of the text: its length is ${length}`;
     length += text.length - count;
   }
-  return outOfRange("a position is in the middle of a character, between the halves of a surrogate pair");
+  return "a position is in the middle of a character, between the halves of a surrogate pair";
 }
