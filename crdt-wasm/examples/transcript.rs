@@ -455,6 +455,8 @@ impl History {
     fn look(&mut self, here: usize) {
         let doc = self.pages[here].doc;
         call!(inspect(doc));
+        call!(unacked(doc));
+        call!(acks(doc, 1u32));
         call!(digest(doc));
         call!(replica(doc));
         let at = self.place(doc);

@@ -1,9 +1,10 @@
 //! What comes out: frames, rows, changes and events, in one buffer.
 
+use crdt_sync::crdt_core::DotSet;
 use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::{DotSet, ReplicaId};
 use crdt_sync::{Event, LinkKind, Outcome, PeerId, RepairTier};
 
+use crate::acks::without_gap;
 use crate::ask::write_answer;
 use crate::change;
 use crate::code::Code;
@@ -98,7 +99,9 @@ impl Doc {
             Event::PeerHas { replica, dots } => {
                 start(out, 3);
                 out.id(replica);
-                out.count(without_gap(&dots, me));
+                let acked = without_gap(&dots, me);
+                out.count(acked);
+                self.acks.note(me, acked);
             }
             Event::Stable(dots) => {
                 start(out, 4);
@@ -209,14 +212,4 @@ fn tier(tier: RepairTier) -> u8 {
         RepairTier::LiveSet => 3,
         RepairTier::Whole => 4,
     }
-}
-
-/// Up to which counter all dots of a replica are there. A version vector would bring the code of a tree along.
-fn without_gap(dots: &DotSet, replica: ReplicaId) -> u64 {
-    // Listing the runs sorts them, and mostly there is no gap.
-    let last = dots.last(replica);
-    if dots.contains_run(replica, 1, last) {
-        return last;
-    }
-    dots.runs().find(|(of, first, _)| (*of, *first) == (replica, 1)).map_or(0, |(.., last)| last)
 }

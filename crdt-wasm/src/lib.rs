@@ -1,6 +1,7 @@
 #![doc = include_str!("../SEAM.md")]
 #![forbid(unsafe_code)]
 
+mod acks;
 mod anchor;
 mod ask;
 mod change;

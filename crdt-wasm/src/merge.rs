@@ -14,7 +14,7 @@ use crdt_sync::{Event, LinkKind, PeerId};
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::replica::Doc;
-use crate::rows::{dots, dots_to_bytes};
+use crate::rows::{Stored, dots, dots_to_bytes};
 use crate::unchecked;
 
 const STATE: u8 = 0xD0;
@@ -85,7 +85,22 @@ impl Doc {
         if Causal::<Document>::peek_seen(bytes)?.is_subset(self.replica.received()) {
             return Ok(());
         }
-        let state = Causal::<Document>::decode(bytes)?;
+        self.merge_whole(&Causal::decode(bytes)?)
+    }
+
+    /// Takes in what other tabs have left in the store.
+    pub(crate) fn merge_stored(&mut self, stored: &Stored) -> Result<(), Code> {
+        stored.check()?;
+        stored.acks.iter().for_each(|(writer, acked)| self.acks.note_stored(writer, acked));
+        if !stored.received.is_subset(self.replica.received()) {
+            self.merge_whole(&stored.state)?;
+            self.retry_waiting();
+            self.settle();
+        }
+        Ok(())
+    }
+
+    fn merge_whole(&mut self, state: &Causal<Document>) -> Result<(), Code> {
         let delta = state.diff_to(self.replica.state());
         let seen = state.seen().difference(delta.own());
         if self.replica.merge_outside(&delta, &seen, self.now)? { Ok(()) } else { Err(Code::Storage) }

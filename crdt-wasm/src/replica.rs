@@ -3,6 +3,7 @@
 use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, History, Kind, ReplicaId, Step, Timestamp, Value};
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
+use crate::acks::Acks;
 use crate::ask::set_voters;
 use crate::change::{self, Touched};
 use crate::code::Code;
@@ -65,6 +66,7 @@ pub(crate) struct Doc {
     pub(crate) recording: u32,
     /// How many own writes others may lack before a batch is refused.
     pub(crate) window: Option<Window>,
+    pub(crate) acks: Acks,
     /// The commit whose function runs.
     pub(crate) trial: Option<Trial>,
     /// The newest commit of this replica that took effect.
@@ -85,7 +87,7 @@ impl Doc {
         fresh: ReplicaId,
         seed: [u8; 32],
         flags: u32,
-        stored: Stored,
+        mut stored: Stored,
         now: Now,
     ) -> Result<Self, Code> {
         stored.check()?;
@@ -106,8 +108,10 @@ impl Doc {
         config.limits.flush_bytes = BATCH_BYTES;
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
         let time_hi = stored.time_hi;
+        let mut acks = core::mem::take(&mut stored.acks);
         let (state, loaded) = stored.into_loaded(scope, fresh);
         let replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
+        acks.note(replica.id(), 0);
         let mut doc = Self {
             replica,
             handles: Handles::new(),
@@ -122,6 +126,7 @@ impl Doc {
             histories: Table::new(),
             recording: NEVER,
             window: None,
+            acks,
             trial: None,
             committed: None,
             items: Out::default(),
@@ -147,12 +152,20 @@ impl Doc {
         self.replica.state().seen().last(self.replica.id())
     }
 
+    /// What is confirmed by now. A draft has borrowed the state, and changes nothing of this.
+    pub(crate) fn present_acks(&mut self) -> &mut Acks {
+        if self.trial.is_none() {
+            self.acks.update(&self.replica);
+        }
+        &mut self.acks
+    }
+
     /// Hands batches on to the store.
     pub(crate) fn settle(&mut self) {
         while let Some(persist) = self.replica.poll_persist() {
             self.items.u8(2);
             self.items.count(persist.ticket.0);
-            rows::write(&persist, self.replica.state(), self.run, &mut self.time_hi, &mut self.items);
+            rows::write(&persist, self.replica.state(), self.run, &mut self.time_hi, &mut self.acks, &mut self.items);
         }
         // Only what is in memory is in the log, so this is for questions that nobody can answer.
         while let Some(fetch) = self.replica.poll_fetch() {
@@ -367,6 +380,8 @@ impl Doc {
 
     /// Goes on under another id.
     pub(crate) fn adopt(&mut self, id: ReplicaId, next: u64) {
+        // Whoever lends an id has all that was written under it.
+        self.acks.note(id, next.saturating_sub(1));
         let next = next.max(self.replica.state().seen().last(id).saturating_add(1));
         self.replica.adopt_lent(id, next, self.now);
         self.settle();

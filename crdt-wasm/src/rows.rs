@@ -6,7 +6,10 @@
 //! 's' · hash u64                                →  the same: many rows folded into few, none of them long
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
+//! 'm' · id · acked u64 (big-endian)             →  1 · acked u64 · u32 0   a local writer, and how far it is confirmed
 //! ```
+//! To versions that do not know the last kind, it is a time long past. A fold writes all ones for `acked` in its key.
+//!
 //! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
 //!
 //! A value is stored as `2 · the value · check`, with the check of frames: a store need not notice a flipped bit by itself.
@@ -18,6 +21,7 @@
 use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
 use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, with_check};
 
+use crate::acks::Acks;
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::unchecked::has_check;
@@ -54,6 +58,7 @@ pub(crate) struct Stored {
     pub(crate) state: Causal<Document>,
     pub(crate) received: DotSet,
     pub(crate) time_hi: u64,
+    pub(crate) acks: Acks,
     retired: Vec<(ReplicaId, u64)>,
     /// What is still to be folded, and how many of these dots to try in the next row.
     left: Option<(Vec<Dot>, usize)>,
@@ -64,7 +69,7 @@ pub(crate) struct Stored {
 impl Stored {
     pub(crate) fn new(seed: u64) -> Self {
         let (state, received) = (Causal::with_seed(seed), DotSet::with_seed(seed));
-        Self { state, received, time_hi: 0, retired: Vec::new(), left: None, copied_run: None }
+        Self { state, received, time_hi: 0, acks: Acks::default(), retired: Vec::new(), left: None, copied_run: None }
     }
 
     /// Takes in the state of a small document, so that the deltas which it has stored in this run need not be decoded. A busy
@@ -91,6 +96,7 @@ impl Stored {
                 [DELTA, name @ ..] if self.copied_run.is_some_and(|run| name.starts_with(&run.to_be_bytes())) => {}
                 [RECORD, ..] => self.take_record(row?).map_err(blame)?,
                 [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(blame)?,
+                [META, name @ ..] if name.len() == 24 => self.take_ack(name, row?).map_err(blame)?,
                 [META, ..] => self.take_meta(row?).map_err(blame)?,
                 _ => return Err(Code::UnsupportedFormat),
             }
@@ -138,6 +144,11 @@ impl Stored {
             self.retire(replica, last);
         }
         from.end()
+    }
+
+    fn take_ack(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
+        self.acks.note_stored(In::new(name).id()?, format(row)?.u64()?);
+        Ok(())
     }
 
     fn retire(&mut self, replica: ReplicaId, last: u64) {
@@ -202,6 +213,9 @@ impl Stored {
         if is_first && (self.time_hi > 0 || !self.retired.is_empty()) {
             // Of a writer that nobody is, so that no tab writes the same.
             rows.put(&meta_key(ReplicaId::from_u128(0)), &meta_row(self.time_hi, &self.retired));
+        }
+        if is_first {
+            self.acks.iter().for_each(|(writer, acked)| rows.put_ack(writer, u64::MAX, acked));
         }
         rows.end();
         Ok(())
@@ -269,6 +283,13 @@ impl<'o> Rows<'o> {
         self.put(&key, &row);
     }
 
+    /// Tabs may know different counters, so each counter has a key of its own.
+    fn put_ack(&mut self, writer: ReplicaId, name: u64, acked: u64) {
+        let mut key = meta_key(writer);
+        key.extend(name.to_be_bytes());
+        self.put(&key, &meta_row(acked, &[]));
+    }
+
     fn end(self) {
         self.out.set(self.at, self.count);
     }
@@ -276,7 +297,14 @@ impl<'o> Rows<'o> {
 
 /// A batch as rows. `state` is the one that the batch was made of; `run` tells this run of the document from all others.
 /// `time_hi` is what the store has already: a document that is only opened writes no row.
-pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_hi: &mut u64, out: &mut Out) {
+pub(crate) fn write(
+    persist: &Persist,
+    state: &Causal<Document>,
+    run: u64,
+    time_hi: &mut u64,
+    acks: &mut Acks,
+    out: &mut Out,
+) {
     let mut rows = Rows::new(out);
     let batch = &persist.batch;
     let mut recorded = DotSet::new();
@@ -318,6 +346,14 @@ pub(crate) fn write(persist: &Persist, state: &Causal<Document>, run: u64, time_
         *time_hi = meta.time_hi;
         rows.put(&meta_key(meta.replica), &meta_row(meta.time_hi, &[]));
     }
+    acks.store_new(&batch.received, |writer, acked| rows.put_ack(writer, acked, acked));
+    rows.end();
+}
+
+/// The confirmations that the store lacks, as rows.
+pub(crate) fn write_acks(acks: &mut Acks, out: &mut Out) {
+    let mut rows = Rows::new(out);
+    acks.store(|writer, acked| rows.put_ack(writer, acked, acked));
     rows.end();
 }
 

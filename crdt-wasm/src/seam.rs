@@ -12,7 +12,7 @@ use crate::convert::{self, Out, SAFE_MAX};
 use crate::edit::Op;
 use crate::events::SERVER;
 use crate::replica::Doc;
-use crate::rows::Stored;
+use crate::rows::{self, Stored};
 use crate::table::Table;
 use crate::window::Window;
 
@@ -84,6 +84,14 @@ pub fn load_copy(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
         LOADS.with_borrow_mut(|loads| {
             loads.get_mut(load).map(|stored| stored.copy(&doc.replica, doc.run)).ok_or(Code::Disposed)
         })
+    }))
+}
+
+/// Merges what was read into a document that is open.
+#[wasm_bindgen]
+pub fn load_merge(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        LOADS.with_borrow(|loads| doc.merge_stored(loads.get(load).ok_or(Code::Disposed)?))
     }))
 }
 
@@ -401,7 +409,7 @@ pub fn digest(doc: u32) -> Vec<u8> {
 /// What was seen.
 #[wasm_bindgen]
 pub fn version(doc: u32) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| Ok(out.raw(&crate::rows::dots_to_bytes(doc.replica.state().seen())))))
+    bytes(|out| with(doc, |doc| Ok(out.raw(&rows::dots_to_bytes(doc.replica.state().seen())))))
 }
 
 /// What somebody at that version lacks.
@@ -556,6 +564,35 @@ pub fn rights(doc: u32, handle: u32, amount: f64, within: f64, steady: f64, wall
 #[wasm_bindgen]
 pub fn inspect(doc: u32) -> Vec<u8> {
     bytes(|out| with(doc, |doc| Ok(doc.inspect(out))))
+}
+
+/// How many edits of local writers no permanent replica is known to have.
+#[wasm_bindgen]
+pub fn unacked(doc: u32) -> f64 {
+    number(with_draft(doc, |doc| Ok(doc.present_acks().unacked() as f64)))
+}
+
+/// The confirmations that this has not answered before, or all.
+#[wasm_bindgen]
+pub fn acks(doc: u32, all: u32) -> Vec<u8> {
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            let me = doc.replica.id();
+            Ok(doc.present_acks().tell(me, all != 0, out))
+        })
+    })
+}
+
+/// Takes in the confirmations that another tab knows of.
+#[wasm_bindgen]
+pub fn acks_join(doc: u32, acks: &[u8]) -> f64 {
+    done(with_draft(doc, |doc| doc.acks.join(acks)))
+}
+
+/// The confirmations that the store lacks.
+#[wasm_bindgen]
+pub fn acks_rows(doc: u32) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| Ok(rows::write_acks(doc.present_acks(), out))))
 }
 
 /// Whether a document can do its work.

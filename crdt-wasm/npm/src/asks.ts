@@ -2,7 +2,8 @@ import { hex, type Reader, unhex, utf8 } from "./bytes.js";
 import type { Core } from "./core.js";
 import { CrdtError } from "./errors.js";
 import type { BoundedCounter } from "./fields/counter.js";
-import { later, steady } from "./host.js";
+import type { Field } from "./field.js";
+import { later, soon, steady } from "./host.js";
 import { type Achieved, type Ack, type Acked, type Answer, type Level, meets, msOf, type ReadOptions, type Within } from "./level.js";
 import type { Links } from "./link.js";
 import { Listeners } from "./listeners.js";
@@ -70,6 +71,8 @@ export class Asks {
   readonly #answers: (readonly [call: number, ended: Ended])[] = [];
   #isDelivering = false;
   readonly #ends = new Listeners<[CrdtError]>();
+  /** The conditions of `until`. */
+  readonly #conditions = new Listeners<[]>();
   /** @internal */
   readonly spans = new Spans();
   /** What the user has seen in other tabs. */
@@ -88,9 +91,9 @@ export class Asks {
   /** Exchanges what the user has seen with the tabs among these links. */
   shareWithTabs(links: Links): void {
     this.#links = links;
-    links.onSaid((_from, bytes, tab) => {
+    links.onSaid((_from, bytes, { port }) => {
       try {
-        if (tab) this.elsewhere = this.join(bytes, this.elsewhere);
+        if (port.tab) this.elsewhere = this.join(bytes, this.elsewhere);
       } catch {
         // Presence, or a tab with another version.
       }
@@ -130,7 +133,7 @@ export class Asks {
   /** The other tabs show to the same user. */
   tellTabs(token: string): void {
     this.#told = token;
-    if (token !== "") this.#links?.say(utf8(token), undefined, true);
+    if (token !== "") this.#links?.say(utf8(token), undefined, ({ port }) => port.tab ?? false);
   }
 
   /** A promise that also ends with the document. */
@@ -296,8 +299,13 @@ export class Asks {
     throw new CrdtError("UNKNOWN", `${by.length} replicas have confirmed the edit in time, which is too few; it stands`, { receipt });
   }
 
-  /** Calls after each change until something comes of it. */
-  async until<R>(f: () => R, { within }: Within): Promise<R> {
+  /** A status has changed. Conditions are looked at later, when the fields know of all that has arrived with it. */
+  lookAgain(): void {
+    if (!this.#conditions.empty) soon(() => this.#conditions.emit());
+  }
+
+  /** Calls after each change of the data or of a status, until something comes of it. */
+  async until<R>(f: () => R, { within }: Within, status: Pick<Field<unknown>, "subscribe">): Promise<R> {
     const ms = msOf("within", within);
     return this.#promise("until", (resolve, reject) => {
       let stop = () => {};
@@ -317,6 +325,8 @@ export class Asks {
       if (look()) return;
       const ends = [
         this.core.root.subscribe(look),
+        this.#conditions.add(look),
+        status.subscribe(() => this.lookAgain()),
         later(() => {
           stop();
           reject(new CrdtError("NOT_YET", "it did not become true in time"));

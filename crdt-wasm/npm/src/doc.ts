@@ -246,7 +246,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
 
   /**
    * Waits until a function returns something other than `undefined`, `null`, `false`, `0` or `""`, and resolves to that. The function
-   * is called at once, and again after each change.
+   * is called at once, and again after each change of the data, of `status`, or of the status of a link.
    *
    * ```ts
    * await doc.until(() => doc.root.votes.size >= 3, { within: 60_000 });
@@ -255,7 +255,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   until<R>(f: () => R, options: Within): Promise<R> {
     const { asks } = this.inside;
-    return asks.spans.around("until", () => asks.until(f, options));
+    return asks.spans.around("until", () => asks.until(f, options, this.status));
   }
 
   /**
@@ -325,6 +325,16 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   /** Syncs through a port or a hub, as `connect(doc, to)` does. Inside `edit`, the link opens when the edit has ended. */
   connect(to: Port | Hub): Link {
     return linksOf(this.inside).connect(to);
+  }
+
+  /** Tries at once to open the links that are offline or were refused. A `webSocket` calls its `token` function again. */
+  reconnect(): void {
+    linksOf(this.inside).reconnect();
+  }
+
+  /** The {@link snapshot}, for `JSON.stringify`. */
+  toJSON(): Snapshot<S> {
+    return this.snapshot();
   }
 
   /** Shows state of this replica to others, as {@link openPresence} does. */
@@ -563,12 +573,12 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
   await endings.get(store)?.get(documentId);
   goOn();
   checkSchema(schema);
-  const kept = await wrapped(store.open(documentId, (id) => options.voters?.includes(id) ?? false));
+  const kept = await wrapped(() => store.open(documentId, (id) => options.voters?.includes(id) ?? false));
   let doc: StoredDoc<S> | undefined;
   try {
     goOn();
     tell({ phase: "store", done: 0, total: 0 });
-    const rows = await wrapped(kept.load());
+    const rows = await wrapped(() => kept.load());
     goOn();
     const loaded = await load(rows, tell, goOn);
     let inside: Inside;
@@ -592,9 +602,9 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
   }
 }
 
-async function wrapped<T>(promise: Promise<T>): Promise<T> {
+async function wrapped<T>(call: () => Promise<T>): Promise<T> {
   try {
-    return await promise;
+    return await call();
   } catch (cause) {
     if (CrdtError.is(cause)) throw cause;
     const why = cause instanceof Error ? cause.message : String(cause);

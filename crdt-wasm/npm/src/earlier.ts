@@ -5,8 +5,6 @@ type Known = (id: string) => [here: number, elsewhere: number];
 
 /** The ids that a store has replaced as a precaution; see {@link Kept.earlier}. */
 export class Earlier {
-  /** How many of their edits no permanent replica is known to have. */
-  unacked = 0;
   /** Each id that has edits, with the last of them that the store had. */
   readonly #ids: (readonly [id: string, last: number])[];
 
@@ -15,12 +13,11 @@ export class Earlier {
     readonly known: Known,
   ) {
     this.#ids = ids.map((id) => [id, known(id)[0]] as const).filter(([, last]) => last > 0);
-    this.count();
   }
 
-  /** Call this after each sync. */
-  count(): void {
-    this.unacked = this.#ids.reduce((sum, [id, last]) => sum + Math.max(0, last - this.known(id)[1]), 0);
+  /** Whether a permanent replica has all their edits now. What the store remembers of that is not enough. */
+  get areSent(): boolean {
+    return this.#ids.every(([id, last]) => this.known(id)[1] >= last);
   }
 
   /**

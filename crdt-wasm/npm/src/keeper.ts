@@ -1,11 +1,11 @@
 import { type Bytes, hex, Reader } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { attempt, later, steady } from "./host.js";
-import { type Amount, fold, load, type Loaded } from "./load.js";
+import { type Amount, dropLoaded, fold, load, type Loaded } from "./load.js";
 import type { Machine } from "./machine.js";
 import { Stall } from "./stall.js";
 import { countRows, joinRows, type Kept, packRows } from "./store/store.js";
-import { ok, seam } from "./wasm.js";
+import { bytesOf, currentInstance, ok, seam } from "./wasm.js";
 
 /**
  * With this much appended, and a quarter of what is folded, what is kept is folded into fewer rows, when nothing else is to be done:
@@ -15,6 +15,18 @@ const [FOLD_BYTES, FOLD_PART, ROW_BYTES, FOLD_AFTER_MS] = [256 * 1024, 4, 1024, 
 
 /** The state of a larger store is not copied for a fold: that would keep a page waiting. */
 const COPIED_BYTES_MAX = 2 << 20;
+
+/** Confirmations are stored at most this often. If a crash loses some, `unacked` is too high until the next sync. */
+const ACKS_AFTER_MS = 1_000;
+
+/** The last write of a page that goes has begun by then. */
+const REREAD_AFTER_MS = 100;
+
+/** Rows to append. Those without a ticket hold no edits, and nobody waits for them. */
+interface Write {
+  readonly ticket: number | undefined;
+  readonly rows: Bytes;
+}
 
 /** It is of no use any more to fold. */
 const GIVEN_UP = Symbol("given up");
@@ -51,15 +63,17 @@ function replace(rows: Uint8Array, pieces: readonly Uint8Array[], folded: Uint8A
  */
 export class Keeper {
   readonly stall = new Stall();
-  #waiting: { ticket: number; rows: Bytes }[] = [];
+  #waiting: Write[] = [];
   /** What is being written. */
-  #current: Bytes | undefined;
+  #current: Write | undefined;
   #writing: Promise<void> = Promise.resolve();
   #busy = false;
   /** What was appended since it was folded last, and what that made. */
   #fresh: Amount = { rows: 0, bytes: 0 };
   #folded = 0;
   #cancelFold = () => {};
+  #cancelReread = () => {};
+  #cancelAcks: (() => void) | undefined;
   /** Folding broke the compiled part, or met rows of a newer version: it is not tried again. */
   #cannotFold = false;
   #folding = false;
@@ -77,8 +91,9 @@ export class Keeper {
     return this.#failure;
   }
 
+  /** Whether no edits are on their way to the store. */
   get idle(): boolean {
-    return !this.#busy;
+    return this.#current?.ticket === undefined && this.#waiting.every(({ ticket }) => ticket === undefined);
   }
 
   /** Up to which ticket all is written. */
@@ -97,7 +112,43 @@ export class Keeper {
     this.#maybeFold();
   }
 
-  persist(ticket: number, rows: Bytes): void {
+  /** Another tab has gone. It may have stored edits that it had no time to send, so the store is read again and merged. */
+  rereadSoon(): void {
+    this.#cancelReread();
+    if (!this.kept.sole && !this.#closed) this.#cancelReread = later(() => void this.#reread(), REREAD_AFTER_MS);
+  }
+
+  async #reread(): Promise<void> {
+    const { machine } = this;
+    let loaded: Loaded | undefined;
+    try {
+      loaded = await load(await this.#alone(() => this.kept.load()), undefined, () => this.#goOn());
+      this.#goOn();
+      if (loaded.instance === currentInstance()) ok(seam.load_merge(loaded.number, machine.doc, steady(), Date.now()));
+      machine.wake();
+    } catch {
+      // A store that fails is reported already. Rows that cannot be read stay, and the next opening says why.
+    } finally {
+      if (loaded) dropLoaded(loaded);
+    }
+  }
+
+  /** More edits are confirmed. */
+  storeAcksSoon(): void {
+    if (!this.#closed) this.#cancelAcks ??= later(() => this.#storeAcks(), ACKS_AFTER_MS);
+  }
+
+  #storeAcks(): void {
+    if (!this.#cancelAcks) return;
+    this.#cancelAcks();
+    this.#cancelAcks = undefined;
+    this.machine.quietly(() => {
+      const rows = bytesOf(seam.acks_rows(this.machine.docQuietly));
+      if (countRows(rows) > 0) this.persist(undefined, rows.slice());
+    });
+  }
+
+  persist(ticket: number | undefined, rows: Bytes): void {
     if (this.#failure) return;
     this.#waiting.push({ ticket, rows });
     if (this.#busy) return;
@@ -112,7 +163,8 @@ export class Keeper {
    * no harm, because it replaces itself.
    */
   leave(): void {
-    const rows = [this.#current, ...this.#waiting.map((item) => item.rows)].filter((rows) => rows !== undefined);
+    this.#storeAcks();
+    const rows = [this.#current, ...this.#waiting].flatMap((write) => (write ? [write.rows] : []));
     if (rows.length > 0 && !this.#failure) attempt(() => this.kept.append(joinRows(rows), true).catch(() => {}));
   }
 
@@ -121,15 +173,16 @@ export class Keeper {
     while (this.#waiting.length > 0 && !this.#failure) {
       const batch = this.#waiting;
       this.#waiting = [];
-      const { ticket, rows: last } = batch.at(-1) as (typeof batch)[number];
-      const rows = batch.length > 1 ? joinRows(batch.map((item) => item.rows)) : last;
+      const ticket = batch.reduce<Write["ticket"]>((last, write) => write.ticket ?? last, undefined);
+      const rows = batch.length > 1 ? joinRows(batch.map((item) => item.rows)) : (batch[0] as Write).rows;
       const count = countRows(rows);
       try {
-        this.#current = rows;
+        this.#current = { ticket, rows };
         if (count > 0) await this.stall.during(() => this.kept.append(rows));
         this.#fresh.rows += count;
         this.#fresh.bytes += rows.length;
-        this.#written = ticket;
+        if (ticket === undefined) continue;
+        [this.#written, this.#current] = [ticket, undefined];
         // A poll that throws may have dropped rows, so that is a failure, too.
         machine.quietly(() => {
           ok(seam.durable(machine.doc, ticket, steady(), Date.now()));
@@ -254,11 +307,15 @@ export class Keeper {
     while (this.#busy) await this.#writing;
   }
 
-  async close(): Promise<void> {
+  /** @param written is called before the store releases the id, which another tab may take at once. */
+  async close(written: () => void): Promise<void> {
     this.#closed = true;
+    this.#storeAcks();
+    this.#cancelReread();
     this.#cancelFold();
     await this.settled();
     this.#cancelFold();
+    written();
     await this.kept.close();
   }
 }

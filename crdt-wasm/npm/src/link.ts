@@ -1,4 +1,5 @@
 import { type Bytes, hex, type Reader } from "./bytes.js";
+import { isBroadcast } from "./connect/broadcast.js";
 import { type Hub, isHub, type Port } from "./connect/port.js";
 import type { Doc } from "./doc.js";
 import { CrdtError } from "./errors.js";
@@ -9,6 +10,7 @@ import { Happened, Machine } from "./machine.js";
 import type { Inside } from "./replica.js";
 import { largeRoom } from "./room.js";
 import type { Schema } from "./schema.js";
+import type { Status } from "./status.js";
 import { ok, seam } from "./wasm.js";
 
 /**
@@ -60,9 +62,15 @@ export interface Link {
 /** How it stands with one before anything is known: what a server draws. */
 const START: LinkStatus = Object.freeze({ state: "connecting", peers: Object.freeze([]) });
 
-/** One open port. */
-interface Wire {
+/** The other end of a port. */
+interface End {
   readonly port: Port;
+  /** Whether it is another tab, or a worker on the same store. */
+  readonly isLocal: boolean;
+}
+
+/** One open port. */
+interface Wire extends End {
   readonly link: LinkHandle;
   close: (refused?: boolean) => void;
   peer: string | undefined;
@@ -97,7 +105,7 @@ export class Links {
   readonly #met = new Listeners<[]>();
   readonly #left = new Listeners<[replica: string]>();
   readonly #ends = new Listeners<[]>();
-  readonly #gossip = new Listeners<[from: string, bytes: Uint8Array, tab: boolean]>();
+  readonly #gossip = new Listeners<[from: string, bytes: Uint8Array, end: End]>();
 
   readonly machine: Machine;
 
@@ -106,32 +114,48 @@ export class Links {
     if (!(inside.machine instanceof Machine)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
     this.machine = inside.machine;
     inside.asks.shareWithTabs(this);
+    inside.acks.shareWithTabs(this);
   }
 
   connect(to: Port | Hub): LinkHandle {
-    const link = new LinkHandle(this, isHub(to) ? "connecting" : "closed");
+    const link = new LinkHandle(this, to);
     this.#links.add(link);
-    const open = (port: Port) => {
-      // A new link would split an edit that is running.
-      if (this.inside.core.isEditing) soon(() => this.#links.has(link) && this.#open(port, link));
-      else this.#open(port, link);
-    };
-    if (isHub(to)) {
-      link.begin = () => {
-        link.stop = to.start(this.inside.documentId, {
-          port: open,
-          status: (status) => {
-            const cause = "cause" in status ? status.cause : undefined;
-            link.medium(status.state === "open" ? "waiting" : status.state, cause);
-          },
-        });
-      };
-      link.begin();
-    } else {
-      open(to);
+    try {
+      if (isHub(to)) this.#start(link, to);
+      else this.#offer(to, link, () => this.#links.has(link));
+    } catch (error) {
+      link.close();
+      throw error;
     }
     this.inside.status.update();
     return link;
+  }
+
+  /** Starts a hub. Whatever it reports calls listeners, and any of them may stop it, even before `start` has returned. */
+  #start(link: LinkHandle, hub: Hub): void {
+    let isRunning = true;
+    let stop = () => {};
+    link.stop = () => {
+      if (!isRunning) return;
+      isRunning = false;
+      attempt(stop);
+    };
+    stop = hub.start(this.inside.documentId, {
+      port: (port) => this.#offer(port, link, () => isRunning),
+      status: (status) => {
+        if (isRunning) link.medium(status.state === "open" ? "waiting" : status.state, "cause" in status ? status.cause : undefined);
+      },
+    });
+    if (!isRunning) attempt(stop);
+  }
+
+  #offer(port: Port, link: LinkHandle, isWanted: () => boolean): void {
+    const { core } = this.inside;
+    // A new link would split an edit that is running.
+    if (core.isEditing) return soon(() => this.#offer(port, link, isWanted));
+    // This calls listeners, so it comes before the question.
+    if (isWanted()) this.machine.catchUp();
+    if (isWanted() && !core.closed) this.#open(port, link);
   }
 
   /**
@@ -140,28 +164,47 @@ export class Links {
    */
   pause(cause: unknown): () => void {
     for (const link of [...this.#links]) {
-      if (!link.begin) link.close();
+      if (!isHub(link.to)) link.close();
       else {
-        attempt(() => link.stop());
+        link.stop();
         for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
         link.medium("offline", cause);
       }
     }
     return () => {
-      for (const link of [...this.#links]) {
-        try {
-          link.begin?.();
-        } catch (cause) {
-          link.medium("refused", cause);
-        }
-      }
+      for (const link of [...this.#links]) this.#beginAgain(link);
     };
+  }
+
+  /** Starts the hubs anew that are offline or were refused. */
+  reconnect(): void {
+    for (const link of [...this.#links]) {
+      if (!isHub(link.to) || !["offline", "refused"].includes(link.reach)) continue;
+      link.wasRefused = false;
+      link.medium("connecting", undefined);
+      this.#beginAgain(link);
+    }
+    this.inside.status.update();
+  }
+
+  #beginAgain(link: LinkHandle): void {
+    const { stop } = link;
+    stop();
+    // A listener may have closed it over that, or started it itself.
+    if (!this.#links.has(link) || link.stop !== stop) return;
+    try {
+      if (isHub(link.to)) this.#start(link, link.to);
+    } catch (cause) {
+      link.medium("refused", cause);
+    }
   }
 
   #open(port: Port, link: LinkHandle): void {
     const { inside, machine } = this;
     const number = ok(seam.link_open(machine.doc, !port.ordered ? 1 : port.server ? 2 : 0, steady(), Date.now()));
-    const wire: Wire = { port, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
+    const isLocal = Boolean(port.tab || (inside.keeper?.kept.tabs && isBroadcast(link.to)));
+    link.isServer ||= port.server ?? false;
+    const wire: Wire = { port, isLocal, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
     this.#wires.set(number, wire);
     link.wires.add(wire);
@@ -181,6 +224,8 @@ export class Links {
         machine.quietly(() => machine.poll());
         return this.#gone(number);
       }
+      // A document that is being closed only sends.
+      if (inside.core.closed) return;
       // A socket's frames come from the event loop, where the stack is empty. Other ports may be called from deep inside the application.
       if (!port.server) largeRoom();
       // Rust checks the frame. One that breaks the rules comes back as an event.
@@ -188,7 +233,7 @@ export class Links {
     };
     // A port may deliver while an edit runs. Such a frame would split the edit, so it waits, and so do those behind it.
     let late = 0;
-    wire.close = port.open((frame) => {
+    const receive = (frame: Uint8Array | null) => {
       if (late === 0 && !inside.core.isEditing) return take(frame);
       const copy = frame && Uint8Array.from(frame);
       late++;
@@ -196,7 +241,15 @@ export class Links {
         late--;
         take(copy);
       });
-    });
+    };
+    try {
+      wire.close = port.open(receive);
+    } catch (error) {
+      this.#gone(number);
+      throw error;
+    }
+    // It has ended before there was a way to close it.
+    if (!this.#wires.has(number)) return attempt(() => wire.close(false));
     link.update();
     machine.poll();
   }
@@ -216,6 +269,7 @@ export class Links {
     // After the port is closed, as its hub then says that it is offline. A listener may have closed the link over that.
     if (refusal && this.#links.has(wire.link)) wire.link.medium("refused", refusal);
     else wire.link.update();
+    if (wire.isLocal) this.inside.keeper?.rereadSoon();
     if (wire.peer) this.#left.emit(wire.peer);
   }
 
@@ -292,7 +346,7 @@ export class Links {
       case Happened.Gossip: {
         const wire = this.#wires.get(from.u32());
         const bytes = from.block().slice();
-        if (wire?.peer) this.#gossip.emit(wire.peer, bytes, wire.port.tab ?? false);
+        if (wire?.peer) this.#gossip.emit(wire.peer, bytes, wire);
         return true;
       }
       default:
@@ -308,18 +362,18 @@ export class Links {
     if (news.peer) this.#met.emit();
   }
 
-  /** Says something to all that are there, or to the tabs among them, but for whom it came from; nothing is kept of it, and what is lost is lost. */
-  say(bytes: Uint8Array, from?: string, onlyTabs = false): void {
+  /** Says something to all that are there, or to some of them, but for whom it came from; nothing is kept of it, and what is lost is lost. */
+  say(bytes: Uint8Array, from?: string, isFor = (_end: End): boolean => true): void {
     const { machine } = this;
     machine.quietly(() => {
-      for (const [number, { peer, port }] of this.#wires) {
-        if (peer && peer !== from && (port.tab || !onlyTabs)) seam.gossip(machine.doc, number, bytes);
+      for (const [number, wire] of this.#wires) {
+        if (wire.peer && wire.peer !== from && isFor(wire)) seam.gossip(machine.doc, number, bytes);
       }
       machine.poll();
     });
   }
 
-  onSaid(listener: (from: string, bytes: Uint8Array, tab: boolean) => void): () => void {
+  onSaid(listener: (from: string, bytes: Uint8Array, end: End) => void): () => void {
     return this.#gossip.add(listener);
   }
 
@@ -352,24 +406,40 @@ export class Links {
     return states.includes("connecting") ? "connecting" : "offline";
   }
 
+  /** The same for the links to servers. */
+  get serverState(): Status["server"] {
+    const states = [...this.#links].filter(({ isServer }) => isServer).map(({ reach }) => reach);
+    return (["synced", "syncing", "connecting", "refused", "offline"] as const).find((state) => states.includes(state)) ?? "none";
+  }
+
+  get hasLocal(): boolean {
+    return hasLocal(this.#wires.values());
+  }
+
   close(link: LinkHandle): void {
     if (!this.#links.delete(link)) return;
     for (const [number, wire] of [...this.#wires]) if (wire.link === link) this.#gone(number);
-    attempt(() => link.stop());
+    link.stop();
     this.inside.status.update();
   }
 
-  closeAll(): void {
+  closeAll(exceptLocal = false): void {
     this.#ends.emit();
-    for (const link of [...this.#links]) link.close();
+    for (const link of [...this.#links]) if (!exceptLocal || !hasLocal(link.wires)) link.close();
   }
+}
+
+function hasLocal(ends: Iterable<End>): boolean {
+  return [...ends].some(({ isLocal }) => isLocal);
 }
 
 class LinkHandle implements Link {
   readonly wires = new Set<Wire>();
-  /** Starts to look for ends, where that can be done again. */
-  begin: (() => void) | undefined;
+  /** Stops its hub. */
   stop: () => void = () => {};
+  isServer: boolean;
+  /** Whether a refusal was reported since it was last synced. */
+  wasRefused = false;
   #cause: unknown;
   #status = START;
   readonly #listeners = new Listeners<[]>();
@@ -379,14 +449,23 @@ class LinkHandle implements Link {
 
   constructor(
     readonly links: Links,
-    medium: LinkStatus["state"],
+    readonly to: Port | Hub,
   ) {
-    this.#medium = medium;
+    this.#medium = isHub(to) ? "connecting" : "closed";
+    this.isServer = to.server ?? false;
     this.status = Object.freeze({
       [START_SNAPSHOT]: () => START,
       snapshot: () => this.#status,
       subscribe: (listener: () => void) => this.#listeners.add(listener),
     });
+  }
+
+  /** Its state for users. An open socket counts for nothing until the other end answers, and a refusal stands until then. */
+  get reach(): Status["server"] {
+    const { state, peers } = this.#status;
+    if (state === "offline" || state === "closed") return "offline";
+    if (peers.length > 0) return state === "synced" ? state : "syncing";
+    return this.wasRefused ? "refused" : "connecting";
   }
 
   medium(state: LinkStatus["state"], cause: unknown): void {
@@ -402,8 +481,13 @@ class LinkHandle implements Link {
     if (state === this.#status.state && String(peers) === String(this.#status.peers)) return;
     const cause = wires.length === 0 && this.#cause !== undefined ? { cause: this.#cause } : {};
     this.#status = Object.freeze({ state, peers: Object.freeze(peers), ...cause });
-    this.#listeners.emit();
-    this.links.inside.status.update();
+    const { inside } = this.links;
+    const isNewRefusal = state === "refused" && !this.wasRefused;
+    if (state === "refused" || state === "synced") this.wasRefused = state === "refused";
+    inside.deferred.add(() => this.#listeners.emit());
+    inside.status.update();
+    inside.asks.lookAgain();
+    if (isNewRefusal) inside.refused(this, cause.cause);
   }
 
   close(): void {

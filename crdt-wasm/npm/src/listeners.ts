@@ -17,11 +17,12 @@ export class Listeners<A extends readonly unknown[]> {
   }
 
   /**
-   * Calls all that are there now. One that throws does not keep the others from being called: its error is reported as if
-   * nobody had caught it.
+   * Calls all that are there now, unless they are removed meanwhile. One that throws does not keep the others from being called: its
+   * error is reported as if nobody had caught it.
    */
   emit(...args: A): void {
-    for (const listener of [...this.#all.values()]) {
+    for (const [key, listener] of [...this.#all]) {
+      if (!this.#all.has(key)) continue;
       try {
         listener(...args);
       } catch (error) {

@@ -33,8 +33,11 @@ export interface Amount {
 const SLICE_MS = 8;
 /** No more is handed in at once, but for single rows that are longer. */
 const SLICE_BYTES = 16 << 10;
-/** How keys of folded rows begin. */
-const FOLDED = 0x73;
+
+/** Whether a fold made the row with this key: a part of the state, or how far a writer is confirmed. */
+function isOfFold(key: Uint8Array): boolean {
+  return key[0] === 0x73 || (key.length === 25 && key[17] === 0xff);
+}
 
 /** Nothing, to begin a new document with. */
 export function begin(): [instance: number, number: number] {
@@ -138,7 +141,7 @@ function* slices(piece: Uint8Array, fresh: Amount, folded: (bytes: number) => vo
   };
   for (; left > 0; left--) {
     const before = from.at;
-    const isFolded = from.block()[0] === FOLDED;
+    const isFolded = isOfFold(from.block());
     from.skip(from.u32());
     const length = from.at - before;
     if (isFolded) folded(length);

@@ -136,6 +136,12 @@ export class Machine {
     return this.#rest.doc;
   }
 
+  /** The same, for a call during which no listener may run. */
+  get docQuietly(): number {
+    this.check();
+    return this.#rest.doc;
+  }
+
   /**
    * Takes a frame in. What it brings is told once for all frames that arrive in the same turn of the event loop, and before anything
    * else is asked of the document. `tell` polls; it is the same function for each frame of a link.

@@ -1,4 +1,5 @@
 import type { Path } from "./field.js";
+import type { Link } from "./link.js";
 import type { Kind } from "./schema.js";
 import type { Value } from "./values.js";
 
@@ -52,5 +53,10 @@ export type Notice =
    * that they have. A `fileStore` can only know this until its machine restarts.
    */
   | { readonly kind: "rolledBack" }
+  /**
+   * The other end of a link does not accept this client (`cause.code` is `UNAUTHORIZED`) or this document. Get a new token, and call
+   * `doc.reconnect()`; or close `link`, and connect anew. It is reported once, however often the link tries again by itself.
+   */
+  | { readonly kind: "refused"; readonly link: Link; readonly cause: unknown }
   /** The store failed. This document accepts no more edits. */
   | { readonly kind: "storageFailed"; readonly cause: unknown };

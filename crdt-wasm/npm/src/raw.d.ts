@@ -13,6 +13,7 @@ export function open(
 ): number;
 export function load_begin(seed: number): number;
 export function load(load: number, rows: Uint8Array): number;
+export function load_merge(load: number, doc: number, steady: number, wall: number): number;
 export function load_copy(load: number, doc: number, steady: number, wall: number): number;
 export function fold(load: number): Bytes;
 export function load_drop(load: number): number;
@@ -105,6 +106,10 @@ export function follow(doc: number, commit: number, within: number, steady: numb
 export function rights(doc: number, handle: number, amount: number, within: number, steady: number, wall: number): number;
 
 export function inspect(doc: number): Bytes;
+export function unacked(doc: number): number;
+export function acks(doc: number, all: number): Bytes;
+export function acks_join(doc: number, acks: Uint8Array): number;
+export function acks_rows(doc: number): Bytes;
 export function health(doc: number, steady: number, wall: number): Bytes;
 export function set_window(doc: number, writes: number): number;
 

@@ -59,7 +59,7 @@ export function useField<V>(field: Watched<V>, select: (snapshot: V) => unknown 
  * Returns the status of a document or a link. The component renders again when that changes.
  *
  * ```tsx
- * const { link, unsaved, unacked } = useStatus(doc);
+ * const { server, unsaved, unacked } = useStatus(doc);
  * ```
  */
 export function useStatus<V>({ status }: HasStatus<V>): V {

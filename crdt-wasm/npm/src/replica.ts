@@ -1,14 +1,16 @@
+import { Acks } from "./acks.js";
 import { Asks } from "./asks.js";
 import { type Bytes, hex, type Reader, unhex, Writer } from "./bytes.js";
 import { Commits } from "./commits.js";
 import { type Committed, Core } from "./core.js";
+import { Deferred } from "./deferred.js";
 import { Earlier } from "./earlier.js";
 import { CrdtError } from "./errors.js";
 import type { Base } from "./fields/base.js";
 import { attempt, randomBytes, soon, steady } from "./host.js";
 import type { Keeper } from "./keeper.js";
 import { msOf, type VoterOptions } from "./level.js";
-import type { Links } from "./link.js";
+import type { Link, Links } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { dropLoaded, type Loaded } from "./load.js";
 import { Happened, Machine, type Outputs } from "./machine.js";
@@ -52,21 +54,22 @@ export class Inside implements Outputs {
   links: Links | undefined;
   /** The link whose frame is being taken in, or the origin of a merge. */
   source: unknown;
+  readonly acks: Acks;
   readonly asks: Asks;
   readonly commits: Commits;
   /** Rights were asked for under this id: they would be lost with it. */
   keepsId = false;
   readonly keeper: Keeper | undefined;
   readonly status: StatusField;
+  readonly deferred = new Deferred(() => this.machine.telling !== 0 || this.core.isEditing);
   readonly deltas = new Listeners<[bytes: Bytes, origin: unknown]>();
   readonly notices = new Listeners<[Notice]>();
   #identity: Status["identity"];
   #pending: Pending[] = [];
   /** The ticket up to which all is stored. */
   #durable = 0;
-  /** Edits of this id: all that were made, and those that some other replica has. */
+  /** How many edits were made under this id. */
   #made = 0;
-  #acked = 0;
   /** The id that the store keeps for this document. */
   #storedId: Uint8Array | undefined;
   /** Until the first sync with a server. */
@@ -102,6 +105,8 @@ export class Inside implements Outputs {
     this.machine = new Machine(scope, { memory: !kept, tab: !kept?.sole, heir: kept?.inherits, loaded, voters: votersOf(voters), window: windowOf(voters) });
     this.machine.outputs(this);
     this.#identity = "ephemeral";
+    this.acks = new Acks(this.machine, () => this.keeper?.storeAcksSoon());
+    for (const id of kept?.earlier ?? []) this.acks.include(id);
     this.#takeId(kept?.id);
     if (kept?.earlier?.length) this.#earlier = new Earlier(kept.earlier, (id) => this.#known(id));
     this.core = new Core(
@@ -119,7 +124,7 @@ export class Inside implements Outputs {
       this.keeper = new stored.Keeper(this.machine, stored.kept, () => this.#stored());
       this.keeper.loaded(stored.loaded);
     }
-    this.status = new StatusField(() => this.#look());
+    this.status = new StatusField(() => this.#look(), this.deferred);
     if (kept?.rolledBack) this.#notice({ kind: "rolledBack" });
     // A write that was begun when a page goes is still done.
     if (kept) page.addEventListener?.("pagehide", this.#leave);
@@ -129,12 +134,12 @@ export class Inside implements Outputs {
   /** Writes under the id that the store gave, if it gave one. */
   #takeId(id: Uint8Array | undefined): void {
     [this.#identity, this.#storedId] = ["ephemeral", id];
-    [this.#made, this.#acked] = [0, 0];
+    this.#made = 0;
     if (!id) return;
     // It goes on from where its known edits end: all of them are in the rows.
     this.machine.adopt(id, 1);
     this.#identity = "stored";
-    this.#recall();
+    [this.#made] = this.#known(this.machine.replica);
   }
 
   broken(cause: unknown): void {
@@ -186,11 +191,6 @@ export class Inside implements Outputs {
     for (const { ticket, done } of pending) done.emit(ticket <= written ? undefined : lost);
   }
 
-  /** Counts what was edited under this id before: it is no less unsent for the page having been loaded again. */
-  #recall(): void {
-    [this.#made, this.#acked] = this.#known(this.machine.replica);
-  }
-
   /** Up to where the edits made under an id are here, and up to where somebody else has them. */
   #known(id: string): [here: number, elsewhere: number] {
     const from = answerOf(seam.inspect(this.machine.doc));
@@ -216,9 +216,8 @@ export class Inside implements Outputs {
   /** Both ends of a link have the same data. */
   synced(link: number, isServer: boolean): void {
     const earlier = this.#earlier;
-    earlier?.count();
     if (isServer) this.#borrow(link);
-    if (isServer && earlier?.unacked === 0) {
+    if (isServer && earlier?.areSent) {
       this.#earlier = undefined;
       if (this.#identity === "stored") {
         const id = this.#isUnused ? earlier.confirmed : undefined;
@@ -255,7 +254,7 @@ export class Inside implements Outputs {
       machine.adopt(id, next);
       machine.wake();
       this.#identity = "home";
-      this.#made = this.#acked = next - 1;
+      this.#made = next - 1;
       page.addEventListener?.("pagehide", this.#giveBack);
       page.addEventListener?.("pageshow", this.#moveOn);
     }
@@ -283,7 +282,7 @@ export class Inside implements Outputs {
   #startAnew(): void {
     this.machine.adopt(randomBytes(16), 1);
     this.#identity = "ephemeral";
-    [this.#made, this.#acked] = [0, 0];
+    this.#made = 0;
     this.#notice({ kind: "replicaChanged", replicaId: this.machine.replica });
     this.machine.wake();
   }
@@ -297,12 +296,15 @@ export class Inside implements Outputs {
 
   #look(): Status {
     const { keeper } = this;
+    const { unacked } = this.acks;
+    const server = this.links?.serverState ?? "none";
     return {
       link: this.links?.state ?? "offline",
+      server: server === "synced" && unacked > 0 ? "syncing" : server,
       storage: !keeper ? "memory" : keeper.failure ? "failed" : keeper.idle && this.#pending.length === 0 ? "saved" : "saving",
       identity: this.#identity,
       unsaved: this.#pending.reduce((sum, { edits }) => sum + edits, 0),
-      unacked: Math.max(0, this.#made - this.#acked) + (this.#earlier?.unacked ?? 0),
+      unacked,
       lastSyncedMs: this.links?.lastSyncedMs ?? null,
     };
   }
@@ -314,8 +316,12 @@ export class Inside implements Outputs {
       this.#told.add(key);
     }
     Object.freeze(notice);
-    if (!this.notices.empty) this.notices.emit(notice);
+    if (!this.notices.empty) this.deferred.add(() => this.notices.emit(notice));
     else if (this.#unheard.length < UNHEARD_MAX) this.#unheard.push(notice);
+  }
+
+  refused(link: Link, cause: unknown): void {
+    this.#notice({ kind: "refused", link, cause });
   }
 
   /** Who listens first is told what happened before, while the document was opened for example. */
@@ -435,7 +441,8 @@ export class Inside implements Outputs {
   }
 
   delta(bytes: Bytes): void {
-    if (bytes.length > 0) this.deltas.emit(bytes, this.#origin ?? this.source);
+    const origin = this.#origin ?? this.source;
+    if (bytes.length > 0) this.deferred.add(() => this.deltas.emit(bytes, origin));
     else this.#owesDeltas = true;
   }
 
@@ -446,7 +453,7 @@ export class Inside implements Outputs {
       const whole = this.#whole;
       if (!whole || (this.keeper && whole[1] > this.#durable)) return;
       this.#whole = undefined;
-      this.deltas.emit(whole[0], undefined);
+      this.deferred.add(() => this.deltas.emit(whole[0], undefined));
     }
   }
 
@@ -456,9 +463,12 @@ export class Inside implements Outputs {
   }
 
   polled(): void {
+    this.deferred.run();
     this.#sendOwed();
     this.asks.deliver();
     this.core.deliver();
+    this.acks.tellTabs();
+    this.status.update();
   }
 
   happened(what: Happened, from: Reader): void {
@@ -473,7 +483,7 @@ export class Inside implements Outputs {
       }
       case Happened.PeerHas:
         from.skip(16);
-        this.#acked = Math.max(this.#acked, from.float());
+        from.float();
         break;
       case Happened.Stable:
         from.float();
@@ -556,21 +566,29 @@ export class Inside implements Outputs {
     this.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
     this.#start?.machine.dispose();
     this.#giveBack();
-    this.links?.closeAll();
+    // Other tabs get the last edits, which can be sent only once they are stored.
+    this.links?.closeAll(keeper !== undefined);
     page.removeEventListener?.("pagehide", this.#giveBack);
     page.removeEventListener?.("pageshow", this.#moveOn);
     page.removeEventListener?.("pagehide", this.#leave);
-    if (!keeper) return machine.dispose();
+    if (!keeper) return this.#free();
     await this.#reopening;
     try {
       // An earlier failure was reported when it happened.
       const hadFailed = keeper.failure;
       if (!hadFailed) machine.quietly(() => this.flush());
-      await keeper.close();
+      await keeper.close(() => this.links?.closeAll());
       if (!hadFailed && keeper.failure && this.unsaved) throw keeper.failure;
     } finally {
-      machine.dispose();
+      this.#free();
     }
+  }
+
+  #free(): void {
+    this.links?.closeAll();
+    // The status outlives the machine, so it takes a last look.
+    this.status.snapshot();
+    this.machine.dispose();
   }
 }
 

@@ -1,11 +1,25 @@
+import type { Deferred } from "./deferred.js";
 import { type Field, START_SNAPSHOT } from "./field.js";
 import { soon } from "./host.js";
 import { Listeners } from "./listeners.js";
 
 /** Whether a document is stored and synced. */
 export interface Status {
-  /** The best state of all links. `synced`: both ends had the same data, and new edits are sent at once. */
+  /**
+   * The best state of all links, those to other tabs too. `synced`: both ends had the same data, and new edits are sent at once. To
+   * tell users whether their work is safe, use {@link server}.
+   */
   readonly link: "offline" | "connecting" | "syncing" | "synced";
+  /**
+   * The best state of the links to servers, such as a `webSocket`.
+   *
+   * * `none`: the document has no such link.
+   * * `refused`: the server does not accept this client or this document. A notice says why, and `doc.reconnect()` tries again.
+   * * `offline`, `connecting`: it is not reached, and is tried again and again.
+   * * `syncing`: it is reached, and edits are on their way.
+   * * `synced`: both had the same data, and `unacked` is 0.
+   */
+  readonly server: "none" | "refused" | "offline" | "connecting" | "syncing" | "synced";
   /** `memory`: the document has no store. `saved`: all own edits are stored. The last ones from a server may not be yet. */
   readonly storage: "memory" | "saving" | "saved" | "failed";
   /**
@@ -20,8 +34,8 @@ export interface Status {
   /** Number of edits made here that are not stored yet. */
   readonly unsaved: number;
   /**
-   * Number of edits made here, also before a reload, that no permanent replica (a server or a file store) is known to have
-   * stored. They exist only here and in other tabs.
+   * Number of edits made here or in other tabs, also before a reload, that no other permanent replica (a server or a file store) is
+   * known to have stored. They may exist only on this device.
    */
   readonly unacked: number;
   /** When both ends of a link last had the same data, in milliseconds since 1970; `null` if never. */
@@ -31,6 +45,7 @@ export interface Status {
 /** How it stands before anything is known: what a server draws, and a page until it is hydrated. */
 const START: Status = Object.freeze({
   link: "offline",
+  server: "none",
   storage: "memory",
   identity: "ephemeral",
   unsaved: 0,
@@ -44,10 +59,14 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
   /** What listeners know. */
   #told: Status;
   #late = false;
+  #isDue = false;
   readonly #look: () => Status;
   readonly #listeners = new Listeners<[]>();
 
-  constructor(look: () => Status) {
+  constructor(
+    look: () => Status,
+    readonly deferred: Deferred,
+  ) {
     this.#look = look;
     this.#last = this.#told = Object.freeze(look());
   }
@@ -68,8 +87,11 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
   };
 
   readonly subscribe = (listener: () => void): (() => void) => {
-    if (this.#listeners.empty) this.#refresh();
-    this.#told = this.#last;
+    // Earlier listeners may still have to hear of what was read last.
+    if (this.#listeners.empty) {
+      this.#refresh();
+      this.#told = this.#last;
+    }
     return this.#listeners.add(listener);
   };
 
@@ -81,7 +103,13 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
 
   /** Something may differ. It is asked for often, and looked at where somebody listens. */
   update(): void {
-    if (this.#listeners.empty) return;
+    if (this.#listeners.empty || this.#isDue) return;
+    this.#isDue = true;
+    this.deferred.add(() => this.#tell());
+  }
+
+  #tell(): void {
+    this.#isDue = false;
     this.#refresh();
     if (this.#last === this.#told) return;
     this.#told = this.#last;

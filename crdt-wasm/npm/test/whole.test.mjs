@@ -84,6 +84,11 @@ const METHODS = {
   onNotice: ({ doc }) => doc.onNotice(nothing),
   merge: ({ doc, peer }) => doc.merge(peer.encode()),
   connect: ({ doc }) => doc.connect(portPair()[0]),
+  reconnect: ({ doc, host }) => {
+    host.status({ state: "offline", retryMs: 0 });
+    doc.reconnect();
+  },
+  toJSON: ({ doc }) => doc.toJSON(),
   presence: ({ doc }) => doc.presence().set("here"),
   inspect: ({ doc }) => doc.inspect(),
   encode: ({ doc }) => doc.encode(),

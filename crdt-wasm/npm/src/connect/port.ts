@@ -23,7 +23,7 @@ export interface Port {
    * frames from the event loop, as a socket does.
    */
   readonly server?: boolean;
-  /** Whether the other end is another tab of the same user. Sessions are shared with it; see `doc.session`. */
+  /** Whether the other end is another tab of the same user. Sessions are shared with it, and its edits count in `status.unacked`. */
   readonly tab?: boolean;
   /**
    * How many bytes wait to be sent. Above 1 MiB the document stops sending until only 256 KiB are left. Edits made in between are
@@ -36,6 +36,8 @@ export interface Port {
 
 /** A source of connections that come and go, such as tabs on a channel or connections to a server. */
 export interface Hub {
+  /** Whether its ports lead to a server; see {@link Port.server}. With this, `status.server` is right before the first port is there. */
+  readonly server?: boolean;
   /**
    * Starts looking for other replicas of the document, and reports each connection and the state of the medium to `host`.
    * @returns a function that stops this and closes all connections that it made.

@@ -67,22 +67,24 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  * If there is a token, it is sent first, as text.
  *
  * If the connection breaks, it is opened again after a random pause. The longest pause grows from a quarter of a second to 30
- * seconds. It is opened at once when the browser is online again or the page becomes visible.
+ * seconds. It is opened at once when the browser is online again or the page becomes visible. When the browser goes offline, the
+ * socket is closed, and a new one finds out whether the server can still be reached.
  *
  * If the server closes with code 4001, it refuses this client: the link is `refused` with `UNAUTHORIZED`. If `token` is a function,
- * it is asked again after a pause that grows from a second to a minute; otherwise the link stays down. After code 1009 (message
- * too big), shorter messages are sent.
+ * it is asked again after a pause that grows from a second to a minute; otherwise the link stays down until `doc.reconnect()`.
+ * After code 1009 (message too big), shorter messages are sent.
  *
  * @throws `PLATFORM` if there is no `WebSocket`, `open` is not given, and the package `ws` is not installed.
  */
 export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
   const open = options.open ?? openOf(findWebSocket());
   return {
+    server: true,
     start(_documentId, host) {
       let pauseMax = RETRY_MS;
       let frameMax = FRAME_BYTES;
       let cancel = () => {};
-      let end: (() => void) | undefined;
+      let end: ((cause?: unknown) => void) | undefined;
       let stopped = false;
 
       const again = (refused: boolean, cause: unknown) => {
@@ -97,6 +99,8 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
         cancel();
         if (stopped || end) return;
         host.status({ state: "connecting" });
+        // A listener may have closed the link over that.
+        if (stopped) return;
         let socket: WebSocketLike;
         try {
           socket = open(url, PROTOCOLS);
@@ -127,12 +131,13 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
           dial();
         }
       };
-      const listens = typeof addEventListener === "function";
-      if (listens) for (const type of WAKING) addEventListener(type, now);
+      const offline = () => end?.(new Error("the browser is offline"));
+      const events = typeof addEventListener === "function" ? Object.entries({ online: now, visibilitychange: now, pageshow: now, offline }) : [];
+      for (const [type, listener] of events) addEventListener(type, listener);
       const stop = () => {
         stopped = true;
         cancel();
-        if (listens) for (const type of WAKING) removeEventListener(type, now);
+        for (const [type, listener] of events) removeEventListener(type, listener);
         end?.();
       };
       dial();
@@ -140,8 +145,6 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
     },
   };
 }
-
-const WAKING = ["online", "visibilitychange", "pageshow"];
 
 /** That of the platform, or of the package `ws`. It is looked up where the program runs, so that no bundler takes it in. */
 function findWebSocket(): Constructor {
@@ -166,7 +169,7 @@ function carry(
   token: WebSocketOptions["token"],
   frameMax: number,
   closed: (openMs: number, code: number | undefined, refused: boolean, cause: unknown) => void,
-): () => void {
+): (cause?: unknown) => void {
   socket.binaryType = "arraybuffer";
   let receive: ((frame: Uint8Array | null) => void) | undefined;
   let opened: number | undefined;
@@ -239,7 +242,7 @@ function carry(
       return end(undefined, cause);
     }
     host.status({ state: "open" });
-    host.port(port);
+    if (!over) host.port(port);
   };
-  return () => end();
+  return (cause) => end(undefined, cause);
 }

@@ -39,8 +39,8 @@ export interface Kept {
   /** Whether other tabs of this origin can open the data, too. Then `openDoc` links them with each other. */
   readonly tabs?: boolean;
   /**
-   * Returns all rows, in one or more pieces; see {@link splitRows}. It is called first of all, again before `compact`, and when
-   * the document has to be opened again. No write is running then.
+   * Returns all rows, in one or more pieces; see {@link splitRows}. It is called first of all, again before `compact`, after
+   * another tab has gone, and when the document has to be opened again. No write is running then.
    */
   load(): Promise<readonly Uint8Array[]>;
   /**

@@ -42,11 +42,13 @@ before(async () => {
   assert.ok(data.includes(address));
   write("src/doc.ts", data.replace(address, relay.url));
   write("src/Stock.tsx", one(README, "tsx", "useField"));
+  write("src/indicator.ts", one(README, "ts", "indicator"));
   write("src/root.js", one(ROOT, "js", "createDoc("));
   write("src/main.tsx", `import { createElement } from "react";
     // @ts-ignore its types are no part of the package
     import { createRoot } from "react-dom/client";
     import { doc } from "./doc";
+    import "./indicator";
     import { Stock } from "./Stock";
     createRoot(document.getElementById("root")).render(createElement(Stock));
     Object.assign(window, { doc });`);
@@ -83,6 +85,7 @@ test("a page that keeps, links and draws: tabs, another browser over the relay, 
     return page;
   };
   const shows = (page, text) => until(async () => (await page.locator("button").innerText()) === text, `shows ${text}`);
+  const indicates = (page, text) => until(async () => (await page.locator("output").innerText()) === text, `indicates ${text}`);
   const [a, b, c] = [await open(home), await open(home), await open(away)];
   await a.locator("button").click();
   await shows(a, "1");
@@ -92,12 +95,14 @@ test("a page that keeps, links and draws: tabs, another browser over the relay, 
   await shows(a, "2");
   await until(() => c.evaluate(() => doc.status.snapshot().unacked === 0), "the relay has it");
   await until(() => a.evaluate(() => doc.status.snapshot().storage === "saved"), "it is saved");
+  await indicates(a, "Saved on the server");
   // Without the relay the tabs still have each other, and what is kept.
   await relay.kill();
   await b.locator("button").click();
   await shows(a, "3");
   await b.reload();
   await shows(b, "3");
+  for (const page of [a, b]) await indicates(page, "Offline. Edits only on this device: 1");
   await relay.start();
   await shows(c, "3");
   assert.deepEqual([...home.errors, ...away.errors], []);

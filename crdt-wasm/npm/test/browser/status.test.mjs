@@ -1,0 +1,131 @@
+// The status tells the truth: tabs with IndexedDB, and the native relay.
+import assert from "node:assert/strict";
+import { after, afterEach, before, test } from "node:test";
+
+import { until } from "../wait.mjs";
+import { startRelay } from "./relay.mjs";
+import { startBrowser, startSite } from "./site.mjs";
+
+let site;
+let browser;
+let relay;
+const pages = [];
+before(async () => {
+  [relay, site, browser] = await Promise.all([startRelay(`others = true\n[log]\nlevel = "warn"\n[documents.secret]\ntokens = ["open sesame"]\n`), startSite(), startBrowser()]);
+});
+afterEach(async () => {
+  for (const page of pages.splice(0)) await page.close();
+  assert.deepEqual(browser.errors.splice(0), []);
+});
+after(async () => {
+  await browser?.stop();
+  site?.stop();
+  await relay?.stop();
+});
+
+const openIn = (page, documentId, token) =>
+  page.evaluate(async ([documentId, url, token]) => {
+    window.token = token;
+    // Before the listener of the document.
+    addEventListener("pagehide", () => window.lastWords && doc.root.body.insert(0, lastWords));
+    const links = [connect.webSocket(url, token ? { token: () => window.token } : {})];
+    window.doc = await crdt.openDoc({ schema: { body: crdt.t.text() }, documentId, store: store.indexedDb(), links });
+    // What an indicator shows is what its listener has heard.
+    const show = () => (window.shown = doc.status.snapshot());
+    doc.status.subscribe(show);
+    return show();
+  }, [documentId, relay.url, token]);
+
+async function tab(documentId, token) {
+  const page = await browser.tab(site.url);
+  pages.push(page);
+  await openIn(page, documentId, token);
+  return page;
+}
+
+async function reload(page, documentId) {
+  await page.reload();
+  await until(() => page.evaluate(() => window.ready));
+  return openIn(page, documentId);
+}
+
+const shows = (page, wanted) => until(() => page.evaluate((wanted) => Object.keys(wanted).every((name) => shown[name] === wanted[name]), wanted), JSON.stringify(wanted));
+const type = (page, text) => page.evaluate((text) => Array.from(text, (letter) => doc.root.body.insert(0, letter)), text);
+
+async function withoutRelay(meanwhile) {
+  await relay.kill();
+  await meanwhile().finally(() => relay.start());
+}
+
+test("two tabs without their relay are not synced with the server", async () => {
+  const tabs = [await tab("cut"), await tab("cut")];
+  for (const page of tabs) await shows(page, { server: "synced" });
+  await withoutRelay(async () => {
+    for (const page of tabs) await shows(page, { link: "synced", server: "offline" });
+  });
+});
+
+test("the letters of a closed tab count in the other one, until the relay has them", async () => {
+  const first = await tab("closed");
+  await withoutRelay(async () => {
+    const [second, third] = [await tab("closed"), await tab("closed")];
+    await type(second, "0123456789");
+    await shows(second, { link: "synced", storage: "saved" });
+    await second.close();
+    await shows(first, { unacked: 10 });
+    // This one has time to store its letters, but not to send them.
+    await shows(third, { link: "synced" });
+    await third.evaluate(() => (window.lastWords = "abc"));
+    await third.reload();
+    await shows(first, { unacked: 13 });
+    assert.equal((await reload(first, "closed")).unacked, 13);
+  });
+  await first.evaluate(() => doc.reconnect());
+  await shows(first, { server: "synced", unacked: 0 });
+});
+
+test("what the relay has confirmed stays confirmed over a reload without it", async () => {
+  const page = await tab("confirmed");
+  await type(page, "hello");
+  await shows(page, { link: "synced", unacked: 0 });
+  await withoutRelay(async () => {
+    assert.equal((await reload(page, "confirmed")).unacked, 0);
+    await type(page, "!");
+    assert.equal((await reload(page, "confirmed")).unacked, 1);
+  });
+});
+
+test("a wrong token in links brings a notice, and reconnect tries again at once", async () => {
+  const page = await tab("secret", "wrong");
+  await page.evaluate(() => doc.onNotice(({ kind, cause }) => (window.notices ??= []).push(`${kind} ${cause.code}`)) && undefined);
+  await shows(page, { server: "refused" });
+  const atOnce = await page.evaluate(() => {
+    window.token = "open sesame";
+    doc.reconnect();
+    return shown.server;
+  });
+  assert.notEqual(atOnce, "refused");
+  await shows(page, { server: "synced" });
+  assert.deepEqual(await page.evaluate(() => notices), ["refused UNAUTHORIZED"]);
+});
+
+test("the browser's offline event shows at once, and online mends the link", async () => {
+  const page = await tab("event");
+  await shows(page, { link: "synced" });
+  await page.evaluate(() => addEventListener("offline", () => (window.atEvent = [shown.link, shown.server])));
+  await browser.context.setOffline(true);
+  await until(() => page.evaluate(() => window.atEvent)).finally(() => browser.context.setOffline(false));
+  assert.deepEqual(await page.evaluate(() => atEvent), ["offline", "offline"]);
+  await shows(page, { server: "synced" });
+});
+
+test("until sees that an empty document is synced, by its status and by that of a link", async () => {
+  const page = await tab("other");
+  const ends = await page.evaluate(async (url) => {
+    const empty = crdt.createDoc({ schema, documentId: "empty" });
+    const link = empty.connect(connect.webSocket(url));
+    const states = [() => empty.status.snapshot().link, () => empty.status.snapshot().server, () => link.status.snapshot().state];
+    return Promise.all(states.map((state) => empty.until(() => state() === "synced", { within: 20_000 })));
+  }, relay.url);
+  assert.deepEqual(ends, [true, true, true]);
+});

@@ -1,0 +1,117 @@
+//! Which edits of this device a permanent replica has confirmed.
+//!
+//! A writer is local if it is an id of this document, of another one on the same store, or of a linked tab. Its
+//! confirmed counter only grows, so what stores and tabs say is joined by the highest.
+
+use crdt_sync::Replica;
+use crdt_sync::crdt_core::{Document, DotSet, ReplicaId};
+
+use crate::code::Code;
+use crate::convert::{In, Out};
+
+/// The local writers, in the order of their ids.
+#[derive(Default)]
+pub(crate) struct Acks(Vec<Writer>);
+
+struct Writer {
+    id: ReplicaId,
+    /// The counter of its last edit that is here.
+    last: u64,
+    /// Up to this counter a permanent replica has its edits.
+    acked: u64,
+    /// What the store and the other tabs were told of that.
+    stored: Option<u64>,
+    told: Option<u64>,
+}
+
+impl Acks {
+    /// A writer is local, and its edits are confirmed at least this far.
+    pub(crate) fn note(&mut self, id: ReplicaId, acked: u64) {
+        let writer = self.writer(id);
+        writer.acked = writer.acked.max(acked);
+    }
+
+    /// The same, as a row of the store says.
+    pub(crate) fn note_stored(&mut self, id: ReplicaId, acked: u64) {
+        let writer = self.writer(id);
+        (writer.acked, writer.stored) = (writer.acked.max(acked), writer.stored.max(Some(acked)));
+    }
+
+    fn writer(&mut self, id: ReplicaId) -> &mut Writer {
+        let at = self.0.binary_search_by_key(&id, |writer| writer.id).unwrap_or_else(|at| {
+            self.0.insert(at, Writer { id, last: 0, acked: 0, stored: None, told: None });
+            at
+        });
+        &mut self.0[at]
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (ReplicaId, u64)> {
+        self.0.iter().map(|writer| (writer.id, writer.acked))
+    }
+
+    /// Looks at what the replica has, and what it knows of its permanent peers.
+    pub(crate) fn update(&mut self, replica: &Replica<Document>) {
+        for writer in &mut self.0 {
+            writer.last = replica.state().seen().last(writer.id);
+            if writer.acked < writer.last {
+                let others = replica.active().filter(|(peer, _)| *peer != writer.id);
+                writer.acked = others.map(|(_, has)| without_gap(has, writer.id)).fold(writer.acked, u64::max);
+            }
+        }
+    }
+
+    pub(crate) fn unacked(&self) -> u64 {
+        self.0.iter().map(|writer| writer.last.saturating_sub(writer.acked)).fold(0, u64::saturating_add)
+    }
+
+    /// Takes in what [`tell`](Self::tell) wrote in another tab.
+    pub(crate) fn join(&mut self, acks: &[u8]) -> Result<(), Code> {
+        if acks.len() % ACK_BYTES != 0 {
+            return Err(Code::BadBytes);
+        }
+        for mut from in acks.chunks(ACK_BYTES).map(In::new) {
+            self.note(from.id()?, from.u64()?);
+        }
+        Ok(())
+    }
+
+    /// Writes what other tabs were not told yet, or all. They hear of the present id before its first edit.
+    pub(crate) fn tell(&mut self, me: ReplicaId, all: bool, out: &mut Out) {
+        for writer in self.0.iter_mut().filter(|writer| writer.last > 0 || writer.id == me) {
+            if writer.told.replace(writer.acked) != Some(writer.acked) || all {
+                out.id(writer.id);
+                out.raw(&writer.acked.to_le_bytes());
+            }
+        }
+    }
+
+    /// Hands out what the store lacks. Ids without an edit leave no trace there.
+    pub(crate) fn store(&mut self, mut put: impl FnMut(ReplicaId, u64)) {
+        for writer in self.0.iter_mut().filter(|writer| writer.last > 0) {
+            if writer.stored.replace(writer.acked) != Some(writer.acked) {
+                put(writer.id, writer.acked);
+            }
+        }
+    }
+
+    /// The same, only for the writers of these edits of whom the store knows nothing yet.
+    pub(crate) fn store_new(&mut self, edits: &DotSet, mut put: impl FnMut(ReplicaId, u64)) {
+        for writer in self.0.iter_mut().filter(|writer| writer.stored.is_none() && edits.last(writer.id) > 0) {
+            writer.stored = Some(writer.acked);
+            put(writer.id, writer.acked);
+        }
+    }
+}
+
+/// Up to which counter all dots of a replica are there. A version vector would bring the code of a tree along.
+pub(crate) fn without_gap(dots: &DotSet, replica: ReplicaId) -> u64 {
+    // Listing the runs sorts them, and mostly there is no gap.
+    let last = dots.last(replica);
+    if dots.contains_run(replica, 1, last) {
+        return last;
+    }
+    dots.runs().find(|(of, first, _)| (*of, *first) == (replica, 1)).map_or(0, |(.., last)| last)
+}
+
+/// An id and a counter.
+const ACK_BYTES: usize = 24;
