@@ -1,6 +1,7 @@
 //! `cargo xtask soak [filter] [--minutes N]`: the checks that take too long for every change.
 //!
-//! The law suite and the fuzzer get a quarter of the minutes each, and the storm gets half. Texts and lists, and each of the two
+//! The law suite, the fuzzer and the simulated pages get a quarter of the minutes each, and the storm gets half.
+//! Texts and lists, and each of the two
 //! simulations, run a million histories, or a quarter of the minutes if these are given. All other checks run to their end.
 
 use crate::fuzz::{fuzz_each, number};
@@ -62,6 +63,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("wasm: golden bytes", web::golden),
         Step::new("wasm: other engines", web::engines),
         Step::new("wasm: a slow line", web::slow_line),
+        Step::new("wasm: simulated pages", move || web::simulator(share)),
         Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1))),
         Step::new("faults", || mutants::mutants(&[]).map(|()| Verdict::Passed)),
         Step::new("mutation", mutation),

@@ -85,6 +85,16 @@ pub(crate) fn slow_line() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
+/// Random stories of tabs, stores and links under virtual time, from a new seed: the package as it was built last.
+pub(crate) fn simulator(seconds: u64) -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let mut command = wasm::node(&["--test", "--test-reporter=spec", "test/simulator.test.mjs"]);
+    run::run(command.env("SIM_SECONDS", seconds.max(1).to_string()))?;
+    Ok(Verdict::Passed)
+}
+
 /// A browser that is not there makes a step fail: what was skipped is not known to work.
 fn chromium() -> Result<PathBuf, Failure> {
     tools::chromium().ok_or_else(|| Failure::new("no Chromium: install the package chromium, or name it in CHROME"))
