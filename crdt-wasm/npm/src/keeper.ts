@@ -115,7 +115,7 @@ export class Keeper {
   /** Another tab has gone. It may have stored edits that it had no time to send, so the store is read again and merged. */
   rereadSoon(): void {
     this.#cancelReread();
-    if (!this.kept.sole && !this.#closed) this.#cancelReread = later(() => void this.#reread(), REREAD_AFTER_MS);
+    if (this.kept.tabs && !this.#closed) this.#cancelReread = later(() => void this.#reread(), REREAD_AFTER_MS);
   }
 
   async #reread(): Promise<void> {

@@ -202,7 +202,7 @@ export class Links {
   #open(port: Port, link: LinkHandle): void {
     const { inside, machine } = this;
     const number = ok(seam.link_open(machine.doc, !port.ordered ? 1 : port.server ? 2 : 0, steady(), Date.now()));
-    const isLocal = Boolean(port.tab || (inside.keeper?.kept.tabs && isBroadcast(link.to)));
+    const isLocal = port.tab || this.#sharesStore(link);
     link.isServer ||= port.server ?? false;
     const wire: Wire = { port, isLocal, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
@@ -220,6 +220,7 @@ export class Links {
     const take = (frame: Uint8Array | null) => {
       if (!this.#wires.has(number)) return;
       if (frame === null) {
+        if (isLocal) inside.keeper?.rereadSoon();
         // The last frame often says why the link ends.
         machine.quietly(() => machine.poll());
         return this.#gone(number);
@@ -269,7 +270,6 @@ export class Links {
     // After the port is closed, as its hub then says that it is offline. A listener may have closed the link over that.
     if (refusal && this.#links.has(wire.link)) wire.link.medium("refused", refusal);
     else wire.link.update();
-    if (wire.isLocal) this.inside.keeper?.rereadSoon();
     if (wire.peer) this.#left.emit(wire.peer);
   }
 
@@ -413,7 +413,11 @@ export class Links {
   }
 
   get hasLocal(): boolean {
-    return hasLocal(this.#wires.values());
+    return [...this.#wires.values()].some(({ isLocal }) => isLocal);
+  }
+
+  #sharesStore({ to }: LinkHandle): boolean {
+    return Boolean(this.inside.keeper?.kept.tabs) && isBroadcast(to);
   }
 
   close(link: LinkHandle): void {
@@ -423,14 +427,10 @@ export class Links {
     this.inside.status.update();
   }
 
-  closeAll(exceptLocal = false): void {
+  closeAll(exceptTabs = false): void {
     this.#ends.emit();
-    for (const link of [...this.#links]) if (!exceptLocal || !hasLocal(link.wires)) link.close();
+    for (const link of [...this.#links]) if (!exceptTabs || !this.#sharesStore(link)) link.close();
   }
-}
-
-function hasLocal(ends: Iterable<End>): boolean {
-  return [...ends].some(({ isLocal }) => isLocal);
 }
 
 class LinkHandle implements Link {

@@ -567,7 +567,7 @@ export class Inside implements Outputs {
     this.#start?.machine.dispose();
     this.#giveBack();
     // Other tabs get the last edits, which can be sent only once they are stored.
-    this.links?.closeAll(keeper !== undefined);
+    this.links?.closeAll(true);
     page.removeEventListener?.("pagehide", this.#giveBack);
     page.removeEventListener?.("pageshow", this.#moveOn);
     page.removeEventListener?.("pagehide", this.#leave);

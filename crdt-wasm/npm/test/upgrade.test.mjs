@@ -113,7 +113,7 @@ test("a flat backup that is copied over an upgraded folder adds its edits, and t
 });
 
 for (const [release, isBeside] of [["acf4c4a", false], ["acf4c4a", true], [FLAT, true]]) {
-  const skip = process.env.SHORT && release === FLAT;
+  const skip = Boolean(process.env.SHORT) && isBeside;
   test(`a kill at any step loses nothing of a folder of ${release}${isBeside ? ", or of the present one beside it" : ""}`, { skip }, async () => {
     const { data, rights } = fixture(release, "files");
     const schema = { ...schemaOf(t, Object.keys(data)), later: t.ewFlag() };

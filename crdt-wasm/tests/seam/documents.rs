@@ -187,7 +187,8 @@ fn a_document_comes_back_from_its_rows_and_folding_them_changes_nothing() {
         assert!(page.rows.len() >= 2);
         assert_eq!(Page::reopen(3, 0, page.rows.clone(), 0.0).state(), states[0]);
         let rows = fold(&page.rows);
-        assert!(rows.len() <= 2, "{} rows", rows.len());
+        // The state, the clock, and how far the one writer is confirmed.
+        assert!(rows.len() <= 3, "{} rows", rows.len());
         assert_eq!(Page::reopen(4, 0, rows, 0.0).state(), states[0]);
     }
     // Tabs of one origin share a store: the rows of both say the same as either.

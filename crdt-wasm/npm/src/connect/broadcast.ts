@@ -22,6 +22,16 @@ type Message =
   | { kind: "here" | "hello" | "gone"; from: string; to?: string }
   | { kind: "frame"; from: string; to: string; frame: Uint8Array };
 
+/** The port to a tab that has gone already. */
+const ENDED: Port = {
+  ordered: true,
+  send() {},
+  open(receive) {
+    receive(null);
+    return () => {};
+  },
+};
+
 /**
  * Syncs all tabs and workers of one origin that have the same document open.
  *
@@ -38,6 +48,8 @@ export function broadcast(): Hub {
       // Drawn at each start and never kept: a tab may be duplicated with all it keeps.
       const me = hex(randomBytes(12));
       const others = new Map<string, (frame: Uint8Array | null) => void>();
+      /** Those that have announced themselves, and wait for the answer. */
+      const arriving = new Set<string>();
       const post = (message: Message) => channel.postMessage(message);
 
       const meet = (other: string) => {
@@ -73,9 +85,10 @@ export function broadcast(): Hub {
         if (closed || message.from === me || (message.to !== undefined && message.to !== me)) return;
         switch (message.kind) {
           case "here":
+            arriving.add(message.from);
             // All that are there would answer at once.
             later(() => {
-              if (closed) return;
+              if (closed || !arriving.delete(message.from)) return;
               post({ kind: "hello", from: me, to: message.from });
               meet(message.from);
             }, Math.random() * 30);
@@ -89,6 +102,11 @@ export function broadcast(): Hub {
             else post({ kind: "gone", from: me, to: message.from });
             break;
           case "gone":
+            // The document must also hear of a tab that it had no time to meet, as that may have left edits in the store.
+            if (message.to === undefined) {
+              arriving.delete(message.from);
+              if (!others.has(message.from)) host.port(ENDED);
+            }
             leave(message.from);
             break;
         }

@@ -17,7 +17,7 @@ export class Tab {
   isDisposed = false;
   isDead = false;
   metFault = false;
-  /** The letters that were written here, and those that tabs left in the store while they were linked with this one. */
+  /** The letters that were written here, and those that tabs left in the store while this one was open. */
   written = [];
   inherited = [];
   neighbours = [];
@@ -187,7 +187,7 @@ export class Tab {
   }
 
   #bequeath() {
-    for (const tab of this.neighbours) tab.inherited.push(...this.written);
+    for (const tab of this.world.tabs) if (tab !== this && tab.device === this.device && tab.isOpen) tab.inherited.push(...this.written);
     if (this.doc?.status.snapshot().unacked === 0) this.device.acks.push({ tab: this, letters: this.written.slice() });
   }
 
