@@ -66,7 +66,7 @@ impl Acks {
 
     /// Takes in what [`tell`](Self::tell) wrote in another tab.
     pub(crate) fn join(&mut self, acks: &[u8]) -> Result<(), Code> {
-        if acks.len() % ACK_BYTES != 0 {
+        if !acks.len().is_multiple_of(ACK_BYTES) {
             return Err(Code::BadBytes);
         }
         for mut from in acks.chunks(ACK_BYTES).map(In::new) {
