@@ -79,7 +79,7 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     list.sort((left, right) => (left.replica < right.replica ? -1 : 1));
     if (list.length === all.length && list.every((present, at) => present === all[at])) return;
     all = Object.freeze(list);
-    links.inside.deferred.add(() => listeners.emit());
+    doc.inside.deferred.add(() => listeners.emit());
   };
 
   // Each time with a new number: it is what says that somebody is still there.

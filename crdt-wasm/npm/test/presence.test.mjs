@@ -69,7 +69,7 @@ test("a page in the background stays, though its timers run once a minute; it go
   let hear;
   const end = () => () => {};
   const machine = { check() {}, quietly: (f) => f() };
-  const doc = (replicaId, say, onSaid) => ({ replicaId, inside: { machine, links: { machine, say, onSaid, onEnd: end, onMoved: end, onLeft: end } } });
+  const doc = (replicaId, say, onSaid) => ({ replicaId, inside: { deferred: { add: (call) => call() }, machine, links: { machine, say, onSaid, onEnd: end, onMoved: end, onLeft: end } } });
   let other;
   as("other", () => (other = openPresence(doc("b", () => {}, (f) => ((hear = f), () => {})))));
   const page = openPresence(doc("a", (bytes) => as("other", () => hear("a", bytes)), end));
