@@ -27,7 +27,7 @@ const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {
   UNSUPPORTED_FORMAT: "these bytes were written by a newer version: keep them, and update crdt-wasm",
   TOO_LARGE: "too large to be sent",
   BAD_VALUE: "a document cannot hold this",
-  OUT_OF_RANGE: "not an integer, too large, beyond the end, or in an item that was removed",
+  OUT_OF_RANGE: "a number is negative, too large, or not an integer",
   SCHEMA: "field type not allowed here",
   UNAUTHORIZED: "the commit is forbidden: this client may only read at its server",
   WRONG_DOCUMENT: "these bytes belong to another document",
