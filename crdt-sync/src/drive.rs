@@ -100,6 +100,8 @@ mod swim;
 pub mod tcp;
 #[cfg(feature = "tracing")]
 mod tell;
+#[cfg(any(feature = "tls", feature = "sequencer-postgres"))]
+mod trust;
 mod until;
 mod voters;
 mod wall;
