@@ -13,6 +13,8 @@ const GOOD_AFTER: Duration = Duration::from_secs(10);
 /// After bad frames: somebody has to mend something before it gets better.
 const STRUCK: Duration = Duration::from_secs(2);
 const STRUCK_LONGEST: Duration = Duration::from_secs(600);
+/// After a refused token, if the next one is new.
+const RENEWED_LONGEST: Duration = Duration::from_secs(60);
 /// Where the two do not fit, until one of them was changed.
 const INCOMPATIBLE: Duration = Duration::from_secs(600);
 
@@ -21,6 +23,9 @@ const INCOMPATIBLE: Duration = Duration::from_secs(600);
 pub(super) enum Refusal {
     /// The two do not fit, or one may not have what the other has.
     Incompatible,
+    /// The server wants another token.
+    #[cfg_attr(not(feature = "websocket"), allow(dead_code))]
+    NotLetIn,
     /// Too many bad frames.
     Struck,
     /// Two instances under one id: one of them has taken a fresh one by now.
@@ -49,6 +54,7 @@ impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Incompatible => "the peers are incompatible",
+            Self::NotLetIn => "the server wants another token",
             Self::Struck => "too many bad frames",
             Self::IdInUse => "another running replica uses this id",
             Self::Damaged => "a frame was damaged on its way",
@@ -63,11 +69,18 @@ impl std::error::Error for Refusal {}
 pub(super) struct Backoff {
     next: Duration,
     attempt: Instant,
+    is_renewing: bool,
 }
 
 impl Backoff {
     pub(super) fn new() -> Self {
-        Self { next: SHORTEST, attempt: Instant::now() }
+        Self { next: SHORTEST, attempt: Instant::now(), is_renewing: false }
+    }
+
+    /// Sets whether each attempt shows a new token.
+    #[cfg(feature = "websocket")]
+    pub(super) fn renewing(self, is_renewing: bool) -> Self {
+        Self { is_renewing, ..self }
     }
 
     /// An attempt begins.
@@ -81,7 +94,11 @@ impl Backoff {
         let refusal = ended.as_ref().err().and_then(io::Error::get_ref).and_then(|error| error.downcast_ref());
         let jitter = f64::from(u16::from_le_bytes(random())) / f64::from(u16::MAX) / 2.0;
         let longest = match refusal {
-            Some(Refusal::Incompatible) => return INCOMPATIBLE.mul_f64(1.0 + jitter),
+            Some(Refusal::NotLetIn) if self.is_renewing => {
+                self.next = self.next.max(STRUCK);
+                RENEWED_LONGEST
+            }
+            Some(Refusal::Incompatible | Refusal::NotLetIn) => return INCOMPATIBLE.mul_f64(1.0 + jitter),
             Some(Refusal::Struck) => {
                 self.next = self.next.max(STRUCK);
                 STRUCK_LONGEST

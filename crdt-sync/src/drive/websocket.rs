@@ -1,25 +1,29 @@
 //! WebSocket links, for browsers. Each binary message is one frame of the same protocol as on TCP.
 //!
-//! These links have no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
-//! TLS.
+//! [`listen`] has no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
+//! TLS. Clients reach `wss://` with the feature `tls`.
 
 mod alive;
+mod endpoint;
+mod route;
 
 use std::io;
 use std::sync::Arc;
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::time::timeout;
-use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
+use tokio_tungstenite::accept_hdr_async_with_config;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
-use tokio_tungstenite::{accept_hdr_async_with_config, client_async_with_config};
 
 pub(super) use alive::{Alive, Ear, PACE};
+pub use endpoint::Endpoint;
 
+use self::endpoint::GetToken;
+use self::route::Route;
 use super::backoff::{Backoff, Refusal};
 use super::core::Core;
 use super::tcp::{Service, accept, pause, run, sockets_max};
@@ -29,7 +33,7 @@ use crate::{Limits, PeerId};
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";
 
-/// A server closes with this code when whoever came may not have what it asked for. Coming again changes nothing.
+/// A server closes with this code when whoever came may not have what it asked for. Only another token changes that.
 pub(super) const NOT_LET_IN: u16 = 4001;
 
 /// A page hears of a frame only when all of it is there, and gives up a link that is silent for long. So frames are
@@ -65,7 +69,7 @@ pub(super) fn echo_protocol(request: &Request, mut response: Response) -> Result
     Ok(response)
 }
 
-/// Connects to `ws://ADDRESS/`, and reconnects with exponential backoff whenever the link ends, until the returned
+/// Connects to `HOST:PORT` or to a URL, and reconnects with exponential backoff whenever the link ends, until the returned
 /// service is dropped.
 ///
 /// The server also asks [voters](crate::Config::voters) for this node, as far as they are linked there and not here; see
@@ -82,13 +86,28 @@ pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, t
     dial(node, address.into(), Client(Some(token.into())))
 }
 
+/// Like [`connect`], with tokens that expire, a private authority, or a listener for errors.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn connect_to<S: Data>(node: &Node<S>, endpoint: Endpoint) -> Service {
+    dial(node, endpoint.route.clone(), endpoint)
+}
+
 /// How a node introduces itself to a server.
 pub(super) trait Greeting: Send + Sync + 'static {
     /// Whether the server asks voters for this node.
     const TO_HOME: bool;
 
     /// The token is looked up for each attempt, as it may have been replaced.
-    fn token(&self) -> Option<String>;
+    fn token(&self) -> Option<String> {
+        None
+    }
+
+    /// What issues a new token for each attempt, in place of that.
+    fn token_source(&self) -> Option<&GetToken> {
+        None
+    }
 
     fn add_headers(&self, _: &mut HeaderMap) {}
 
@@ -111,13 +130,14 @@ impl Greeting for Client {
     }
 }
 
-pub(super) fn dial<S: Data, G: Greeting>(node: &Node<S>, address: String, greeting: G) -> Service {
-    let core = Arc::clone(&node.core);
+pub(super) fn dial<S: Data, G: Greeting>(node: &Node<S>, route: impl Into<Route>, greeting: G) -> Service {
+    let (core, route) = (Arc::clone(&node.core), route.into());
+    let address = route.address().unwrap_or_default();
     let link = async move {
-        let mut backoff = Backoff::new();
+        let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
         while !core.is_closed() {
             backoff.begin();
-            let ended = connect_once(&core, &address, &greeting).await;
+            let ended = connect_once(&core, &route, &greeting).await;
             let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
             if error.is_some_and(|error| greeting.gives_up(error)) {
                 return;
@@ -136,14 +156,15 @@ pub(super) fn dial<S: Data, G: Greeting>(node: &Node<S>, address: String, greeti
     Service::spawn(link)
 }
 
-async fn connect_once<S: Data, G: Greeting>(core: &Arc<Core<S>>, address: &str, greeting: &G) -> io::Result<()> {
-    let stream = TcpStream::connect(address).await?;
-    stream.set_nodelay(true)?;
-    let mut request = format!("ws://{address}/").into_client_request().map_err(io_error)?;
-    greeting.add_headers(request.headers_mut());
-    let handshake = client_async_with_config(request, stream, Some(bounds(&core.limits)));
-    let (mut socket, _) = timeout(GREETING_WITHIN, handshake).await?.map_err(io_error)?;
-    if let Some(token) = greeting.token() {
+async fn connect_once<S: Data, G: Greeting>(core: &Arc<Core<S>>, route: &Route, greeting: &G) -> io::Result<()> {
+    let mut headers = HeaderMap::new();
+    greeting.add_headers(&mut headers);
+    let mut socket = route.open(headers, bounds(&core.limits)).await?;
+    let token = match greeting.token_source() {
+        Some(get) => Some(timeout(GREETING_WITHIN, get()).await??),
+        None => greeting.token(),
+    };
+    if let Some(token) = token {
         socket.send(Message::Text(token.into())).await.map_err(io_error)?;
     }
     // Between relays it says nothing of who else can be reached there.
@@ -205,7 +226,11 @@ pub(super) fn frames_in(
             // Pings are answered underneath, and answers have told that somebody is there.
             Ok(Message::Ping(_) | Message::Pong(_)) => None,
             Ok(Message::Close(Some(why))) if u16::from(why.code) == NOT_LET_IN => {
-                Some(Err(io::Error::other(Refusal::Incompatible)))
+                Some(Err(io::Error::other(Refusal::NotLetIn)))
+            }
+            Ok(Message::Close(Some(why))) => {
+                let why = format!("closed with {} {:?}", why.code, why.reason.as_str());
+                Some(Err(io::Error::new(io::ErrorKind::InvalidData, why)))
             }
             Ok(_) => Some(Err(io::ErrorKind::InvalidData.into())),
             Err(error) => Some(Err(io_error(error))),

@@ -21,6 +21,8 @@ mod backup;
 mod commits;
 #[cfg(feature = "relay")]
 mod elected;
+#[cfg(feature = "relay")]
+mod endpoint;
 #[cfg(all(feature = "engine-nats", feature = "relay"))]
 mod engine;
 #[cfg(all(feature = "feed", feature = "redb"))]
