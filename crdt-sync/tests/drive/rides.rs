@@ -390,3 +390,40 @@ async fn a_parcel_without_new_dots_still_reveals_a_lost_opening() {
     let _riding = ride(&restored, model, quick()).unwrap();
     until(|| restored.id() != writer.id()).await;
 }
+
+#[tokio::test]
+async fn writers_that_fill_the_log_together_lose_nothing_of_one_that_has_left() {
+    let model = Model::default();
+    model.restart(|server| server.quota = Some(8_000));
+    drop(written(&model, 3).await);
+    let group = Group::new(&quick(), |_| model.clone());
+    for round in 0..90 {
+        // A short record may still fit where its long cause did not.
+        let name = (round % 3).to_string().repeat(if round % 2 == 0 { 600 } else { 1 });
+        group.nodes[round % 3].edit(|names| names.insert(name)).await.unwrap();
+        if round % 15 == 14 {
+            until(|| group.nodes.iter().all(|node| digest(node) == digest(&group.nodes[0]))).await;
+        }
+    }
+    let late = node();
+    let _riding = visit(&late, model.clone(), quick()).await;
+    until(|| digest(&late) == digest(&group.nodes[0])).await;
+    assert_eq!(late.read(|names| names.len()), 9);
+    assert!(model.server.borrow().log.trimmed > 0);
+}
+
+#[tokio::test]
+async fn a_full_log_stays_if_a_snapshot_is_no_shorter_or_a_newer_version_wrote_in_it() {
+    for (newer_messages, letters) in [(0, 5_000), (5, 1)] {
+        let model = Model::default();
+        let writer = written(&model, 2).await;
+        for _ in 0..newer_messages {
+            model.append(config().scope, vec![2; 1_000]).await.unwrap();
+        }
+        model.restart(|server| server.quota = Some(0));
+        writer.edit(|names| names.insert("y".repeat(letters))).await.unwrap();
+        let riding = ride(&writer, model.clone(), quick()).unwrap();
+        until(|| riding.status().errors >= newer_messages + 3).await;
+        assert_eq!(model.server.borrow().log.trimmed, 0);
+    }
+}

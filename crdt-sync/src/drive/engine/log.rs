@@ -44,21 +44,37 @@ pub struct Page {
     pub is_end: bool,
 }
 
-/// Why a call to an engine failed. The call may have taken effect. The ride treats all reasons alike: it tries again later.
+/// Why a call to an engine failed. The call may have taken effect. The ride tries again later.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct EngineError(String);
+pub struct EngineError {
+    reason: String,
+    is_full: bool,
+}
 
 impl EngineError {
     /// An error with this text. It appears in logs, so leave out passwords.
     #[must_use]
     pub fn new(reason: impl fmt::Display) -> Self {
-        Self(reason.to_string())
+        Self { reason: reason.to_string(), is_full: false }
+    }
+
+    /// An append was refused for lack of room. If a snapshot is shorter than the log, the ride deletes the log and appends
+    /// the snapshot.
+    #[must_use]
+    pub fn full(reason: impl fmt::Display) -> Self {
+        Self { is_full: true, ..Self::new(reason) }
+    }
+
+    /// Whether the engine had no room.
+    #[must_use]
+    pub fn is_full(&self) -> bool {
+        self.is_full
     }
 }
 
 impl fmt::Display for EngineError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
+        f.write_str(&self.reason)
     }
 }
 

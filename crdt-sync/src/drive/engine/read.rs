@@ -110,6 +110,7 @@ impl<S: Data> Rider<S> {
                         }
                         if replaces > 0 {
                             ledger.replace(replaces, parcel.len() as u64);
+                            progress.repair.shortened();
                         }
                         ledger.parcel(&base, dots.intersection(replica.received()), &self.config);
                     }

@@ -7,6 +7,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::EngineError;
 use super::cursor::Cursor;
+use super::ledger::Ledger;
 use super::rider::{Progress, Rider, aside, in_time};
 use super::status::Count;
 use super::wire::{self, Note};
@@ -25,12 +26,22 @@ pub(super) struct Repair {
     replaced: Option<u64>,
     /// Notes in a row that the node has not read back, and when it tried the last one.
     attempts: (u32, Instant),
+    /// The engine had no room for the last note, and nobody has made room since.
+    is_full: bool,
 }
 
 impl Repair {
     pub(super) fn new() -> Self {
         let (now, none) = (Instant::now(), Overdue::default);
-        Self { unsent: none(), wanted: none(), requested: now, awaited: None, replaced: None, attempts: (0, now) }
+        Self {
+            unsent: none(),
+            wanted: none(),
+            requested: now,
+            awaited: None,
+            replaced: None,
+            attempts: (0, now),
+            is_full: false,
+        }
     }
 
     /// The node has read the whole note with this hash.
@@ -39,6 +50,11 @@ impl Repair {
             self.attempts.0 = 0;
             self.replaced = (replaces > 0).then_some(replaces);
         }
+    }
+
+    /// The node has read a snapshot, whose author deletes what came before.
+    pub(super) fn shortened(&mut self) {
+        self.is_full = false;
     }
 
     pub(super) fn requested(&mut self) {
@@ -81,6 +97,9 @@ impl<S: Data> Rider<S> {
         if gives_way || repair.is_pausing(patience) {
             return Ok(());
         }
+        if std::mem::take(&mut repair.is_full) && ledger.unread.is_none() && self.refill(ledger, repair).await? {
+            return Ok(());
+        }
         let cursor = &ledger.cursor;
         let gaps = [repair.wanted.since, ledger.missed.map(|(_, since)| since)];
         // After a message that was too large or too new, the answer would be so again.
@@ -99,6 +118,24 @@ impl<S: Data> Rider<S> {
             self.append_parcel(&DotSet::new(), cursor.number, repair).await?;
         }
         Ok(())
+    }
+
+    /// Deletes a full log and then appends a snapshot, if that makes room. Returns whether it did.
+    ///
+    /// By then the node has on disk all that it could use of the log. It does not wait for its gaps: a full log takes no answer.
+    async fn refill(&self, ledger: &mut Ledger<S>, repair: &mut Repair) -> Result<bool, EngineError> {
+        let through = ledger.cursor.number;
+        let snapshot = self.export(&DotSet::new(), through).await?;
+        if snapshot.len() as u64 >= ledger.cursor.log_bytes {
+            return Ok(false);
+        }
+        // A call that fails may have deleted the log, too.
+        ledger.request(&DotSet::new());
+        self.report.read(&ledger.cursor.logged, true);
+        in_time(self.engine.trim(self.report.scope, through)).await?;
+        ledger.cursor.log_bytes = 0;
+        self.append_note(Ok(snapshot), through, repair).await?;
+        Ok(true)
     }
 
     /// A snapshot waits for as many bytes as the last one had. So all snapshots together cost a small multiple of the edits.
@@ -141,6 +178,7 @@ impl<S: Data> Rider<S> {
             Err(error) => Err(error),
         };
         repair.attempts = (repair.attempts.0.saturating_add(1), Instant::now());
+        repair.is_full = appended.as_ref().is_err_and(EngineError::is_full);
         appended
     }
 }

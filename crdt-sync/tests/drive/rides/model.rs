@@ -23,6 +23,8 @@ pub(crate) struct Server {
     pub(crate) other: Option<Log>,
     /// Appends get no answer.
     pub(crate) hangs: bool,
+    /// The bytes that the log may hold.
+    pub(crate) quota: Option<usize>,
     /// The log after each change.
     pub(crate) history: Vec<Log>,
     restarts: u64,
@@ -63,6 +65,11 @@ impl Engine for Model {
 
     fn append(&self, _: ScopeId, message: Vec<u8>) -> Reply<'_> {
         assert!(message.len() <= self.message_bytes_max());
+        let Server { log, quota, .. } = &*self.server.borrow();
+        let used = || log.messages.iter().skip(log.trimmed).map(|message| message.len()).sum::<usize>();
+        if quota.is_some_and(|quota| used() + message.len() > quota) {
+            return Box::pin(async { Err(EngineError::full("no room")) });
+        }
         self.change(|log| log.messages.push(message.into()))
     }
 
