@@ -1,24 +1,27 @@
-//! NATS JetStream as an engine, through its documented request API.
+//! NATS JetStream as an engine.
 
+mod answer;
 mod consumer;
+mod credentials;
 
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_nats::connection::State;
-use async_nats::{Client, ConnectOptions, Request, RequestErrorKind, ServerAddr};
+use async_nats::{Client, ConnectOptions, Request, ServerAddr};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 use tokio_util::bytes::Bytes;
 
+use self::answer::{Denials, accepted, disconnected, unanswered};
 use super::{Engine, EngineError, Pages, Reply};
 use crate::ScopeId;
 
 /// NATS JetStream (feature `engine-nats`). It needs a server of version 2.9 or later. Clones share one connection.
 ///
-/// The log of a scope is the stream `crdt-SCOPE` with the subject `crdt.SCOPE.log`. The first edit creates it, on disk and
-/// without limits, because snapshots keep it short. A stream that exists keeps its settings.
+/// The log of a scope is the stream `crdt-SCOPE` with the subject `crdt.SCOPE.log`. The first edit creates it, on disk.
+/// Snapshots keep it short. A stream that exists keeps its settings.
 ///
 /// ```no_run
 /// use std::time::Duration;
@@ -37,7 +40,12 @@ use crate::ScopeId;
 pub struct Nats {
     servers: Vec<ServerAddr>,
     client: Arc<OnceCell<Client>>,
+    options: Arc<ConnectOptions>,
+    denials: Denials,
+    /// What the subjects of JetStream's API begin with.
+    api: String,
     copies: u8,
+    max_bytes: Option<u64>,
 }
 
 impl Nats {
@@ -52,14 +60,40 @@ impl Nats {
         let servers = addresses.split(',').map(parse_address).collect::<Option<_>>();
         // The address may hold a password, so the error does not repeat it.
         let form = "an address of NATS must look like nats://HOST:PORT, and a password in it must be percent-encoded";
-        let servers = servers.ok_or_else(|| EngineError::new(form))?;
-        Ok(Self { servers, client: Arc::default(), copies: 1 })
+        let servers: Vec<_> = servers.ok_or_else(|| EngineError::new(form))?;
+        Ok(Self::of(servers, None))
     }
 
     /// The engine behind a client that you have connected, with any credentials and options of `async-nats`.
     #[must_use]
     pub fn with_client(client: Client) -> Self {
-        Self { servers: Vec::new(), client: Arc::new(OnceCell::from(client)), copies: 1 }
+        Self::of(Vec::new(), Some(client))
+    }
+
+    fn of(servers: Vec<ServerAddr>, client: Option<Client>) -> Self {
+        let options = Arc::new(credentials::of_address(servers.first()).name("crdt-sync").ping_interval(ANSWER_WITHIN));
+        let (client, api) = (Arc::new(OnceCell::new_with(client)), "$JS.API".to_owned());
+        Self { servers, client, options, denials: Denials::default(), api, copies: 1, max_bytes: None }
+    }
+
+    /// Uses the JetStream of this domain, such as that of the hub behind a leaf node.
+    ///
+    /// # Errors
+    /// If the name is empty, or has a space, `.`, `*` or `>`.
+    pub fn domain(self, name: &str) -> Result<Self, EngineError> {
+        if name.is_empty() || name.contains(|c: char| c.is_whitespace() || ".*>".contains(c)) {
+            return Err(EngineError::new(format_args!("{name:?} is no name of a JetStream domain")));
+        }
+        Ok(Self { api: format!("$JS.{name}.API"), ..self })
+    }
+
+    /// Limits each new stream, and reserves that much of the account for it. Hosted accounts demand this. Default: no limit.
+    ///
+    /// Allow three times the state plus [`Ride::snapshot_after_bytes`](super::Ride::snapshot_after_bytes). With less, edits
+    /// wait a few seconds whenever the stream is full.
+    #[must_use]
+    pub fn max_bytes(self, bytes: u64) -> Self {
+        Self { max_bytes: Some(bytes), ..self }
     }
 
     /// Sets how many servers of a cluster keep each new stream, from 1 to 5. Default: 1.
@@ -70,30 +104,39 @@ impl Nats {
 
     /// The client, while it is connected. It would otherwise queue all requests until it has reconnected.
     async fn client(&self) -> Result<&Client, EngineError> {
-        let connect = || self.options().connect(Vec::from_iter(self.servers.iter().filter_map(without_secrets)));
+        let options = || self.denials.hear(ConnectOptions::clone(&self.options));
+        let connect = || options().connect(Vec::from_iter(self.servers.iter().filter_map(without_secrets)));
         let client = self.client.get_or_try_init(connect).await;
         let client = client.map_err(|error| EngineError::new(format_args!("can't connect to NATS: {error}")))?;
         if client.connection_state() == State::Connected { Ok(client) } else { Err(disconnected()) }
     }
 
-    fn options(&self) -> ConnectOptions {
-        let options = ConnectOptions::new().name("crdt-sync").ping_interval(ANSWER_WITHIN);
-        let plain = |text| percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned();
-        match self.servers.first().map(|server| (server.username(), server.password())) {
-            Some((Some(user), Some(password))) => options.user_and_password(plain(user), plain(password)),
-            Some((Some(token), None)) => options.token(plain(token)),
-            _ => options,
-        }
+    /// Calls JetStream about the stream of a scope.
+    async fn call(&self, method: &str, scope: ScopeId, body: &Value) -> Result<Value, EngineError> {
+        self.request(format!("{}.{method}.crdt-{scope}", self.api), body.to_string().into()).await
+    }
+
+    async fn request(&self, subject: String, body: Bytes) -> Result<Value, EngineError> {
+        let request = self
+            .client()
+            .await?
+            .send_request(subject.clone(), Request::new().payload(body).timeout(Some(ANSWER_WITHIN)));
+        let answer = self.denials.guard(&subject, request).await?.map_err(unanswered)?;
+        serde_json::from_slice(&answer.payload).map_err(|_| EngineError::new("the answer of JetStream is not JSON"))
     }
 
     async fn create(&self, client: &Client, scope: ScopeId) -> Result<(), EngineError> {
-        let stream = json!({
+        let mut stream = json!({
             "name": format!("crdt-{scope}"),
             "subjects": [format!("crdt.{scope}.log")],
             "storage": "file",
             "num_replicas": self.copies,
         });
-        let answer = call(client, "STREAM.CREATE", scope, &stream).await?;
+        if let Some(bytes) = self.max_bytes {
+            // By default, a full stream drops its oldest messages, and the snapshot is the oldest.
+            (stream["max_bytes"], stream["discard"]) = (bytes.into(), "new".into());
+        }
+        let answer = self.call("STREAM.CREATE", scope, &stream).await?;
         if answer["error"]["err_code"] != STREAM_EXISTS {
             accepted(answer)?;
         }
@@ -109,7 +152,7 @@ impl Engine for Nats {
     fn append(&self, scope: ScopeId, message: Vec<u8>) -> Reply<'_> {
         Box::pin(async move {
             let (client, message) = (self.client().await?, Bytes::from(message));
-            let publish = || request(client, format!("crdt.{scope}.log"), message.clone());
+            let publish = || self.request(format!("crdt.{scope}.log"), message.clone());
             if let Ok(answer) = publish().await {
                 return accepted(answer).map(drop);
             }
@@ -125,7 +168,7 @@ impl Engine for Nats {
     fn trim(&self, scope: ScopeId, through: u64) -> Reply<'_> {
         Box::pin(async move {
             let before = json!({ "seq": through.saturating_add(1) });
-            accepted(call(self.client().await?, "STREAM.PURGE", scope, &before).await?).map(drop)
+            accepted(self.call("STREAM.PURGE", scope, &before).await?).map(drop)
         })
     }
 }
@@ -150,31 +193,6 @@ fn without_secrets(server: &ServerAddr) -> Option<ServerAddr> {
     let mut url = server.clone().into_inner();
     url.set_password(None).and(url.set_username("")).ok()?;
     ServerAddr::from_url(url).ok()
-}
-
-/// Calls JetStream about the stream of a scope.
-async fn call(client: &Client, method: &str, scope: ScopeId, body: &Value) -> Result<Value, EngineError> {
-    request(client, format!("$JS.API.{method}.crdt-{scope}"), body.to_string().into()).await
-}
-
-async fn request(client: &Client, subject: String, body: Bytes) -> Result<Value, EngineError> {
-    let answer = client.send_request(subject, Request::new().payload(body).timeout(Some(ANSWER_WITHIN))).await;
-    let answer = answer.map_err(|error| match error.kind() {
-        RequestErrorKind::NoResponders => EngineError::new("JetStream does not answer: start nats-server with -js"),
-        _ => EngineError::new(format_args!("a request to NATS has failed: {error}")),
-    })?;
-    serde_json::from_slice(&answer.payload).map_err(|_| EngineError::new("the answer of JetStream is not JSON"))
-}
-
-fn accepted(answer: Value) -> Result<Value, EngineError> {
-    match answer.get("error") {
-        Some(error) => Err(EngineError::new(format_args!("JetStream refuses: {}", error["description"]))),
-        None => Ok(answer),
-    }
-}
-
-fn disconnected() -> EngineError {
-    EngineError::new("the connection to NATS is lost")
 }
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);

@@ -1,12 +1,13 @@
 //! The table `[engine]`: each open document rides on NATS. A build without the feature `engine-nats` refuses the table.
 
 use std::fmt;
+use std::path::PathBuf;
 
 use serde::Deserialize;
 
 use super::{RelayConfigError, RelayNode};
 #[cfg(feature = "engine-nats")]
-use crate::drive::engine::{Nats, Ride, Riding, ride};
+use crate::drive::engine::{EngineError, Nats, Ride, Riding, ride};
 
 /// A message system through which any number of relays share their documents. It needs the feature `engine-nats`.
 #[derive(Clone, PartialEq, Eq, Deserialize)]
@@ -17,6 +18,68 @@ pub struct RelayEngine {
     pub nats: String,
     /// How many servers of a NATS cluster keep the log of a document, from 1 to 5. Default: 1.
     pub copies: Option<u8>,
+    /// The JetStream domain, such as that of the hub behind a leaf node.
+    pub domain: Option<String>,
+    /// The limit of each new stream, at least 65,536. NATS reserves that much for each document. Default: none.
+    pub max_bytes: Option<u64>,
+    /// How much a log grows before a snapshot replaces it. Default: 4 MiB, or a quarter of `max_bytes` if that is less.
+    pub snapshot_after_bytes: Option<u64>,
+    /// A `.creds` file, or a file with the seed of an nkey.
+    pub credentials: Option<PathBuf>,
+    /// A PEM file with the authority of the servers. Default: the authorities of the system.
+    pub authority: Option<PathBuf>,
+    /// A PEM file with the certificate that the relay shows to NATS.
+    pub certificate: Option<PathBuf>,
+    /// A PEM file with the key of that certificate.
+    pub key: Option<PathBuf>,
+}
+
+impl RelayEngine {
+    pub(super) fn files(&mut self) -> impl Iterator<Item = &mut PathBuf> {
+        [&mut self.credentials, &mut self.authority, &mut self.certificate, &mut self.key].into_iter().flatten()
+    }
+}
+
+#[cfg(feature = "engine-nats")]
+impl RelayEngine {
+    fn without_files(&self) -> Result<Nats, RelayConfigError> {
+        let no = |why: &str| Err(RelayConfigError::Contradiction(format!("[engine]: {why}")));
+        let nats = Nats::new(&self.nats).map_err(invalid)?;
+        let nats = match self.copies.unwrap_or(1) {
+            copies @ 1..=5 => nats.copies(copies),
+            _ => return no("`copies` must be from 1 to 5"),
+        };
+        let nats = match self.max_bytes {
+            None => nats,
+            Some(bytes @ 65_536..) => nats.max_bytes(bytes),
+            Some(_) => return no("`max_bytes` must be at least 65536"),
+        };
+        if self.certificate.is_some() != self.key.is_some() {
+            return no("`certificate` and `key` need each other");
+        }
+        match &self.domain {
+            Some(domain) => nats.domain(domain).map_err(invalid),
+            None => Ok(nats),
+        }
+    }
+
+    fn with_files(&self, mut nats: Nats) -> Result<Nats, EngineError> {
+        if let Some(file) = &self.credentials {
+            nats = nats.credentials(file)?;
+        }
+        if let Some(file) = &self.authority {
+            nats = nats.authority(file)?;
+        }
+        if let (Some(certificate), Some(key)) = (&self.certificate, &self.key) {
+            nats = nats.certificate(certificate, key)?;
+        }
+        Ok(nats)
+    }
+}
+
+#[cfg(feature = "engine-nats")]
+fn invalid(error: EngineError) -> RelayConfigError {
+    RelayConfigError::Text(format!("[engine]: {error}"))
 }
 
 /// The addresses may hold a password.
@@ -30,7 +93,7 @@ impl fmt::Debug for RelayEngine {
 #[derive(Default)]
 pub(super) struct Engine {
     #[cfg(feature = "engine-nats")]
-    nats: Option<Nats>,
+    nats: Option<(Nats, Ride)>,
 }
 
 /// The ride of one document, if the relay has an engine.
@@ -43,16 +106,21 @@ pub(super) struct DocumentRide {
 impl Engine {
     pub(super) fn new(config: Option<&RelayEngine>) -> Result<Self, RelayConfigError> {
         let Some(config) = config else { return Ok(Self::default()) };
-        let nats = Nats::new(&config.nats).map_err(|error| RelayConfigError::Text(format!("[engine]: {error}")))?;
-        match config.copies.unwrap_or(1) {
-            copies @ 1..=5 => Ok(Self { nats: Some(nats.copies(copies)) }),
-            _ => Err(RelayConfigError::Contradiction("[engine]: `copies` must be from 1 to 5".to_owned())),
-        }
+        let mut ride = Ride::default();
+        let quarter = config.max_bytes.map_or(u64::MAX, |bytes| bytes / 4);
+        ride.snapshot_after_bytes = config.snapshot_after_bytes.unwrap_or(ride.snapshot_after_bytes.min(quarter));
+        let nats = config.with_files(config.without_files()?).map_err(invalid)?;
+        Ok(Self { nats: Some((nats, ride)) })
+    }
+
+    /// Reads no file.
+    pub(super) fn check(config: Option<&RelayEngine>) -> Result<(), RelayConfigError> {
+        config.map_or(Ok(()), |config| config.without_files().map(drop))
     }
 
     /// A node that was just opened has no links, so this fails only if its store has. The relay closes such a document.
     pub(super) fn ride(&self, node: &RelayNode) -> DocumentRide {
-        DocumentRide { riding: self.nats.clone().and_then(|nats| ride(node, nats, Ride::default()).ok()) }
+        DocumentRide { riding: self.nats.clone().and_then(|(nats, settings)| ride(node, nats, settings).ok()) }
     }
 }
 
@@ -61,6 +129,10 @@ impl Engine {
     pub(super) fn new(config: Option<&RelayEngine>) -> Result<Self, RelayConfigError> {
         let lacking = "[engine] needs a relay that was built with `--features relay,engine-nats`";
         config.map_or(Ok(Self::default()), |_| Err(RelayConfigError::Contradiction(lacking.to_owned())))
+    }
+
+    pub(super) fn check(config: Option<&RelayEngine>) -> Result<(), RelayConfigError> {
+        Self::new(config).map(drop)
     }
 
     pub(super) fn ride(&self, _: &RelayNode) -> DocumentRide {

@@ -1,15 +1,19 @@
-//! Reads a stream with a pull consumer. The server sends only what was asked for, so a slow node needs no more memory.
+//! Reads a stream with the pull consumer of `async-nats`. The server sends only what was asked for, so a slow node needs no more memory.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use async_nats::connection::State;
-use async_nats::{Client, Message, Subscriber};
-use futures_util::{FutureExt as _, StreamExt as _, stream};
-use serde_json::json;
+use async_nats::jetstream::consumer::{AckPolicy, DeliverPolicy, PullConsumer, pull};
+use async_nats::jetstream::stream::ConsumerErrorKind;
+use async_nats::jetstream::{self, ErrorCode, Message};
+use async_nats::{Client, Subscriber};
+use futures_util::{StreamExt as _, stream};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::timeout;
 
-use super::{ANSWER_WITHIN, Nats, accepted, call, disconnected};
+use super::answer::{disconnected, failed, no_jetstream};
+use super::{ANSWER_WITHIN, Nats};
 use crate::ScopeId;
 use crate::drive::engine::{EngineError, Page, Pages};
 
@@ -22,10 +26,10 @@ pub(super) fn pages(nats: &Nats, scope: ScopeId, from: u64) -> Pages<'_> {
                 let _ = timeout(PULL_FOR, created.next()).await;
                 created
             }
-            Stage::Reading(mut consumer) => return Ok(Some((consumer.page(client).await?, Stage::Reading(consumer)))),
+            Stage::Reading(mut reader) => return Ok(Some((reader.page(nats, client).await?, Stage::Reading(reader)))),
         };
-        let (is_end, stage) = match Consumer::create(client, scope, from).await? {
-            Some((consumer, is_end)) => (is_end, Stage::Reading(consumer)),
+        let (is_end, stage) = match Reader::create(nats, client, scope, from).await? {
+            Some(reader) => (reader.left == 0, Stage::Reading(Box::new(reader))),
             None => (true, Stage::NoStream(created)),
         };
         Ok(Some((Page { messages: Vec::new(), is_end }, stage)))
@@ -36,114 +40,124 @@ enum Stage {
     New,
     /// Readers create no stream, or every name that a client tries would leave one. They hear here when a writer does.
     NoStream(Subscriber),
-    Reading(Consumer),
+    Reading(Box<Reader>),
 }
 
-struct Consumer {
-    /// Where to ask for messages.
-    subject: String,
-    inbox: String,
-    messages: Subscriber,
-    /// How many messages the open request may still bring.
-    asked: usize,
+/// It asks for one batch at a time. The endless streams of the library go on after a lost connection, when the log may be another.
+struct Reader {
+    consumer: PullConsumer,
+    batch: Option<UnboundedReceiver<Pulled>>,
     delivered: u64,
+    /// How many messages followed the last one.
+    left: u64,
     /// How often the client had connected when the consumer was made.
     connects: u64,
 }
 
-impl Consumer {
-    /// A consumer, and whether it has nothing to read; `None` if there is no stream. The server deletes it when it is idle.
-    async fn create(client: &Client, scope: ScopeId, from: u64) -> Result<Option<(Self, bool)>, EngineError> {
-        let connects = connects(client);
-        let config = json!({
-            "deliver_policy": "by_start_sequence",
-            "opt_start_seq": from,
-            "ack_policy": "none",
-            "inactive_threshold": IDLE_MAX.as_nanos() as u64,
-            "mem_storage": true,
-            "num_replicas": 1,
-        });
-        let body = json!({ "stream_name": format!("crdt-{scope}"), "config": config });
-        let answer = call(client, "CONSUMER.CREATE", scope, &body).await?;
-        if answer["error"]["err_code"] == NO_STREAM {
-            return Ok(None);
+type Pulled = Result<Message, EngineError>;
+
+impl Reader {
+    /// Returns `None` if there is no stream. The server deletes the consumer when it is idle.
+    async fn create(nats: &Nats, client: &Client, scope: ScopeId, from: u64) -> Result<Option<Self>, EngineError> {
+        let config = pull::Config {
+            deliver_policy: DeliverPolicy::ByStartSequence { start_sequence: from },
+            ack_policy: AckPolicy::None,
+            inactive_threshold: IDLE_MAX,
+            memory_storage: true,
+            num_replicas: 1,
+            ..pull::Config::default()
+        };
+        let (connects, mut context) = (connects(client), jetstream::with_prefix(client.clone(), &nats.api));
+        context.set_timeout(ANSWER_WITHIN);
+        let create = context.create_consumer_on_stream(config, format!("crdt-{scope}"));
+        match nats.denials.guard(&format!("CONSUMER.CREATE.crdt-{scope}"), create).await? {
+            Ok(consumer) => Ok(Some(Self {
+                left: consumer.cached_info().num_pending,
+                consumer,
+                batch: None,
+                delivered: 0,
+                connects,
+            })),
+            Err(error) => match error.kind() {
+                ConsumerErrorKind::JetStream(why) if why.error_code() == ErrorCode::STREAM_NOT_FOUND => Ok(None),
+                ConsumerErrorKind::Request => Err(no_jetstream()),
+                _ => Err(failed(error)),
+            },
         }
-        let answer = accepted(answer)?;
-        let name = answer["name"].as_str().ok_or_else(|| EngineError::new("JetStream has not named the consumer"))?;
-        let (subject, inbox) = (format!("$JS.API.CONSUMER.MSG.NEXT.crdt-{scope}.{name}"), client.new_inbox());
-        let messages = client.subscribe(inbox.clone()).await.map_err(EngineError::new)?;
-        Ok(Some((Self { subject, inbox, messages, asked: 0, delivered: 0, connects }, answer["num_pending"] == 0)))
     }
 
-    /// Waits for one message, and takes all that have come with it.
-    async fn page(&mut self, client: &Client) -> Result<Page, EngineError> {
-        if self.asked == 0 {
-            let pull =
-                json!({ "batch": PULL_MESSAGES, "max_bytes": PULL_BYTES, "expires": PULL_FOR.as_nanos() as u64 });
-            let sent = client.publish_with_reply(self.subject.clone(), self.inbox.clone(), pull.to_string().into());
-            sent.await.map_err(EngineError::new)?;
-            self.asked = PULL_MESSAGES;
-        }
-        let mut page = Page { messages: Vec::new(), is_end: false };
-        let mut next = Some(self.wait(client).await?);
-        while let Some(message) = next {
-            self.take(message, &mut page)?;
-            next = tokio::task::unconstrained(self.messages.next()).now_or_never().flatten();
-        }
-        Ok(page)
-    }
-
-    /// Counts its waits instead of reading a clock: the ride may not poll this for a long time.
-    async fn wait(&mut self, client: &Client) -> Result<Message, EngineError> {
-        for _ in 0..(PULL_FOR + ANSWER_WITHIN).as_secs() {
+    /// Waits for one message or the end of a batch, and takes all that has come.
+    async fn page(&mut self, nats: &Nats, client: &Client) -> Result<Page, EngineError> {
+        let is_new = self.batch.is_none();
+        let batch = self.batch.get_or_insert_with(|| start_batch(nats, &self.consumer));
+        let mut pulled = Vec::new();
+        loop {
             if client.connection_state() != State::Connected || connects(client) != self.connects {
                 return Err(disconnected());
             }
-            if let Ok(message) = timeout(Duration::from_secs(1), self.messages.next()).await {
-                return message.ok_or_else(disconnected);
+            if timeout(Duration::from_secs(1), batch.recv_many(&mut pulled, PULL_MESSAGES)).await.is_ok() {
+                break;
             }
         }
-        Err(EngineError::new("JetStream has stopped sending the stream"))
+        if pulled.is_empty() {
+            self.batch = None;
+            if is_new {
+                // Whatever was left has been deleted.
+                self.left = 0;
+            }
+        }
+        let messages = pulled.into_iter().map(|message| self.take(message?)).collect::<Result<_, _>>()?;
+        Ok(Page { messages, is_end: self.left == 0 })
     }
 
-    fn take(&mut self, message: Message, page: &mut Page) -> Result<(), EngineError> {
-        if let Some(status) = message.status {
-            match (status.as_u16(), message.description.as_deref().unwrap_or_default()) {
-                (408, _) => page.is_end = true,
-                // The request has brought nothing, and the next one would end in the same way.
-                (409, "Message Size Exceeds MaxBytes") if self.asked == PULL_MESSAGES => {
-                    return Err(EngineError::new("the stream has a foreign message of more than 4 MiB: delete it"));
-                }
-                (409, "Message Size Exceeds MaxBytes") => {}
-                // Newer servers say this after the last message of a request. The next request may be open by now.
-                (409, "Batch Completed") => {
-                    return Ok(());
-                }
-                (code, why) => {
-                    return Err(EngineError::new(format_args!("JetStream has ended the read: {code} {why}")));
-                }
-            }
-            self.asked = 0;
-            return Ok(());
-        }
+    fn take(&mut self, message: Message) -> Result<(u64, Vec<u8>), EngineError> {
         self.delivered += 1;
-        let place = message.reply.as_deref().and_then(place).filter(|[_, delivered, _]| *delivered == self.delivered);
-        let [number, _, left] =
-            place.ok_or_else(|| EngineError::new("a message from JetStream was lost on its way"))?;
-        self.asked = self.asked.saturating_sub(1);
-        page.is_end = left == 0;
-        page.messages.push((number, message.payload.into()));
-        Ok(())
+        let info = message.info().ok().filter(|info| info.consumer_sequence == self.delivered);
+        let info = info.ok_or_else(|| EngineError::new("a message from JetStream was lost on its way"))?;
+        self.left = info.pending;
+        Ok((info.stream_sequence, message.message.payload.into()))
     }
 }
 
-/// From the reply subject of a message: its number in the stream, its number for the consumer, and how many follow.
-fn place(reply: &str) -> Option<[u64; 3]> {
-    let tokens: Vec<&str> = reply.split('.').collect();
-    // The longer form names a domain and an account first.
-    let first = if tokens.len() == 9 { 5 } else { 7 };
-    let number = |at: usize| tokens.get(first + at)?.parse().ok();
-    Some([number(0)?, number(1)?, number(3)?])
+/// A task takes the batch, because the library drops what is not taken in time, and the ride may be busy for long.
+fn start_batch(nats: &Nats, consumer: &PullConsumer) -> UnboundedReceiver<Pulled> {
+    let ((to, batch), denials, consumer) = (unbounded_channel(), nats.denials.clone(), consumer.clone());
+    tokio::spawn(async move {
+        let subject = format!("CONSUMER.MSG.NEXT.{}", consumer.cached_info().stream_name);
+        tokio::select! {
+            () = to.closed() => {}
+            ended = denials.guard(&subject, pull_batch(&consumer, &to)) => {
+                if let Err(error) = ended.flatten() {
+                    let _ = to.send(Err(error));
+                }
+            }
+        }
+    });
+    batch
+}
+
+async fn pull_batch(consumer: &PullConsumer, to: &UnboundedSender<Pulled>) -> Result<(), EngineError> {
+    let allowed = usize::try_from(consumer.cached_info().config.max_batch).ok().filter(|most| *most > 0);
+    let request = consumer.batch().max_messages(allowed.map_or(PULL_MESSAGES, |most| most.min(PULL_MESSAGES)));
+    let (start, mut is_empty) = (Instant::now(), true);
+    let mut batch = request.max_bytes(PULL_BYTES).expires(PULL_FOR).messages().await.map_err(failed)?;
+    while let Some(message) = batch.next().await {
+        match message.map_err(|error| error.to_string()) {
+            Ok(message) => drop(to.send(Ok(message))),
+            // The next request would end in the same way.
+            Err(why) if why.contains("Exceeds MaxBytes") && is_empty => {
+                return Err(EngineError::new("the stream has a foreign message of more than 4 MiB: delete it"));
+            }
+            Err(why) if why.contains("Exceeds MaxBytes") || why.contains("Batch Completed") => return Ok(()),
+            Err(why) => return Err(EngineError::new(format_args!("JetStream has ended the read: {why}"))),
+        }
+        is_empty = false;
+    }
+    if start.elapsed() < PULL_FOR + GRACE {
+        Ok(())
+    } else {
+        Err(EngineError::new("JetStream has stopped sending the stream"))
+    }
 }
 
 fn connects(client: &Client) -> u64 {
@@ -154,4 +168,5 @@ const PULL_MESSAGES: usize = 1_024;
 const PULL_BYTES: usize = 4 << 20;
 const PULL_FOR: Duration = Duration::from_secs(5);
 const IDLE_MAX: Duration = Duration::from_secs(60);
-const NO_STREAM: u64 = 10_059;
+/// If the server has not ended a batch this long after its time, the library does, and reports no error.
+const GRACE: Duration = Duration::from_secs(5);
