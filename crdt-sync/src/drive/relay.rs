@@ -141,7 +141,7 @@ impl Relay {
     /// # Errors
     /// If the configuration is invalid, or a file can't be used.
     pub fn check(config: RelayConfig) -> Result<(), RelayConfigError> {
-        Settings::read(config).map(drop)
+        engine::Engine::new(Settings::read(config)?.config.engine.as_ref()).map(drop)
     }
 
     /// Creates a relay: creates the data folder, and reads certificates and keys. Documents are opened when a client

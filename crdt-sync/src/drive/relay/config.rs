@@ -466,6 +466,7 @@ impl RelayConfig {
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
+        files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
         for file in files {
             *file = folder.join(&*file);
         }
@@ -525,7 +526,7 @@ impl RelayConfig {
                 ));
             }
         }
-        Engine::new(self.engine.as_ref())?;
+        Engine::check(self.engine.as_ref())?;
         match &self.hook {
             Some(hook) if !hook.url.starts_with("http://") && !hook.url.starts_with("https://") => {
                 no("the url of the hook must begin with http:// or https://".to_owned())
