@@ -1,5 +1,6 @@
 //! Nodes and relays that ride on a real `nats-server`. `cargo xtask engine nats` runs these tests.
 
+mod hosted;
 mod server;
 
 use std::sync::Arc;

@@ -8,38 +8,37 @@ use tempfile::TempDir;
 
 use crate::rides::until;
 
+pub(super) const ADA: &str = "user: ada, password: 'open/sesame'";
+
+pub(super) fn free_port() -> u16 {
+    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+}
+
 pub(super) struct Server {
-    port: u16,
+    pub(super) port: u16,
+    settings: String,
     store: TempDir,
     process: Option<Child>,
 }
 
 impl Server {
     pub(super) async fn new() -> Self {
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let mut server = Self { port, store: tempfile::tempdir().unwrap(), process: None };
+        Self::with(format!("max_payload: 8MB, jetstream {{ STORE }}, authorization {{ {ADA} }}")).await
+    }
+
+    /// `STORE` in the settings stands for the folder of JetStream.
+    pub(super) async fn with(settings: String) -> Self {
+        let mut server = Self { port: free_port(), settings, store: tempfile::tempdir().unwrap(), process: None };
         server.start().await;
         server
     }
 
     pub(super) async fn start(&mut self) {
         let mut command = Command::new("nats-server");
-        command.args([
-            "-js",
-            "-a",
-            "127.0.0.1",
-            "-p",
-            &self.port.to_string(),
-            "--user",
-            "ada",
-            "--pass",
-            "open/sesame",
-        ]);
-        let settings = self.store.path().join("settings");
-        std::fs::write(&settings, "max_payload: 8MB\n").unwrap();
-        command.arg("-c").arg(settings);
-        let process = command.arg("-sd").arg(self.store.path()).stderr(Stdio::null()).spawn();
-        self.process = Some(process.expect("nats-server is on the path"));
+        let (file, store) = (self.store.path().join("settings"), format!("store_dir: {:?}", self.store.path()));
+        std::fs::write(&file, self.settings.replace("STORE", &store) + "\n").unwrap();
+        command.args(["-a", "127.0.0.1", "-p", &self.port.to_string(), "-c"]).arg(file);
+        self.process = Some(command.stderr(Stdio::null()).spawn().expect("nats-server is on the path"));
         until(|| TcpStream::connect(("127.0.0.1", self.port)).is_ok()).await;
     }
 
