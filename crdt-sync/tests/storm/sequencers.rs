@@ -3,6 +3,7 @@
 mod conformance;
 mod database;
 mod failover;
+mod hosted;
 mod losses;
 mod memory;
 mod pace;

@@ -35,6 +35,7 @@ pub struct Etcd {
     members: Vec<String>,
     agent: Agent,
     login: Option<Value>,
+    /// It is empty while etcd needs none.
     token: Option<String>,
 }
 
@@ -64,7 +65,8 @@ impl Etcd {
         Ok(Self { agent: agent(RootCerts::Specific(Arc::new(roots))), ..self })
     }
 
-    /// Logs in as this user of etcd, who must be allowed to read and write the prefix `crdt/`.
+    /// Logs in as this user of etcd, who must be allowed to read and write the prefix `crdt/`. While etcd has
+    /// authentication turned off, calls go on without a login.
     #[must_use]
     pub fn login(self, user: &str, password: &str) -> Self {
         Self { login: Some(json!({ "name": user, "password": password })), token: None, ..self }
@@ -83,16 +85,23 @@ impl Etcd {
 
     fn log_in(&mut self, within: Duration) -> Result<(), SequencerError> {
         if let (Some(login), None) = (&self.login, &self.token) {
-            self.token = self.post("auth/authenticate", login, within)?["token"].as_str().map(str::to_owned);
+            self.token = Some(match self.post("auth/authenticate", login, within) {
+                // Once it is turned on, one call fails, and the next one logs in.
+                Err(SequencerError::Unavailable(why)) if why.ends_with("authentication is not enabled") => {
+                    String::new()
+                }
+                answer => answer?["token"].as_str().unwrap_or_default().to_owned(),
+            });
         }
         Ok(())
     }
 
     fn post(&self, path: &str, body: &Value, within: Duration) -> Result<Value, SequencerError> {
         let member = &self.members[0];
-        let failed = |why: &dyn fmt::Display| SequencerError::Unavailable(format!("{member}: {why}"));
+        let failed =
+            |why: &dyn fmt::Display| SequencerError::Unavailable(format!("{}: {why}", without_secrets(member)));
         let mut request = self.agent.post(format!("{member}/v3/{path}")).config().timeout_global(Some(within)).build();
-        if let Some(token) = &self.token {
+        if let Some(token) = self.token.as_ref().filter(|token| !token.is_empty()) {
             request = request.header("authorization", token);
         }
         let mut response = request.send_json(body).map_err(|error| failed(&error))?;
@@ -101,6 +110,9 @@ impl Etcd {
             // etcd leaves out what is false or empty. Without this check, any `{}` would pass for an empty log.
             Ok(answer) if status.is_success() && answer["header"].is_object() => Ok(answer),
             Ok(answer) => Err(failed(&answer["message"].as_str().unwrap_or("not a valid etcd response"))),
+            Err(_) if status == 404 => {
+                Err(failed(&"404 Not Found: set `enable-grpc-gateway: true` in the file of etcd"))
+            }
             Err(error) => Err(failed(&format_args!("{status}, {error}"))),
         }
     }
@@ -141,7 +153,15 @@ impl Sequencer for Etcd {
 
 impl fmt::Debug for Etcd {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Etcd").field("members", &self.members).finish_non_exhaustive()
+        let members = Vec::from_iter(self.members.iter().map(|url| without_secrets(url)));
+        f.debug_struct("Etcd").field("members", &members).finish_non_exhaustive()
+    }
+}
+
+fn without_secrets(url: &str) -> String {
+    match (url.split_once("://"), url.rsplit_once('@')) {
+        (Some((scheme, _)), Some((_, host))) => format!("{scheme}://{host}"),
+        _ => url.to_owned(),
     }
 }
 

@@ -1,34 +1,26 @@
 //! PostgreSQL as a sequencer.
 
+mod address;
+mod hosts;
+mod tls;
+
 use std::error::Error as _;
 use std::fmt;
-use std::future::poll_fn;
-use std::pin::Pin;
-use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Builder, Runtime};
-use tokio_postgres::config::{LoadBalanceHosts, TargetSessionAttrs};
+use tokio_postgres::config::SslMode;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{AsyncMessage, Client, Config, Error, NoTls, Row, Socket};
+use tokio_postgres::{Error, Row, Socket};
 
+use self::address::Address;
+use self::hosts::{Hosts, Session};
+use self::tls::Tls;
 use super::{Page, Sequencer, SequencerError};
 use crate::ScopeId;
 
-/// Runs on each new connection. Nodes that start together take a lock, because `if not exists` alone can fail in a race.
-const SET_UP: &str = "
-    set lock_timeout = '3s';
-    set client_min_messages = 'warning';
-    set default_transaction_isolation = 'read committed';
-    select set_config('synchronous_commit', 'on', false) where current_setting('synchronous_commit') <> 'remote_apply';
-    do $$ begin
-        if to_regclass('crdt_entries') is null then
-            perform pg_advisory_xact_lock(hashtext('crdt_entries'));
-            create table if not exists crdt_heads (scope text primary key, head bigint not null);
-            create table if not exists crdt_entries (scope text, number bigint, entry bytea not null, primary key (scope, number));
-        end if;
-    end $$";
 const FIRST: &str = "insert into crdt_heads values ($1, $3) on conflict do nothing";
 const NEXT: &str = "update crdt_heads set head = $3 where scope = $1 and head = $2";
 const READ: &str = "
@@ -39,14 +31,6 @@ const READ: &str = "
 /// lets only one such write wait.
 const BARRIER: &str = "update crdt_heads set head = head where scope = $1";
 const TRIM: &str = "delete from crdt_entries where scope = $1 and number < $2";
-
-type Connecting = Pin<Box<dyn Future<Output = Result<Session, Error>>>>;
-
-struct Session {
-    client: Client,
-    /// Gets a message when the server stops waiting for its standby. It then warns, and still reports success.
-    unreplicated: Receiver<()>,
-}
 
 /// A [`Sequencer`] on PostgreSQL (feature `sequencer-postgres`).
 ///
@@ -61,7 +45,7 @@ struct Session {
 /// # Ok::<(), crdt_sync::drive::sequencer::SequencerError>(())
 /// ```
 pub struct Postgres {
-    connect: Box<dyn FnMut() -> Connecting + Send>,
+    hosts: Hosts,
     /// The runtime drives the connection during calls, on the thread of the caller.
     connection: Option<(Runtime, Session)>,
     /// The last head that the synchronous standbys are known to have.
@@ -69,49 +53,39 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    /// Connects without TLS. The address is a `postgresql://` URL or a list of `key=value`, and may name several hosts.
+    /// The address is a `postgresql://` URL or a list of `key=value`, and may name several hosts.
+    ///
+    /// TLS is used with `sslmode=require`, `verify-ca` or `verify-full`, or if the address has `sslrootcert`, or `sslcert` and
+    /// `sslkey`. These files are read now. As in libpq, `require` alone does not check who the server is.
     ///
     /// # Errors
-    /// If the address can't be parsed.
+    /// If the address can't be parsed, or a file can't be used.
     pub fn new(address: &str) -> Result<Self, SequencerError> {
-        Self::with_tls(address, NoTls)
+        let Address { mut hosts, mut tls } = Address::parse(address).map_err(SequencerError::Setup)?;
+        // libpq's `prefer` goes on without TLS after a failed handshake. This client would stop there.
+        if tls.ssl_mode() != SslMode::Require {
+            hosts.iter_mut().for_each(|host| _ = host.ssl_mode(SslMode::Disable));
+            tls = Tls::default();
+        }
+        let tls = tls.connector().map_err(|error| SequencerError::Setup(error.to_string()))?;
+        Ok(Self { hosts: Hosts::new(hosts, tls), connection: None, replicated: None })
     }
 
-    /// Connects with a TLS connector for `tokio-postgres` 0.7. Put `sslmode=require` into the address to insist on it.
+    /// Connects with your own TLS connector for `tokio-postgres` 0.7, which alone decides whom it trusts. `sslmode=require`,
+    /// `verify-ca` and `verify-full` all insist on using it.
     ///
     /// # Errors
-    /// If the address can't be parsed.
+    /// If the address can't be parsed, or names files for TLS.
     pub fn with_tls<T>(address: &str, tls: T) -> Result<Self, SequencerError>
     where
         T: MakeTlsConnect<Socket, Stream: Send> + Clone + Send + 'static,
     {
-        let mut config: Config = address.parse().map_err(|error| SequencerError::Setup(explain(&error)))?;
-        config.target_session_attrs(TargetSessionAttrs::ReadWrite);
-        if config.get_connect_timeout().is_none() {
-            // A host that is down must leave time for the next one.
-            config.connect_timeout(Duration::from_secs(1));
+        let address = Address::parse(address).map_err(SequencerError::Setup)?;
+        if address.tls.names_files() {
+            let why = "your connector would ignore `sslrootcert`, `sslcert` and `sslkey`: use `Postgres::new`";
+            return Err(SequencerError::Setup(why.into()));
         }
-        let connect = move || -> Connecting {
-            let (this, tls) = (config.clone(), tls.clone());
-            // A frozen host accepts the socket, and then uses up the time of the call. It must not always come first.
-            config.load_balance_hosts(LoadBalanceHosts::Random);
-            Box::pin(async move {
-                let (client, mut connection) = this.connect(tls).await?;
-                let (warn, unreplicated) = channel();
-                tokio::spawn(async move {
-                    while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
-                        // The text of the warning depends on the server's language, and its code is the general one.
-                        if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN"))
-                        {
-                            let _ = warn.send(());
-                        }
-                    }
-                });
-                client.batch_execute(SET_UP).await?;
-                Ok(Session { client, unreplicated })
-            })
-        };
-        Ok(Self { connect: Box::new(connect), connection: None, replicated: None })
+        Ok(Self { hosts: Hosts::new(address.hosts, tls), connection: None, replicated: None })
     }
 
     /// Runs one statement in one round trip. Any error ends the connection.
@@ -128,9 +102,9 @@ impl Postgres {
         let query = async {
             let session = match session {
                 Some(session) => session,
-                None => (self.connect)().await?,
+                None => self.hosts.connect().await?,
             };
-            Ok((session.client.query_typed(sql, values).await?, session))
+            Ok((session.client.query_typed(sql, values).await.map_err(|error| explain(&error))?, session))
         };
         let why = match runtime.block_on(async { tokio::time::timeout(within, query).await }) {
             Ok(Ok((_, session))) if session.unreplicated.try_recv().is_ok() => {
@@ -140,7 +114,7 @@ impl Postgres {
                 self.connection = Some((runtime, session));
                 return Ok(rows);
             }
-            Ok(Err(error)) => explain(&error),
+            Ok(Err(why)) => why,
             Err(_) => format!("no answer within {within:?}"),
         };
         // To drop it would wait for the lookup of a name that hangs.
@@ -206,5 +180,9 @@ fn bigint(number: u64) -> i64 {
 }
 
 fn explain(error: &Error) -> String {
-    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
+    let mut why = error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}"));
+    if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE) {
+        why += "; create the tables crdt_heads and crdt_entries, and grant their use, as docs/sequencers.md shows";
+    }
+    why
 }

@@ -44,7 +44,7 @@ pub(super) struct Database {
     secure: SocketAddr,
     command: Command,
     keeper: Option<Child>,
-    folder: TempDir,
+    pub(super) folder: TempDir,
 }
 
 pub(super) fn connect(address: &str) -> Tricky {
@@ -157,6 +157,8 @@ fn a_server_that_never_answers_costs_the_given_time() {
 #[ignore = "needs etcd"]
 fn etcd_is_reached_over_tls_with_a_password_at_its_second_address() {
     let server = Database::start(Kind::Etcd);
+    let mut early = Etcd::new([&server.address]).unwrap().login("root", "secret");
+    early.read(ScopeId::named("secure"), 0, 1, PATIENCE).expect("a login does no harm while etcd needs none");
     let agent = ureq::Agent::config_builder().proxy(None).build().new_agent();
     for (path, body) in [
         ("user/add", json!({ "name": "root", "password": "secret" })),
@@ -166,6 +168,7 @@ fn etcd_is_reached_over_tls_with_a_password_at_its_second_address() {
     ] {
         agent.post(format!("{}/v3/auth/{path}", server.address)).send_json(body).unwrap();
     }
+    assert!((0..2).any(|_| early.read(ScopeId::named("secure"), 0, 1, PATIENCE).is_ok()));
     let append = |mut etcd: Etcd| {
         assert!(etcd.read(ScopeId::named("secure"), 0, 1, PATIENCE).is_err(), "nobody is at the first address");
         etcd.append(ScopeId::named("secure"), 0, 1, b"entry", PATIENCE).map_err(|error| error.to_string())
@@ -175,4 +178,18 @@ fn etcd_is_reached_over_tls_with_a_password_at_its_second_address() {
     assert!(append(wary.login("root", "secret")).unwrap_err().contains("certificate"));
     assert!(append(trusting.clone().login("root", "guess")).unwrap_err().contains("password"));
     assert_eq!(append(trusting.login("root", "secret")), Ok(true));
+}
+
+#[test]
+#[ignore = "needs etcd"]
+fn etcd_without_its_gateway_is_told_apart_and_no_password_is_shown() {
+    let mut server = Database::start(Kind::Etcd);
+    server.kill();
+    server.keeper = Some(server.command.arg("--enable-grpc-gateway=false").spawn().unwrap());
+    let mut etcd = Etcd::new([server.address.replace("://", "://ada:sesame@")]).unwrap();
+    super::soon(|| {
+        let told = format!("{} {etcd:?}", etcd.read(ScopeId::named("ready"), 0, 1, PATIENCE).unwrap_err());
+        assert!(!told.contains("sesame"), "{told}");
+        told.contains("enable-grpc-gateway")
+    });
 }

@@ -14,7 +14,7 @@ use crate::PATIENCE;
 const SCOPE: ScopeId = ScopeId::from_bytes([4; 16]);
 const WAITING: &str = "from pg_stat_activity where wait_event = 'SyncRep'";
 
-fn sql(server: &Database, statement: &str) -> String {
+pub(super) fn sql(server: &Database, statement: &str) -> String {
     let output = Command::new(program("psql")).args(["-XAtc", statement, &server.address]).output().unwrap();
     assert!(output.status.success(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
@@ -82,5 +82,10 @@ fn a_frozen_first_host_does_not_hide_the_second() {
     let (server, frozen) = (Database::start(Kind::Postgres), TcpListener::bind("127.0.0.1:0").unwrap());
     let both = server.address.replace('@', &format!("@{},", frozen.local_addr().unwrap()));
     let mut client = Postgres::new(&both).unwrap();
-    assert!((0..40).any(|_| client.read(SCOPE, 0, 1, SOON).is_ok()));
+    assert!(client.read(SCOPE, 0, 1, SOON).is_err());
+    client.read(SCOPE, 0, 1, PATIENCE).unwrap();
+    frozen.set_nonblocking(true).unwrap();
+    assert_eq!(frozen.incoming().map_while(Result::ok).count(), 1, "the second call began at the second host");
+    // A call with time enough gets past it.
+    Postgres::new(&both).unwrap().read(SCOPE, 0, 1, PATIENCE).unwrap();
 }
