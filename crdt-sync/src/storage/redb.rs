@@ -44,7 +44,8 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`, which needs Rust 1.90.
 ///
 /// Each [`commit`](Storage::commit) uses one transaction and one flush for all its batches. Its cost depends on the
-/// size of the change and not on the size of the store. Opening a store reads and verifies the whole file.
+/// size of the change and not on the size of the store. Opening a store reads and verifies the whole file. At most 16 MiB
+/// of it stay cached.
 ///
 /// **Damaged files.** A damaged store is refused before any peer sees its content, so peers never mistake missing data
 /// for removed data. [`check`](Self::check) verifies a store without opening it. [`rescue`](Self::rescue) replaces a
@@ -207,10 +208,20 @@ impl RedbStorage {
     }
 }
 
+/// A replica has its state in memory, so the cache serves only writes and the log. By default, redb would keep up to 1 GiB of
+/// what opening reads, for each store.
+const CACHE_BYTES: usize = 16 << 20;
+
+fn builder() -> Builder {
+    let mut builder = Database::builder();
+    builder.set_cache_size(CACHE_BYTES);
+    builder
+}
+
 /// Every page is held against its checksum before it is believed: 0.3 s more for a million entries, beside the seconds
 /// that reading them takes.
 fn checking() -> Builder {
-    let mut builder = Database::builder();
+    let mut builder = builder();
     builder.set_check_integrity_on_open(true);
     builder
 }

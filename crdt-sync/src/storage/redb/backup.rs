@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::{fs, io, process};
 
-use redb::{Database, ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
+use redb::{ReadTransaction, ReadableDatabase, ReadableTable, TableDefinition, WriteTransaction};
 
 use super::RedbStorage;
 use super::fault::in_store;
@@ -51,7 +51,8 @@ impl RedbStorage {
             let database = super::checking().open(&copy.0)?;
             load(&database.begin_read()?, &Marker::open(Marker::path_of(&copy.0))?)?;
             drop(database);
-            Ok(fs::File::open(&copy.0)?.sync_all()?)
+            // Windows flushes only what is open for writing.
+            Ok(fs::File::options().write(true).open(&copy.0)?.sync_all()?)
         })?;
         in_store(store, || {
             // The marker of a newer version is refused: its store may lie in other files.
@@ -93,7 +94,7 @@ impl Moment {
 
     fn copy(&self, to: &Path) -> Result<(), StorageFault> {
         let new = Unnamed::beside(to);
-        let copy = Database::create(&new.0)?;
+        let copy = super::builder().create(&new.0)?;
         let write = copy.begin_write()?;
         copy_table(&self.read, &write, ROWS)?;
         copy_table(&self.read, &write, STAGED)?;

@@ -136,6 +136,12 @@ impl Disk {
         self.image().operations
     }
 
+    /// Overwrites the sectors that hold only `old`, behind the back of the database.
+    pub(super) fn replace_bytes(&self, old: u8, new: u8) {
+        let mut image = self.image();
+        image.current.chunks_mut(512).filter(|chunk| **chunk == [old; 512]).for_each(|chunk| chunk.fill(new));
+    }
+
     /// The disk when it runs again.
     pub(super) fn restarted(&self, kept: Kept) -> Self {
         Self::new(self.image().survives(kept), None)

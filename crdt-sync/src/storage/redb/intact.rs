@@ -6,9 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use crdt_core::{Causal, Dot, DotSet, DotStore, Merge as _};
-use redb::{
-    Builder, ConcurrencyMode, ReadTransaction, ReadableDatabase as _, ReadableTable as _, TableDefinition, Value,
-};
+use redb::{ConcurrencyMode, ReadTransaction, ReadableDatabase as _, ReadableTable as _, TableDefinition, Value};
 
 use super::RedbStorage;
 use super::format::Format;
@@ -117,7 +115,7 @@ fn is_other_type(error: &crdt_core::DecodeError) -> bool {
 fn unchecked<R>(path: &Path, f: impl FnOnce(&ReadTransaction) -> Result<R, StorageFault>) -> Option<R> {
     let read = || -> Result<R, StorageFault> {
         // A reader of this kind does not care which pages are free.
-        let database = Builder::new().set_concurrency_mode(ConcurrencyMode::SingleWriter).open_read_only(path)?;
+        let database = super::builder().set_concurrency_mode(ConcurrencyMode::SingleWriter).open_read_only(path)?;
         f(&database.begin_read()?)
     };
     catch_unwind(AssertUnwindSafe(read)).ok()?.ok()

@@ -67,7 +67,7 @@ impl RedbStorage {
 }
 
 fn read_only<R>(path: &Path, f: impl Fn(&ReadTransaction) -> Result<R, StorageFault>) -> Result<R, StorageFault> {
-    let database = match ReadOnlyDatabase::open(path) {
+    let database = match super::builder().open_read_only(path) {
         Err(DatabaseError::RepairAborted) => return read_checked(path, f),
         database => database?,
     };

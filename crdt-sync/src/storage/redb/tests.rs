@@ -225,3 +225,21 @@ fn a_folder_that_was_copied_is_another_memory() {
     let marker = RedbStorage::open(&clone).unwrap().load().unwrap().marker;
     assert_eq!(marker.is_none(), cfg!(unix));
 }
+
+#[test]
+fn a_large_store_is_not_kept_in_memory() {
+    use super::crash::{Disk, made, open};
+    use redb::{ReadableDatabase as _, TableDefinition};
+
+    const FILLER: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("filler");
+    let (folder, disk, value) = (tempfile::tempdir().unwrap(), Disk::new(made(), None), vec![1; 60_000]);
+    let store = open(&disk, &folder.path().join("marker")).unwrap();
+    let write = store.database().begin_write().unwrap();
+    (0..400).for_each(|key| drop(write.open_table(FILLER).unwrap().insert(key, &value[..]).unwrap()));
+    write.commit().unwrap();
+    let table = store.database().begin_read().unwrap().open_table(FILLER).unwrap();
+    let unchanged = || (0..400).filter(|key| table.get(key).unwrap().unwrap().value() == value).count();
+    assert_eq!(unchanged(), 400);
+    disk.replace_bytes(1, 2);
+    assert!(unchanged() * value.len() <= 16 << 20, "only what is cached still reads as before");
+}
