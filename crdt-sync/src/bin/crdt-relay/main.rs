@@ -1,5 +1,6 @@
 //! A server for browsers and other replicas: `crdt-relay [CONFIG.toml]`.
 
+mod arguments;
 mod documents;
 mod log;
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
@@ -11,34 +12,17 @@ mod systemd;
 
 use std::error::Error;
 use std::io::{Write as _, stderr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use clap::ArgMatches;
 use crdt_sync::drive::relay::{Relay, RelayConfig, RelayConfigError};
 use tokio::net::TcpListener;
 use tracing::{error, info, warn};
 
+use self::arguments::USAGE;
 use self::output::say;
 use self::signals::{Signal, Signals};
-
-const USAGE: &str = "\
-usage: crdt-relay [CONFIG.toml]             runs the relay
-       crdt-relay --check [CONFIG.toml]     checks the configuration, with its certificates and keys
-       crdt-relay --id [CONFIG.toml]        prints the id of the relay, for the list of voters
-       crdt-relay documents COMMAND … [--config CONFIG.toml]
-                  list                      lists id, size in bytes, time since the last change, and name
-                  export DOCUMENT FILE      writes a document to a new file, or to standard output if FILE is -
-                  delete DOCUMENT           deletes a document
-                  check [DOCUMENT]          checks one document, or all, for damage
-                  rescue DOCUMENT           sets a damaged document aside, and starts an empty one that peers fill
-                  salvage DOCUMENT FILE     after that, adds the intact entries of the damaged FILE that no peer had
-
-DOCUMENT is the name or the id of a document.
-
-Without CONFIG.toml, the relay listens on 127.0.0.1:8787, stores documents in ./crdt-relay-data, and accepts every
-client on this computer.
-
-Signals: SIGTERM and SIGINT shut the relay down properly. SIGHUP reloads tokens, certificates and limits.";
 
 /// Each connection that waits for a busy document holds a thread. The limit on sockets bounds them, not this.
 const THREADS_MAX: usize = 1 << 20;
@@ -49,20 +33,17 @@ fn main() -> std::io::Result<ExitCode> {
 }
 
 async fn command() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let outcome = match words.as_slice() {
-        ["--help" | "-h"] => say!("{USAGE}").map_err(Box::from),
-        ["--version" | "-V"] => say!("crdt-relay {}", env!("CARGO_PKG_VERSION")).map_err(Box::from),
-        ["--check", file @ ..] if file.len() < 2 => check(file.first().map(Path::new)),
-        ["--id", file @ ..] if file.len() < 2 => id(file.first().map(Path::new)),
-        ["documents", command @ ..] => match manage(command) {
-            Some(outcome) => outcome,
-            None => return misused(),
-        },
-        [] => run(None).await,
-        [file] if !file.starts_with('-') => run(Some(Path::new(file))).await,
-        _ => return misused(),
+    let Ok(given) = arguments::grammar().try_get_matches() else {
+        let _ = writeln!(stderr(), "{USAGE}");
+        return ExitCode::from(2);
+    };
+    let outcome = match given.subcommand().and_then(|(_, documents)| documents.subcommand()) {
+        Some((command, given)) => manage(command, given),
+        None if given.get_flag("help") => say!("{USAGE}").map_err(Box::from),
+        None if given.get_flag("version") => say!("crdt-relay {}", env!("CARGO_PKG_VERSION")).map_err(Box::from),
+        None if given.contains_id("check") => check(path(&given, "check")),
+        None if given.contains_id("id") => id(path(&given, "id")),
+        None => run(path(&given, "run")).await,
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
@@ -73,30 +54,24 @@ async fn command() -> ExitCode {
     }
 }
 
-fn misused() -> ExitCode {
-    let _ = writeln!(stderr(), "{USAGE}");
-    ExitCode::from(2)
+/// Carries out a command about documents.
+fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
+    let config = read(path(given, "config"))?;
+    let optional = |name| given.get_one::<String>(name).map(String::as_str);
+    let word = |name| optional(name).expect("the grammar requires it");
+    match command {
+        "list" => documents::list(&config),
+        "export" => documents::export(&config, word("document"), word("file")),
+        "delete" => documents::delete(&config, word("document")),
+        "check" => documents::check(&config, optional("document")),
+        "rescue" => documents::rescue(&config, word("document")),
+        "salvage" => documents::salvage(&config, word("document"), word("file")),
+        _ => unreachable!("the grammar has no other command"),
+    }
 }
 
-/// Carries out a command about documents; none if there is no such command.
-fn manage(command: &[&str]) -> Option<documents::Outcome> {
-    let (command, file) = match command {
-        [command @ .., "--config", file] => (command, Some(Path::new(*file))),
-        command => (command, None),
-    };
-    let with = |f: &dyn Fn(&RelayConfig) -> documents::Outcome| {
-        Some(read(file).map_err(Box::from).and_then(|config| f(&config)))
-    };
-    match command {
-        ["list"] => with(&documents::list),
-        ["export", document, to] => with(&|config| documents::export(config, document, to)),
-        ["delete", document] => with(&|config| documents::delete(config, document)),
-        ["check"] => with(&|config| documents::check(config, None)),
-        ["check", document] => with(&|config| documents::check(config, Some(document))),
-        ["rescue", document] => with(&|config| documents::rescue(config, document)),
-        ["salvage", document, file] => with(&|config| documents::salvage(config, document, file)),
-        _ => None,
-    }
+fn path<'a>(given: &'a ArgMatches, name: &str) -> Option<&'a Path> {
+    given.get_one::<PathBuf>(name).map(PathBuf::as_path)
 }
 
 fn read(file: Option<&Path>) -> Result<RelayConfig, RelayConfigError> {

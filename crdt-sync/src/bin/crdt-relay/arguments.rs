@@ -1,0 +1,48 @@
+//! The command line.
+
+use std::path::PathBuf;
+
+use clap::{Arg, ArgAction, Command, value_parser};
+
+pub(crate) const USAGE: &str = "\
+usage: crdt-relay [CONFIG.toml]             runs the relay
+       crdt-relay --check [CONFIG.toml]     checks the configuration, with its certificates and keys
+       crdt-relay --id [CONFIG.toml]        prints the id of the relay, for the list of voters
+       crdt-relay documents COMMAND … [--config CONFIG.toml]
+                  list                      lists id, size in bytes, time since the last change, and name
+                  export DOCUMENT FILE      writes a document to a new file, or to standard output if FILE is -
+                  delete DOCUMENT           deletes a document
+                  check [DOCUMENT]          checks one document, or all, for damage
+                  rescue DOCUMENT           sets a damaged document aside, and starts an empty one that peers fill
+                  salvage DOCUMENT FILE     after that, adds the intact entries of the damaged FILE that no peer had
+
+DOCUMENT is the name or the id of a document.
+
+Without CONFIG.toml, the relay listens on 127.0.0.1:8787, stores documents in ./crdt-relay-data, and accepts every
+client on this computer.
+
+Signals: SIGTERM and SIGINT shut the relay down properly. SIGHUP reloads tokens, certificates and limits.";
+
+pub(crate) fn grammar() -> Command {
+    let config = |name| Arg::new(name).value_parser(value_parser!(PathBuf));
+    let flag = |name, short| Arg::new(name).long(name).short(short).action(ArgAction::SetTrue).exclusive(true);
+    let mode = |name| config(name).long(name).num_args(0..=1).allow_hyphen_values(true).exclusive(true);
+    let run = Arg::new("run").value_parser(|file: &str| (file != "-").then(|| PathBuf::from(file)).ok_or("no file"));
+    // The name of a document may begin with a hyphen.
+    let [document, file] = ["document", "file"].map(|name| Arg::new(name).required(true).allow_hyphen_values(true));
+    let documents = Command::new("documents")
+        .subcommand_required(true)
+        .arg(config("config").long("config").allow_hyphen_values(true).global(true))
+        .subcommand(Command::new("list"))
+        .subcommand(Command::new("export").args([&document, &file]))
+        .subcommand(Command::new("delete").arg(&document))
+        .subcommand(Command::new("rescue").arg(&document))
+        .subcommand(Command::new("salvage").args([&document, &file]))
+        .subcommand(Command::new("check").arg(document.required(false)));
+    Command::new("crdt-relay")
+        .disable_help_flag(true)
+        .disable_help_subcommand(true)
+        .args_conflicts_with_subcommands(true)
+        .args([flag("help", 'h'), flag("version", 'V'), mode("check"), mode("id"), run])
+        .subcommand(documents)
+}
