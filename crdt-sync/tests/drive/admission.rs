@@ -10,11 +10,11 @@ use tokio_tungstenite::tungstenite::{Error, Message};
 use super::relay::{board, greeted, opening, relay};
 use super::rights::{SECRET, hook, sign};
 
-const ENTERS: u16 = 0;
+pub(super) const ENTERS: u16 = 0;
 const IN_2500: f64 = 16_725_225_600.5;
 
 /// What a client of the document `team/b` gets: `ENTERS`, the status of the greeting, or a close code.
-async fn answer(address: &str, header: Option<(&'static str, &str)>, token: Option<&str>) -> u16 {
+pub(super) async fn answer(address: &str, header: Option<(&'static str, &str)>, token: Option<&str>) -> u16 {
     let mut request = format!("ws://{address}/sync/team/b").into_client_request().unwrap();
     if let Some((name, value)) = header {
         request.headers_mut().insert(name, value.parse().unwrap());
@@ -46,8 +46,22 @@ async fn a_reload_that_has_lost_lines_opens_no_document() {
             let reloaded = running.relay.reload(RelayConfig::parse(rest).unwrap());
             assert_eq!((answer(&running.address, None, None).await, reloaded.is_ok()), (4001, is_taken), "{rest}");
         }
-        running.relay.reload(RelayConfig::parse("others = true").unwrap()).unwrap();
+        running.relay.reload(RelayConfig::parse("others = true\n[documents.a]\ntokens = 'one'").unwrap()).unwrap();
         assert_eq!(answer(&running.address, None, None).await, ENTERS);
+    }
+}
+
+#[tokio::test]
+async fn a_file_that_is_cut_at_any_byte_opens_no_guarded_document() {
+    for others in ["", "others = true", "others = false"] {
+        let (folder, whole) =
+            (tempfile::tempdir().unwrap(), format!("{others}\n[documents.'team/b']\ntokens = 'sesame'"));
+        let running = relay(folder.path(), &whole).await;
+        for cut in (0..whole.len()).map(|length| &whole[..length]) {
+            if RelayConfig::parse(cut).and_then(|config| running.relay.reload(config)).is_ok() {
+                assert_eq!(answer(&running.address, None, None).await, 4001, "{cut}");
+            }
+        }
     }
 }
 

@@ -11,7 +11,9 @@ use crdt_sync::drive::websocket;
 use futures_util::{SinkExt as _, StreamExt as _};
 use tokio_tungstenite::tungstenite::Message;
 
+use super::admission::{ENTERS, answer};
 use super::relay::{board, certify, closed, closed_after, entered, note, opening, secured, until};
+use super::rights::{SECRET, hook, sign};
 use super::*;
 
 /// A relay in a process of its own, which is killed when this is dropped.
@@ -423,4 +425,57 @@ async fn the_examples_of_a_deployment_work() {
         }
         Err(_) => println!("no systemd-analyze here: the unit was not verified"),
     }
+}
+
+#[test]
+fn misuse_prints_the_usage_and_a_name_may_begin_with_a_hyphen() {
+    let usage = done(&["--help"]);
+    for wrong in ["--nope", "a b", "--check a b", "-h a", "a documents list", "documents", "documents export a"] {
+        let Output { status, stdout, stderr } = call(&Vec::from_iter(wrong.split(' ')));
+        assert_eq!((status.code(), &stdout[..], &stderr[..]), (Some(2), &b""[..], usage.as_bytes()), "{wrong}");
+    }
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::create_dir(folder.path().join("kept")).unwrap();
+    let output = call(&["documents", "export", "-h", "-", "--config", configure(folder.path(), "").to_str().unwrap()]);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("no document `-h`"), "{output:?}");
+}
+
+#[tokio::test]
+async fn the_default_log_and_the_metrics_say_why_nobody_gets_through() {
+    let (folder, peer) = (tempfile::tempdir().unwrap(), tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap());
+    std::fs::write(folder.path().join("key"), SECRET).unwrap();
+    let lines = format!(
+        "origins = ['https://app.example']\n[documents.a]\ntokens = 'sesame'\n\
+         [signed_tokens]\nalgorithm = 'HS256'\nkey = 'key'\n[[peers]]\naddress = '{}'\ntokens = '{SECRET}'",
+        peer.local_addr().unwrap()
+    );
+    let program = Program::start(&configure(folder.path(), &lines));
+    let token = sign(&serde_json::json!({ "exp": 1e10, "aud": "billing", "documents": "*", "access": "read" }));
+    assert_eq!(answer(&program.address, None, Some(&token)).await, 4001);
+    assert_eq!(answer(&program.address, Some(("origin", "https://other.example")), None).await, 403);
+    let client = entered(&program.address, Some("sesame"), "a").await;
+    // The second attempt comes after the first has failed.
+    for _ in 0..2 {
+        drop(peer.accept().await.unwrap());
+    }
+    let metrics = program.get("/metrics").await;
+    let mut alerts = include_str!("../../../docs/choosing.md").split('`');
+    let alert = alerts.find(|name| name.starts_with("crdt_sync_violations")).unwrap();
+    assert!(metrics.contains(&format!("\n{alert}{{")) && metrics.contains("\"origin\"} 1"), "{metrics}");
+    drop(client);
+    program.signal("KILL");
+    let (_, _, log) = program.end();
+    for words in ["InvalidAudience", "https://other.example", "a link to this peer failed"] {
+        assert!(log.contains(words), "{words}: {log}");
+    }
+}
+
+#[tokio::test]
+async fn a_hook_on_this_computer_is_asked_through_no_proxy() {
+    let (folder, proxy) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let config = configure(folder.path(), &hook(|| async { r#"{"access":"read"}"# }).await);
+    let program = Program::start_with(&config, |command| {
+        command.env_clear().env("HTTPS_PROXY", format!("http://{}", proxy.local_addr().unwrap()));
+    });
+    assert_eq!(answer(&program.address, None, None).await, ENTERS);
 }

@@ -120,7 +120,12 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
     let mut response = agent.post(url).send_json(question).map_err(|error| error.to_string())?;
     match response.status().as_u16() {
         200..300 => {}
-        401 | 403 | 404 => return Ok(None),
+        401 | 403 => return Ok(None),
+        404 => {
+            // A wrong URL, or an ingress during a deployment, looks the same as a refusal.
+            tracing::info!("the access hook answered 404, which refuses the client");
+            return Ok(None);
+        }
         other => return Err(format!("status {other}")),
     }
     let body = response.body_mut().with_config().limit(ANSWER_BYTES_MAX);

@@ -54,6 +54,11 @@ fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKe
     // The library reads the first block of what it is given.
     let blocks = text.match_indices("-----BEGIN").map(|(at, _)| &text[at..]);
     // Certificates that follow another block are its chain. Their authorities do not sign tokens.
+    if blocks.clone().skip(1).any(|block| block.starts_with("-----BEGIN CERTIFICATE")) {
+        tracing::warn!(
+            "later certificates in the key file verify no tokens: list public keys (`openssl x509 -pubkey -noout`)"
+        );
+    }
     let signers = blocks.enumerate().filter(|(at, block)| *at == 0 || !block.starts_with("-----BEGIN CERTIFICATE"));
     let keys = signers.map(|(_, block)| read(block.as_bytes()).map(|key| Key { id: None, key }));
     keys.collect::<Result<_, _>>().map_err(|error| format!("not a public key for this algorithm: {error}"))

@@ -23,11 +23,11 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     Some(format!("a token of {name:?} is empty or a placeholder: make one with `openssl rand -hex 32`"))
 }
 
-/// A document that both configurations list, and that needs a token only in the old one. A file that was cut short has such.
+/// A document that needs a token only in the old configuration. A file that was cut short has such.
 pub(super) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
     let is_open = |config: &RelayConfig, name: &str| {
-        let has_no_tokens = config.documents.get(name).is_some_and(|it| it.tokens.is_empty() && it.readers.is_empty());
-        has_no_tokens && config.signed_tokens.is_none() && config.hook.is_none()
+        let Some(listed) = config.documents.get(name) else { return config.allows_others() };
+        listed.tokens.is_empty() && listed.readers.is_empty() && config.signed_tokens.is_none() && config.hook.is_none()
     };
     old.documents.keys().find(|name| is_open(new, name) && !is_open(old, name))
 }
