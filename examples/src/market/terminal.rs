@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::io::{self, BufRead, Write};
 
 use crdt_core::{Element, MvRegister};
+use crdt_sync::drive::tcp::Service;
 use crdt_sync::drive::{Node, websocket};
 use tokio::runtime::Handle;
 
@@ -12,6 +13,7 @@ use super::goods::{PRODUCTS, ProductCursor, Stall, product, shown};
 /// What can be said.
 pub const WORDS: &str = "\
 online | offline                  link it with the relay, or cut the link
+listen                            stand in for the relay, at its address
 stock PRODUCT N                   N more, or fewer if it is negative
 price PRODUCT CENTS               write a price
 tag | untag PRODUCT WORD          add or remove a tag
@@ -33,6 +35,7 @@ pub fn obey(node: &Node<Stall>, relay: &str, input: impl BufRead, mut output: im
                 link = Some(websocket::connect(node, relay));
                 Ok(())
             }
+            ["listen"] => listen(node, relay).map(|service| link = Some(service)).map_err(|error| error.to_string()),
             ["offline"] => {
                 link = None;
                 Ok(())
@@ -56,6 +59,12 @@ pub fn obey(node: &Node<Stall>, relay: &str, input: impl BufRead, mut output: im
     }
     drop(link);
     Ok(())
+}
+
+fn listen(node: &Node<Stall>, address: &str) -> io::Result<Service> {
+    let listener = std::net::TcpListener::bind(address)?;
+    listener.set_nonblocking(true)?;
+    Ok(websocket::listen(node, listener.try_into()?))
 }
 
 fn edit(node: &Node<Stall>, verb: &str, name: &str, what: &str) -> Result<(), String> {
