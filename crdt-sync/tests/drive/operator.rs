@@ -475,7 +475,10 @@ async fn a_hook_on_this_computer_is_asked_through_no_proxy() {
     let (folder, proxy) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
     let config = configure(folder.path(), &hook(|| async { r#"{"access":"read"}"# }).await);
     let program = Program::start_with(&config, |command| {
-        command.env_clear().env("HTTPS_PROXY", format!("http://{}", proxy.local_addr().unwrap()));
+        for name in ["ALL_PROXY", "all_proxy", "NO_PROXY", "no_proxy"] {
+            command.env_remove(name);
+        }
+        command.env("HTTPS_PROXY", format!("http://{}", proxy.local_addr().unwrap()));
     });
     assert_eq!(answer(&program.address, None, None).await, ENTERS);
 }
