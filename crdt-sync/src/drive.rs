@@ -100,7 +100,7 @@ mod swim;
 pub mod tcp;
 #[cfg(feature = "tracing")]
 mod tell;
-#[cfg(any(feature = "tls", feature = "sequencer-postgres"))]
+#[cfg(any(feature = "tls", feature = "sequencer-postgres-tls"))]
 mod trust;
 mod until;
 mod voters;

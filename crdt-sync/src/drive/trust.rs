@@ -26,7 +26,7 @@ pub(super) fn roots(pem: &[u8]) -> io::Result<Arc<RootCertStore>> {
 }
 
 /// The authorities of the system. They are kept once they were found, as a program may have thousands of links.
-#[cfg(any(feature = "websocket", feature = "sequencer-postgres"))]
+#[cfg(any(feature = "websocket", feature = "sequencer-postgres-tls"))]
 pub(super) fn system_roots() -> io::Result<Arc<RootCertStore>> {
     static FOUND: std::sync::OnceLock<Arc<RootCertStore>> = std::sync::OnceLock::new();
     if let Some(roots) = FOUND.get() {

@@ -3,6 +3,7 @@
 mod conformance;
 mod database;
 mod failover;
+#[cfg(feature = "sequencer-postgres-tls")]
 mod hosted;
 mod losses;
 mod memory;

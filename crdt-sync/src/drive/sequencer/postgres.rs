@@ -59,7 +59,7 @@ impl Postgres {
     /// `sslkey`. These files are read now. As in libpq, `require` alone does not check who the server is.
     ///
     /// # Errors
-    /// If the address can't be parsed, or a file can't be used.
+    /// If the address can't be parsed, a file can't be used, or TLS is asked for without the feature `sequencer-postgres-tls`.
     pub fn new(address: &str) -> Result<Self, SequencerError> {
         let Address { mut hosts, mut tls } = Address::parse(address).map_err(SequencerError::Setup)?;
         // libpq's `prefer` goes on without TLS after a failed handshake. This client would stop there.
