@@ -3,6 +3,8 @@
 mod conformance;
 mod database;
 mod failover;
+#[cfg(feature = "sequencer-postgres-tls")]
+mod hosted;
 mod losses;
 mod memory;
 mod pace;
