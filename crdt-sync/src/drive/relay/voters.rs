@@ -93,6 +93,9 @@ impl RelayConfig {
         writeln!(file, "{id}")?;
         file.sync_all()?;
         fs::rename(new, self.data.join(ID))?;
+        if cfg!(unix) {
+            File::open(self.data.join("."))?.sync_all()?;
+        }
         Ok(id)
     }
 }

@@ -15,4 +15,5 @@ await like(95);
 console.log("synced");
 await once(process.stdin, "data");
 await like(196);
-console.log(JSON.stringify([...(await doc.encode())]));
+// The package puts a mark and the document's id before the bytes that Rust has.
+console.log(JSON.stringify([...(await doc.encode()).subarray(17)]));

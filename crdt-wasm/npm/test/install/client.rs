@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crdt_sync::crdt_core::{Canonical as _, Document};
+use crdt_sync::crdt_core::Document;
 use crdt_sync::drive::{Node, websocket};
 use crdt_sync::{Config, MemoryStorage, ScopeId};
 
