@@ -100,7 +100,9 @@ fn long_histories() -> Result<Verdict, Failure> {
 fn sequences(seconds_max: u64) -> Result<Verdict, Failure> {
     let suite = |histories: u64| {
         let mut command = run::cargo(["test", "--locked", "--release", "-p", "crdt-core", "--lib"]);
-        command.args(["--", "replicas_agree_whatever_arrives_when"]).env("SEQUENCE_HISTORIES", histories.to_string());
+        command
+            .args(["--", "replicas_agree_whatever_arrives_when", "at_every_depth"])
+            .env("SEQUENCE_HISTORIES", histories.to_string());
         command
     };
     as_many_as_fit(suite, seconds_max, "histories")

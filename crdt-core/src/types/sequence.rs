@@ -9,6 +9,7 @@
 //! order.rs    compares them
 //! rope.rs     holds the elements, and finds the one at an index
 //! place.rs    chooses a name for what a writer inserts
+//! reserved.rs names that only one writer chooses
 //! copy.rs     chooses a name for a move that an undo puts back
 //! restored.rs text that an undo puts back
 //! renamed.rs  the names of edits that move to another id
@@ -34,6 +35,7 @@ mod load;
 mod order;
 mod place;
 mod renamed;
+mod reserved;
 mod restored;
 mod rope;
 #[cfg(test)]
@@ -153,8 +155,13 @@ impl Sequence {
 
     fn put_by_name(&mut self, mut span: Span, mut text: &str) {
         self.has_restored |= span.restored != ROOT;
+        let mut is_new = span.restored == ROOT;
         while span.len > 0 {
             let Meeting { gap, len, known, is_last } = self.meet(&span);
+            is_new &= known.is_none();
+            if is_new && self.forget_taken_back(gap, span.first()) {
+                continue;
+            }
             let len = len.min(PIECE);
             let (piece, rest) = text.split_at(byte_at(text, span.len as usize, len as usize));
             match known {
@@ -173,6 +180,17 @@ impl Sequence {
             }
             (span, text) = (span.skip(len), rest);
         }
+    }
+
+    /// Forgets the grave before a gap, if a new element has gone past it. What is typed before that element would go in front
+    /// of the grave, and others could get in between.
+    fn forget_taken_back(&mut self, gap: Gap, new: Point) -> bool {
+        let grave = self.rope.span_before(gap).filter(|(_, span)| self.is_taken_back(span, new));
+        if let Some((start, grave)) = grave {
+            self.rope.remove(start, grave.len, false);
+            self.order.release(grave.branch, grave.len);
+        }
+        grave.is_some()
     }
 
     /// Looks what the rope has at the first places of a span.

@@ -29,10 +29,16 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// | replace a word ∥ type behind it | both, in this order |
 /// | [undo](crate::History) a removal ∥ undo the same removal | the text is back, once |
 ///
-/// Passages can get mixed in two rare cases: if they are typed backwards at a place that was edited very often, and if one
-/// writer has forgotten a removal at that place which the other one has not seen yet. A replica remembers its last 1,024
-/// removals, only in memory. [`forget_removed`](crate::Causal::forget_removed) drops them, and so does removing most of a
-/// long text.
+/// A passage stays whole whether it is typed forwards, backwards or by jumping about in it. These rules have three limits:
+///
+/// - **Forgotten removals.** If a writer has forgotten a removal that another one has not seen yet, what both type there can
+///   stand in any order. A replica remembers its last 1,024 removals, only in memory.
+///   [`forget_removed`](crate::Causal::forget_removed) drops them. So does removing most of a long text, or all of a text in a
+///   map, list or [`Document`](crate::Document).
+/// - **Corrections in a row.** A writer takes back its last letters, and then the word before them. What another one typed
+///   behind that word in between is inside the removed passage, so it may stand before the new word.
+/// - **Nesting.** Passages can mix at a place that lies inside about 500 others, each inserted into the middle of the one before.
+///   One writer alone gets there after 2,000 to 7,000 such inserts of up to 256 characters.
 ///
 /// ```
 /// use crdt_core::{Causal, Merge, ReplicaId, Text, Writer};
@@ -58,14 +64,14 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// 260,000 edits, an edit took 0.2 to 0.7 µs and its merge 0.2 to 0.6 µs (2026-12-26, AMD EPYC). Stored: the text,
 /// 16 bytes for each run that was typed at one place, and about 100 bytes for each place where somebody started to
 /// type. Encoded: the text, and about 4 bytes for each such place. Sent: the text, its dot, and the name of its place.
-/// In those sessions that made 70 to 290 bytes for a letter. The name grows if each edit goes into the middle of the
-/// one before: to about 1 kB after a hundred such edits, and to 3 kB after two thousand.
+/// In those sessions that made 70 to 300 bytes for a letter. The name grows if each edit goes into the middle of the
+/// one before: to about 500 bytes after a hundred such words, and to 2 to 5 kB after two thousand.
 ///
 /// A character that several writers have put back by an undo takes 72 more bytes of memory for each further writer.
 ///
-/// After some ten thousand edits into the middle, names have no room to grow. Then an edit replaces a part of the text around it by a
-/// copy. If another replica changes that part at the same time, its change applies to the old characters: what it removes
-/// stays in the copy. If both replicas make a copy, that part is there twice.
+/// After about 7,000 words or 3,500 lines, each in the middle of the one before, names have no room to grow. Then an edit
+/// replaces a part of the text around it by a copy. If another replica changes that part at the same time, its change applies
+/// to the old characters: what it removes stays in the copy. If both replicas make a copy, that part is there twice.
 ///
 /// **Source.** Weidner, Kleppmann, *The Art of the Fugue: Minimizing Interleaving in Collaborative Text Editing*, 2023.
 /// The tree there keeps removed characters. Here each run carries the name of its place instead, as in Weidner's
@@ -225,7 +231,7 @@ impl Edit<'_, Text> {
         // The new text is put in while the old one is there, so it gets a place before all that others do behind that.
         let gone = if start < end { self.view().map(|text| text.dots_at(start..end)) } else { None };
         if !text.is_empty() {
-            self.put_text(start..end, text);
+            self.put_text(start..end, text, 0);
         }
         if let Some(gone) = &gone {
             self.retire_runs(gone);
@@ -252,19 +258,19 @@ impl Edit<'_, Text> {
         self.len() == 0
     }
 
-    /// Puts in text before a range that is removed next.
-    fn put_text(&mut self, old: Range<usize>, text: &str) {
+    /// Puts in text before a range that is removed next. It leaves room for `more` characters that follow at once.
+    fn put_text(&mut self, old: Range<usize>, text: &str, more: u32) {
         let piece = Piece::of(text);
         let Some(next) = self.next_dot(piece.len().into()) else { return self.refuse(EditError::Exhausted) };
         let (branch, misplaced) = match self.view().and_then(|text| text.sequence.as_deref()) {
-            Some(sequence) => sequence.branch_at(old.start, next),
-            None => Sequence::with_seed(0).branch_at(0, next),
+            Some(sequence) => sequence.branch_at(old.start, next, piece.len() + more),
+            None => Sequence::with_seed(0).branch_at(0, next, 1),
         };
         if !misplaced.is_empty() {
             self.put_anew(&branch, misplaced, old, text);
         } else if Sequence::keeps_apart(&branch, piece.len()) {
-            for (at, letter) in (old.start..).zip(text.chars()) {
-                self.put_text(at..at, letter.encode_utf8(&mut [0; 4]));
+            for ((at, letter), more) in (old.start..).zip(text.chars()).zip((0..piece.len()).rev()) {
+                self.put_text(at..at, letter.encode_utf8(&mut [0; 4]), more);
             }
         } else {
             self.put(TextEntry { branch, text: piece });

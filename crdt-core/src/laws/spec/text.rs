@@ -54,8 +54,18 @@ struct Letter<'a> {
 struct Branch {
     /// Writer and event of the first letter. Branches at one place stand in this order.
     first: (usize, usize),
-    /// The letter that it stands beside, and whether before it. None for the first one of a text.
-    beside: Option<(usize, bool)>,
+    /// None for the first one of a text.
+    beside: Option<Beside>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Beside {
+    /// Before a letter.
+    Left(usize),
+    /// Behind a letter.
+    Right(usize),
+    /// Behind a whole branch, however that goes on.
+    End(usize),
 }
 
 #[derive(Default)]
@@ -66,7 +76,7 @@ struct Tree<'a> {
 
 impl<'a> Tree<'a> {
     /// The branches at one place.
-    fn at(&self, place: Option<(usize, bool)>) -> Vec<usize> {
+    fn at(&self, place: Option<Beside>) -> Vec<usize> {
         let mut found: Vec<usize> = (0..self.branches.len()).filter(|at| self.branches[*at].beside == place).collect();
         found.sort_by_key(|at| self.branches[*at].first);
         found
@@ -75,10 +85,11 @@ impl<'a> Tree<'a> {
     fn read(&self, branches: &[usize], out: &mut Vec<usize>) {
         for branch in branches {
             for letter in (0..self.letters.len()).filter(|at| self.letters[*at].branch == *branch) {
-                self.read(&self.at(Some((letter, true))), out);
+                self.read(&self.at(Some(Beside::Left(letter))), out);
                 out.push(letter);
-                self.read(&self.at(Some((letter, false))), out);
+                self.read(&self.at(Some(Beside::Right(letter))), out);
             }
+            self.read(&self.at(Some(Beside::End(*branch))), out);
         }
     }
 
@@ -90,7 +101,10 @@ impl<'a> Tree<'a> {
 
     /// The branches from this one to the root.
     fn way_up(&self, branch: usize) -> Vec<usize> {
-        let up = |branch: &usize| self.branches[*branch].beside.map(|(letter, _)| self.letters[letter].branch);
+        let up = |branch: &usize| match self.branches[*branch].beside? {
+            Beside::Left(letter) | Beside::Right(letter) => Some(self.letters[letter].branch),
+            Beside::End(above) => Some(above),
+        };
         std::iter::successors(Some(branch), up).collect()
     }
 
@@ -101,26 +115,31 @@ impl<'a> Tree<'a> {
         let branch = |letter: usize| self.letters[letter].branch;
         let is_own = |letter: usize| self.branches[branch(letter)].first.0 == event.writer;
         let below = |before: usize, after: usize| self.way_up(branch(after)).contains(&branch(before));
+        let inside = |before: usize, after: usize| {
+            let end = Some(Beside::End(branch(before)));
+            below(before, after) && self.way_up(branch(after)).iter().all(|branch| self.branches[*branch].beside != end)
+        };
         let first = (event.writer, event.id);
         // Whether something to the left of `after` stands after `before`.
         let fits = |before: usize, after: usize| {
             let way = self.way_up(branch(before));
-            let here = way.into_iter().find(|branch| self.branches[*branch].beside == Some((after, true)));
+            let here = way.into_iter().find(|branch| self.branches[*branch].beside == Some(Beside::Left(after)));
             here.is_none_or(|branch| self.branches[branch].first < first)
         };
         let beside = match (before, after) {
             (None, None) => None,
-            (None, Some(after)) => Some((after, true)),
-            (Some(before), after) if is_own(before) && !after.is_some_and(|after| below(before, after)) => {
+            (None, Some(after)) => Some(Beside::Left(after)),
+            (Some(before), after) if is_own(before) && !after.is_some_and(|after| inside(before, after)) => {
                 let branch = branch(before);
                 return self.letters.extend(typed.chars().map(|letter| Letter { letter, event, branch }));
             }
             (Some(before), Some(after))
                 if below(before, after) || is_own(after) && !is_own(before) && fits(before, after) =>
             {
-                Some((after, true))
+                Some(Beside::Left(after))
             }
-            (Some(before), _) => Some((before, false)),
+            (Some(before), _) if self.way_up(branch(before)).len() >= END_DEPTH => Some(Beside::End(branch(before))),
+            (Some(before), _) => Some(Beside::Right(before)),
         };
         let branch = self.branches.len();
         self.branches.push(Branch { first, beside });
@@ -129,7 +148,10 @@ impl<'a> Tree<'a> {
 }
 
 /// So deep a writer may choose another place, to keep names short.
-const DEPTH_MAX: usize = 30;
+const DEPTH_MAX: usize = 16;
+
+/// From this depth on, who types behind the branch of another writer goes to its end.
+const END_DEPTH: usize = 3;
 
 fn order(view: &View<'_, TextOp>) -> Option<String> {
     let mut tree = Tree::default();

@@ -91,8 +91,8 @@ impl<M: Removable> Edit<'_, Items<M>> {
         let empty = Items::default();
         let list = self.view().unwrap_or(&empty);
         let (branch, misplaced) = match &list.sequence {
-            Some(sequence) => sequence.branch_at(index, next),
-            None => Sequence::with_seed(0).branch_at(0, next),
+            Some(sequence) => sequence.branch_at(index, next, 1),
+            None => Sequence::with_seed(0).branch_at(0, next, 1),
         };
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
@@ -143,7 +143,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
     /// A name for a cursor of a refused edit, which writes nothing.
     fn nowhere(&self) -> Name {
         let head = Dot::known(self.replica(), 1);
-        Name::new(&Sequence::with_seed(0).branch_at(0, head).0, head)
+        Name::new(&Sequence::with_seed(0).branch_at(0, head, 1).0, head)
     }
 }
 

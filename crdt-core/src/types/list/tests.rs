@@ -9,8 +9,8 @@ use std::vec;
 use super::entry::What;
 use super::*;
 use crate::codec::DecodeLimits;
-use crate::types::sequence::DEPTH_MAX;
-use crate::types::sequence::tests::{Chance, Step, nested, seeds, written_out};
+use crate::types::sequence::tests::{Chance, Step, nested, seeds, whole, written_out};
+use crate::types::sequence::{Branch, DEPTH_MAX};
 use crate::{
     Causal, Counter, Delta, Document, DocumentList, Dot, DotStore as _, EditError, Merge, MvRegister, Observed,
     ReplicaId, Text, Writer,
@@ -321,4 +321,34 @@ fn a_document_reads_and_writes_what_a_typed_list_does() {
     assert_eq!((votes, typed.tags().len()), (vec![3, 7], 0));
     assert_eq!(any.list("cards").unwrap().len(), 2);
     assert_eq!(any.encode(), typed.encode());
+}
+
+impl whole::Subject for Counts {
+    fn plant(edit: &mut Edit<'_, Self>, branch: &Branch, dot: Dot) {
+        edit.put(ItemEntry { item: Name::new(branch, dot), what: What::Inserted });
+    }
+
+    fn add(edit: &mut Edit<'_, Self>, index: usize, elements: usize) {
+        (index..index + elements).for_each(|index| drop(edit.insert(index)));
+        // Data takes dots, too, and so leaves gaps in a branch.
+        edit.at(index).add(1);
+    }
+
+    fn cut(edit: &mut Edit<'_, Self>, range: core::ops::Range<usize>) {
+        edit.remove(range);
+    }
+
+    fn elements(&self) -> Vec<Dot> {
+        self.ids().collect()
+    }
+}
+
+#[test]
+fn passages_stay_whole_at_every_depth() {
+    whole::passages_stay_whole::<Counts>();
+}
+
+#[test]
+fn a_retyped_word_keeps_its_place_at_every_depth() {
+    whole::a_retyped_word_keeps_its_place::<Counts>();
 }

@@ -33,6 +33,9 @@ pub(crate) struct Hook {
 /// room to halve the distance 40 times.
 pub(crate) const STEP: i64 = 1 << 40;
 
+/// A branch that hangs at this number stands behind all that the branch above will ever hold. No writer gets so far.
+pub(crate) const END: u32 = u32::MAX - 1;
+
 impl Hook {
     /// How the whole branch stands to an element of the branch above.
     pub(crate) fn compare_to(&self, index: u32) -> Ordering {

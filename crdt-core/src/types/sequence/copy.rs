@@ -40,7 +40,7 @@ impl Name {
                 after = Some(next);
             }
         }
-        let (above, hook) = place_between(&order, before, after, head);
+        let (above, hook) = place_between(&order, before, after, head, 1);
         Branch::new(order.branch(above), hook, head)
     }
 }

@@ -2,69 +2,77 @@
 //!
 //! Any place between the two neighbours makes all replicas agree. The rules here see to it that passages that several writers
 //! type at one place at the same time stay whole, and that names stay short. They can change in any release.
+//!
+//! A passage stays whole because only its first element goes where others can go, too. Each further one goes on in the
+//! branch of its neighbour, hangs on it, or takes a rank beside it that is reserved for the writer.
+//!
+//! Near the root that is plain Fugue. The deeper a place is, the more is done to keep names from growing: see the depths below.
 
 use core::cmp::Ordering;
 use core::ops::Range;
 
-use super::branch::{Branch, Hook, STEP, Side};
+use super::branch::{Branch, END, Hook, STEP, Side};
 use super::order::{Order, Point, ROOT};
-use super::rope::Span;
+use super::reserved::Edge;
+use super::rope::{Gap, Span};
 use super::{DEPTH_MAX, Sequence};
 use crate::Dot;
 
-/// Below this depth a writer looks for a place further up.
+/// From this depth on, a writer goes on in its branch behind what it has [taken back](TAKEN_BACK), or each typo would cost a
+/// level. Others who type behind such a branch hang their text at its [`END`], so that it follows the correction.
+///
+/// Further up, a correction begins a branch before what it replaces. That needs nothing of the others, whatever their release.
+const FORGIVING: u32 = 3;
+
+/// From this depth on, a passage grows at reserved ranks.
+const NESTED: u32 = 16;
+
+/// From this depth on, a new passage looks for a place further up.
 pub(super) const DEEP: u32 = 32;
 
-/// Below this depth elements do not share a branch. Between two that do, there is only room one level deeper.
+/// From this depth on, a reserved branch has one element. Between two that share a branch, there is only room one level deeper.
 ///
 /// At half of this depth, names grow less, but a text that one person edited for long takes twice the bytes.
 const VERY_DEEP: u32 = 4 * DEEP;
 
-/// More elements than this, inserted at once, share a branch at any depth: one each would take too much memory.
-const APART_MAX: u32 = 100;
+/// From this depth on, all writers use the reserved ranks, so passages can mix. To keep them apart takes a level whenever one
+/// writer types inside the passage of another, and there would soon be none left.
+const CROWDED: u32 = DEPTH_MAX / 2;
 
 /// What a writer typed within so many of its last dots, and removed again, does not count as a neighbour. So typing, going
 /// back and typing on makes one branch.
-const TAKEN_BACK: u64 = 32;
+const TAKEN_BACK: u32 = 64;
 
 /// A branch goes on up to this element, so that the longest run that is put in at once ends before the last number.
 const INDEX_MAX: u32 = 1 << 31;
 
 impl Sequence {
-    /// The branch for what a writer inserts after so many elements, with the dot `next` as its first one.
+    /// The branch for `len` elements that a writer inserts after so many others, with the dot `next` as their first one.
     ///
     /// Also answers which elements are on the wrong side of it. Mostly there are none. But where branches are as deep as is
     /// allowed, there is only room further up. Then the writer has to insert these elements anew, together with the others.
     #[inline]
-    pub(crate) fn branch_at(&self, elements: usize, next: Dot) -> (Branch, Range<usize>) {
+    pub(crate) fn branch_at(&self, elements: usize, next: Dot, len: u32) -> (Branch, Range<usize>) {
         match self.rope.open_branch(elements).and_then(|slot| self.order.branch(slot)) {
             Some(open) if may_go_on(open, next) => (open.clone(), elements..elements),
-            _ => self.search_branch(elements, next),
+            _ => self.search_branch(elements, next, len),
         }
     }
 
-    fn search_branch(&self, elements: usize, next: Dot) -> (Branch, Range<usize>) {
+    fn search_branch(&self, elements: usize, next: Dot, len: u32) -> (Branch, Range<usize>) {
         let Self { order, rope, .. } = self;
         let gap = rope.gap(elements);
         rope.point_at(gap);
         let before = if elements > 0 { rope.before(gap) } else { Point { branch: ROOT, index: 0 } };
-        // A peer can claim to restore text that was not typed yet.
-        let is_behind = |branch: &&Branch| branch.index_of(next) > Some(before.index);
-        if let Some(branch) = order.branch(before.branch).filter(|branch| may_go_on(branch, next)).filter(is_behind) {
-            let taken_back = |dot: Dot| dot.counter() + TAKEN_BACK > next.counter();
-            let own = |branch: u32, index| branch == before.branch && taken_back(order.known(branch).dot(index));
-            let follows = rope
-                .spans_after(gap)
-                .map(|(_, span)| span)
-                .find(|span| !(span.is_dead() && own(span.branch, span.index)));
-            if follows.is_none_or(|span| !order.is_within(span.branch, before.branch)) {
-                return (branch.clone(), elements..elements);
-            }
+        if self.goes_on(gap, before, next) {
+            return (order.known(before.branch).clone(), elements..elements);
         }
         let after = rope.after(gap).map(|(_, span)| span.first());
         // Whoever clears a line and types it anew, again and again, does not need longer names each time.
-        let after = after.filter(|after| self.len().len > 0 || order.depth(after.branch) < DEEP / 4);
-        let mut place = place_between(order, before, after, next);
+        let cleared = after.filter(|after| self.len().len == 0 && order.depth(after.branch) >= NESTED / 2);
+        let mut place = cleared
+            .and_then(|first| before_all(order, first))
+            .unwrap_or_else(|| place_between(order, before, after, next, len));
         let mut misplaced = elements..elements;
         if order.depth(place.0) + 1 >= DEPTH_MAX {
             place = half_way_up(order, place.0);
@@ -75,18 +83,63 @@ impl Sequence {
         (Branch::new(order.branch(place.0), place.1, next), misplaced)
     }
 
+    /// Whether the dot `next` can go into the branch of the element before a gap.
+    fn goes_on(&self, gap: Gap, before: Point, next: Dot) -> bool {
+        let Self { order, rope, .. } = self;
+        let branch = order.branch(before.branch).filter(|branch| may_go_on(branch, next));
+        // A peer can claim to restore text that was not typed yet.
+        let index = branch.and_then(|branch| branch.index_of(next)).filter(|index| *index > before.index);
+        let Some(index) = index else { return false };
+        let new = Point { index, ..before };
+        let follows = rope.spans_after(gap).map(|(_, span)| span).find(|span| !self.is_taken_back(span, new));
+        follows.is_none_or(|span| {
+            let child = order.towards(new.branch, span.branch);
+            span.branch != new.branch && child.is_none_or(|child| order.hook(child).1.index == END)
+        })
+    }
+
+    /// Whether these are removed elements that a new one of their branch goes past.
+    pub(super) fn is_taken_back(&self, span: &Span, new: Point) -> bool {
+        span.is_dead()
+            && span.branch == new.branch
+            && new.index.saturating_sub(span.index) < TAKEN_BACK
+            && self.order.depth(new.branch) >= FORGIVING
+    }
+
     /// Whether elements that are inserted together have to be put in one by one, so that each gets a branch of its own.
     pub(crate) fn keeps_apart(branch: &Branch, elements: u32) -> bool {
-        // Each of them may hang on the one before.
-        let is_room_below = branch.depth() + elements < DEPTH_MAX;
-        elements > 1 && elements <= APART_MAX && branch.depth() >= VERY_DEEP && is_room_below
+        is_single(branch) && branches_for(elements, branch.depth()) > 1
     }
+}
+
+/// How many reserved branches so many elements get that are inserted at once. Too many would take too much memory.
+fn branches_for(elements: u32, depth: u32) -> u32 {
+    let most = match depth {
+        ..VERY_DEEP => 1,
+        VERY_DEEP..CROWDED => 1 << 8,
+        // They may need one more level.
+        _ if depth + 1 < DEPTH_MAX => 1 << 16,
+        _ => 1,
+    };
+    if elements <= most { elements } else { 1 }
+}
+
+/// Whether a branch is meant for one element.
+#[inline]
+fn is_single(branch: &Branch) -> bool {
+    branch.depth() >= VERY_DEEP && branch.hook().is_reserved()
 }
 
 /// Whether a branch has room for the element of this dot.
 #[inline]
 fn may_go_on(branch: &Branch, next: Dot) -> bool {
-    branch.depth() < VERY_DEEP && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
+    !is_single(branch) && branch.index_of(next).is_some_and(|index| index < INDEX_MAX)
+}
+
+/// At the root, before the first element.
+fn before_all(order: &Order, first: Point) -> Option<Place> {
+    let hook = order.hook(order.ancestor(first.branch, 1)).1;
+    Some((ROOT, Hook { rank: hook.rank.checked_sub(STEP)?, ..*hook })).filter(|(_, hook)| !hook.is_reserved())
 }
 
 /// Right behind the passage that holds a very deep branch, half way up to the root. So names have room to grow again.
@@ -96,12 +149,49 @@ fn half_way_up(order: &Order, slot: u32) -> Place {
 }
 
 /// A place for a new branch: what it hangs on, and how.
-type Place = (u32, Hook);
+pub(super) type Place = (u32, Hook);
 
-/// A place between two neighbours for a branch that begins with `head`.
-pub(super) fn place_between(order: &Order, before: Point, after: Option<Point>, head: Dot) -> Place {
+/// A place between two neighbours for `len` elements, of which the first has the dot `head`.
+pub(super) fn place_between(order: &Order, before: Point, after: Option<Point>, head: Dot, len: u32) -> Place {
+    let plain = plain_place(order, before, after, head);
+    let depth = order.depth(plain.0);
+    if depth < NESTED {
+        return plain;
+    }
+    let Some(edge) = edge_to_grow(order, before, after, head, depth >= CROWDED) else {
+        return if depth < DEEP { plain } else { climb(order, plain, before, after, head) };
+    };
+    let fits = |place: &Place| is_between(order, place, head, before, after);
+    let Point { branch, index } = edge.element;
+    // A reserved rank takes four more bytes. It is of little use in the middle of a branch.
+    let is_plain_enough = plain.0 == branch && index > 0 && depth < VERY_DEEP;
+    if is_plain_enough {
+        return plain;
+    }
+    let beside = edge.beside(order, branches_for(len, order.depth(branch)));
+    beside.filter(fits).or_else(|| edge.below(order).filter(fits)).unwrap_or(plain)
+}
+
+/// The neighbour that the writer of `head` wrote last. At a crowded place any will do, and the deeper one has more room.
+fn edge_to_grow(order: &Order, before: Point, after: Option<Point>, head: Dot, is_crowded: bool) -> Option<Edge> {
+    let claim = |point: Point| {
+        let branch = order.branch(point.branch)?;
+        let own = (branch.head().replica() == head.replica()).then(|| branch.head().counter() + u64::from(point.index));
+        if is_crowded { Some((branch.depth(), own)) } else { own.map(|_| (0, own)) }
+    };
+    match after {
+        Some(after) if claim(after) > claim(before) => {
+            Some(Edge { element: after, side: Side::Left, limit: Some(before) })
+        }
+        _ => claim(before).map(|_| Edge { element: before, side: Side::Right, limit: after }),
+    }
+}
+
+/// The place that Fugue gives.
+fn plain_place(order: &Order, before: Point, after: Option<Point>, head: Dot) -> Place {
     let at = |point: Point, side| (point.branch, Hook { index: point.index, side, rank: 0 });
-    let place = match after {
+    let is_forgiving = |branch: &Branch| branch.depth() >= FORGIVING && !is_single(branch);
+    match after {
         Some(after) if order.is_within(after.branch, before.branch) => at(topmost(order, before, after), Side::Left),
         // Whoever types backwards goes on before what it typed last, wherever that hangs.
         Some(after)
@@ -111,9 +201,13 @@ pub(super) fn place_between(order: &Order, before: Point, after: Option<Point>, 
         {
             at(after, Side::Left)
         }
+        _ if order.writer(before.branch) != Some(head.replica())
+            && order.branch(before.branch).is_some_and(is_forgiving) =>
+        {
+            at(Point { index: END, ..before }, Side::Right)
+        }
         _ => at(before, Side::Right),
-    };
-    if order.depth(place.0) < DEEP { place } else { climb(order, place, before, after, head) }
+    }
 }
 
 /// The element nearest to the root that stands between two neighbours, or else the second one. It is gone, or it would be a
@@ -122,7 +216,7 @@ fn topmost(order: &Order, before: Point, after: Point) -> Point {
     let (mut found, mut branch) = (after, after.branch);
     while branch != before.branch {
         let (above, hook) = order.hook(branch);
-        if hook.side == Side::Right && (above != before.branch || hook.index > before.index) {
+        if hook.side == Side::Right && hook.index != END && (above != before.branch || hook.index > before.index) {
             found = Point { branch: above, index: hook.index };
         }
         branch = above;
@@ -134,10 +228,14 @@ fn is_after(order: &Order, (above, hook): &Place, head: Dot, before: Point) -> b
     order.compare_new(*above, hook, head, before) == Ordering::Greater
 }
 
+fn is_between(order: &Order, place: &Place, head: Dot, before: Point, after: Option<Point>) -> bool {
+    is_after(order, place, head, before)
+        && after.is_none_or(|after| order.compare_new(place.0, &place.1, head, after) == Ordering::Less)
+}
+
 /// A place further up: beside a branch on the way to the root. Of those that lie between the neighbours, the topmost is best.
 ///
-/// This keeps names short. The price is that passages which others type at exactly this place at the same time may end up on
-/// either side of what hangs there already. A choice at any level instead would mix far more of them.
+/// This keeps names short. Others can go there, too, so it is only for the first element of a passage.
 fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head: Dot) -> Place {
     let is_too_deep = order.depth(place.0) >= 2 * DEEP;
     let (mut found, mut branch) = (None, place.0);
@@ -153,9 +251,7 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
             let fits = |place: &Place| {
                 // Between two branches with equal hooks there would be no room any more.
                 let is_free = left != Some(place.1) && right != Some(place.1);
-                is_free
-                    && is_after(order, place, head, before)
-                    && after.is_none_or(|after| order.compare_new(place.0, &place.1, head, after) == Ordering::Less)
+                is_free && !place.1.is_reserved() && is_between(order, place, head, before, after)
             };
             let between = left.zip(right).and_then(|(left, right)| halfway(&left, &right));
             let beside = [-STEP, STEP].map(|step| Some(Hook { rank: hook.rank.checked_add(step)?, ..*hook }));

@@ -1,6 +1,6 @@
 //! The names of elements whose edits move to another id; see [`Checkpoint`](crate::Checkpoint).
 
-use super::branch::{Branch, Hook, Name, Side};
+use super::branch::{Branch, END, Hook, Name, Side};
 use crate::Dot;
 use crate::edit::checkpoint::Renaming;
 
@@ -32,7 +32,9 @@ impl Name {
 fn rehung(branch: &Branch, head: Dot, renaming: &Renaming) -> Branch {
     let hook = *branch.hook();
     let Some(above) = branch.above() else { return Branch::new(None, hook, head) };
-    let at = Name { branch: above.clone(), index: hook.index }.renamed(renaming);
+    let renamed = |index| Name { branch: above.clone(), index }.renamed(renaming);
+    // The end is no element, and stays with the start of its branch.
+    let at = if hook.index == END { Name { index: END, ..renamed(0) } } else { renamed(hook.index) };
     // Ids order the branches with equal hooks. This one stood nearest to its element, and must do so under any id.
     let nearer = i64::from(hook.side == Side::Left) * renaming.turn_of(head.replica());
     Branch::new(Some(&at.branch), Hook { index: at.index, rank: hook.rank.saturating_add(nearer), ..hook }, head)

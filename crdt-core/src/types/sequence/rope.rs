@@ -231,6 +231,12 @@ impl Rope {
         span.skip(gap.offset - 1).first()
     }
 
+    /// The part of its span that stands before a gap, with the gap before that.
+    pub(crate) fn span_before(&self, gap: Gap) -> Option<(Gap, Span)> {
+        let span = self.leaf(gap)?.spans[gap.span];
+        (gap.offset > 0).then(|| (Gap { offset: 0, ..gap }, span.take(gap.offset)))
+    }
+
     /// What follows a gap, with the gap right before it: the rest of a span, or the next one.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn after(&self, gap: Gap) -> Option<(Gap, Span)> {

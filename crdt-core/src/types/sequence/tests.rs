@@ -8,6 +8,8 @@ use std::vec;
 use super::*;
 use crate::ReplicaId;
 
+pub(crate) mod whole;
+
 /// Random numbers that are the same in each run.
 pub(crate) struct Chance(u64);
 
@@ -110,7 +112,7 @@ impl Author {
 
     fn type_at(&mut self, index: usize, text: &str) -> Typed {
         let next = Dot::known(ReplicaId::from_u128(self.id), self.last + 1);
-        let (branch, misplaced) = self.sequence.branch_at(index, next);
+        let (branch, misplaced) = self.sequence.branch_at(index, next, 1);
         assert!(misplaced.is_empty());
         let dots = DotRun::known(next, text.chars().count() as u64);
         self.last += dots.len();
@@ -216,13 +218,7 @@ fn passages_typed_at_one_place_stay_whole() {
     assert_eq!(mixed(Manner::Forwards), 0);
     assert_eq!(mixed(Manner::Anywhere), 0);
     assert_eq!(mixed(Manner::InTwoSessions), 0);
-}
-
-/// Where names would get too long they are not always kept apart; see `climb`.
-#[test]
-fn passages_typed_backwards_stay_whole_but_for_a_few() {
-    let mixed = mixed(Manner::Backwards);
-    assert!(mixed <= 3, "{mixed} of 500");
+    assert_eq!(mixed(Manner::Backwards), 0);
 }
 
 /// The deepest branch, and the ranks in use, after many edits by turns.
@@ -265,10 +261,12 @@ fn a_typist_who_goes_on_stays_in_one_branch() {
     for (at, letter) in "ello wrold".chars().enumerate() {
         assert!(author.type_at(at + 1, &letter.to_string()).branch.is(&first.branch));
     }
-    // Taken back and typed again, also where more follows in the text.
-    author.remove(7, 4);
-    assert!(author.type_at(7, "orld").branch.is(&first.branch));
-    assert_eq!((author.text().as_str(), author.sequence.order.len()), ("Hello world", 1));
+    // Only the first corrections begin a new one.
+    for _ in 0..10 {
+        author.remove(author.sequence.len().len - 4, 4);
+        author.type_at(author.sequence.len().len, "o1234");
+    }
+    assert_eq!((author.text().as_str(), author.sequence.order.len()), ("Hello woooooooooo1234", 3));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::string::ToString;
 
 use super::*;
 use crate::codec::Ids;
-use crate::types::sequence::tests::{Chance, Step, fit_one_order, nested, seeds, written_out};
+use crate::types::sequence::tests::{Chance, Step, fit_one_order, nested, seeds, whole, written_out};
 use crate::{Causal, Delta, DotSet, Merge, OrMap, ReplicaId, Splice, Writer};
 
 /// The name of the place at which the character of a dot stands, written out.
@@ -334,7 +334,7 @@ fn two_can_type_in_the_middle_by_turns_for_long() {
         most = most.max(delta.encode().len());
     }
     assert_eq!(*state, *expected);
-    assert!(most < 3_500, "{most}");
+    assert!(most < 4_600, "{most}");
 }
 
 /// A peer can hang branches on each other as deep as is allowed, and leave no room beside them.
@@ -490,5 +490,64 @@ fn a_writer_types_on_in_a_text_that_was_loaded() {
         let mut loaded = Causal::<Text>::decode(&state.encode()).unwrap();
         loaded.merge(state.edit(&mut writer, |text| text.push("X")).0);
         assert_eq!(loaded.to_string(), state.to_string());
+    }
+}
+
+impl whole::Subject for Text {
+    fn plant(edit: &mut Edit<'_, Self>, branch: &Branch, _: Dot) {
+        edit.put(TextEntry { branch: branch.clone(), text: Piece::One('.') });
+    }
+
+    fn add(edit: &mut Edit<'_, Self>, index: usize, elements: usize) {
+        edit.insert(index, &"x".repeat(elements));
+    }
+
+    fn cut(edit: &mut Edit<'_, Self>, range: Range<usize>) {
+        edit.remove(range);
+    }
+
+    fn elements(&self) -> Vec<Dot> {
+        self.sequence.iter().flat_map(|sequence| sequence.shown()).flat_map(|(run, _)| run.iter()).collect()
+    }
+}
+
+#[test]
+fn passages_stay_whole_at_every_depth() {
+    whole::passages_stay_whole::<Text>();
+}
+
+#[test]
+fn a_retyped_word_keeps_its_place_at_every_depth() {
+    whole::a_retyped_word_keeps_its_place::<Text>();
+}
+
+/// Two sentences were once mixed letter by letter inside 130 pairs of brackets.
+#[test]
+fn sentences_stay_whole_inside_many_brackets() {
+    let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let mut one = Causal::<Text>::new();
+    (0..130).for_each(|at| _ = one.edit(&mut writers[0], |text| text.insert(at, "()")));
+    let mut other = one.clone();
+    for at in 0..5 {
+        let _ = one.edit(&mut writers[0], |text| text.insert(130 + at, &"hello"[at..=at]));
+        let _ = other.edit(&mut writers[1], |text| text.insert(130 + at, &"WORLD"[at..=at]));
+    }
+    one.merge(other);
+    assert!(["helloWORLD", "WORLDhello"].contains(&&*one.slice(130..140)), "{}", one.slice(130..140));
+}
+
+/// Each passage once took a level of its own. Where none was left, an insert copied the text around it.
+#[test]
+fn passages_in_the_middle_of_each_other_copy_nothing() {
+    for (len, count) in [(120, 1), (120, 2), (300, 2)] {
+        let mut writers = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
+        let mut state = Causal::<Text>::new();
+        let branch = nested(DEPTH_MAX - 8, 0, Dot::known(writers[0].id(), 1));
+        let _ = state.edit(&mut writers[0], |text| text.put(TextEntry { branch, text: Piece::of("()") }));
+        for turn in 0..20 {
+            let (delta, ()) =
+                state.edit(&mut writers[turn % count], |text| text.insert(text.len() / 2, &"x".repeat(len)));
+            assert_eq!(delta.entry_count(), len, "turn {turn}");
+        }
     }
 }

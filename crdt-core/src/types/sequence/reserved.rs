@@ -1,0 +1,83 @@
+//! Ranks that only the writer of a branch uses. They let a passage grow at one depth, and keep others out of it.
+//!
+//! Others hang their branches on elements that they have seen, or at ranks that are not reserved. So nothing of theirs gets
+//! between two reserved branches that they have not seen.
+
+use core::ops::Range;
+
+use super::branch::{Hook, STEP, Side};
+use super::order::{Order, Point};
+use super::place::Place;
+
+/// The reserved ranks on the left of an element. Those on the right are their negatives, so both lie nearer to the element
+/// than what others hang there.
+const RESERVED: Range<i64> = FIRST / 2..FIRST + FIRST / 2;
+
+/// The rank that is taken first. It has room for a million steps on each side.
+const FIRST: i64 = (1 << 21) * STEP;
+
+/// Neighbours stay this far apart, as `renamed.rs` shifts ranks a little.
+const STEP_MIN: u64 = 4;
+
+/// No step divides the room that is left by more, unless more elements come at once.
+const PARTS_MAX: u64 = 256;
+
+impl Hook {
+    pub(super) fn is_reserved(&self) -> bool {
+        RESERVED.contains(&self.rank.saturating_mul(-direction(self.side)))
+    }
+}
+
+fn direction(side: Side) -> i64 {
+    if side == Side::Left { -1 } else { 1 }
+}
+
+/// The end of a passage at which it grows.
+pub(super) struct Edge {
+    pub(super) element: Point,
+    pub(super) side: Side,
+    /// The neighbour on that side.
+    pub(super) limit: Option<Point>,
+}
+
+impl Edge {
+    /// A place next to the element's branch, if that is a reserved one. It is the first of so many from left to right.
+    pub(super) fn beside(&self, order: &Order, branches: u32) -> Option<Place> {
+        let (above, hook) = order.hook(self.element.branch);
+        // Others may know the start of a longer branch, and hang something at its end.
+        if !hook.is_reserved() || self.element.index > 0 {
+            return None;
+        }
+        let mut step = STEP;
+        if let Some(limit) = self.limit_at(order, above, hook) {
+            let (own, limit) = (order.known(self.element.branch).head(), order.known(limit));
+            // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as long.
+            let is_own = own.replica() == limit.head().replica();
+            let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
+            let parts = if branches > 1 { u64::from(branches) + 1 } else { (so_far + 1).clamp(2, PARTS_MAX) };
+            let room = Some(hook.rank.abs_diff(limit.hook().rank) / parts).filter(|room| *room >= STEP_MIN)?;
+            // A power of two takes few bytes.
+            step = step.min(1 << room.ilog2());
+        }
+        let steps = if self.side == Side::Left { -i64::from(branches) } else { 1 };
+        Some((above, Hook { rank: hook.rank + steps * step, ..*hook })).filter(|(_, hook)| hook.is_reserved())
+    }
+
+    /// A place on the element itself, nearer than the reserved ones that hang there already.
+    pub(super) fn below(&self, order: &Order) -> Option<Place> {
+        let Point { branch, index } = self.element;
+        let mut hook = Hook { index, side: self.side, rank: -direction(self.side) * FIRST };
+        let nearest = self.limit_at(order, branch, &hook).map(|limit| order.hook(limit).1);
+        if let Some(nearest) = nearest.filter(|nearest| nearest.is_reserved()) {
+            hook.rank = nearest.rank - direction(self.side) * STEP;
+        }
+        hook.is_reserved().then_some((branch, hook))
+    }
+
+    /// The branch that leads to the limit, if it hangs on the same side of the same element as a hook.
+    fn limit_at(&self, order: &Order, above: u32, hook: &Hook) -> Option<u32> {
+        let child = order.towards(above, self.limit?.branch)?;
+        let other = order.hook(child).1;
+        ((other.index, other.side) == (hook.index, hook.side)).then_some(child)
+    }
+}
