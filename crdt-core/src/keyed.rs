@@ -149,7 +149,10 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
 
     /// All pairs with their slots: only where order cannot be seen.
     pub(crate) fn slots(&self) -> impl Iterator<Item = (u32, (&K, &V))> + Clone {
-        self.keys.iter().map(|(slot, key)| (slot, (key, &self.items[slot as usize])))
+        let slots = self.keys.iter().map(|(slot, key)| (slot, (key, &self.items[slot as usize])));
+        #[cfg(test)]
+        let slots = slots.inspect(|_| crate::steps::count());
+        slots
     }
 
     /// All values, also those that were left in free slots.

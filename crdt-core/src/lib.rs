@@ -95,6 +95,8 @@ mod slab;
 #[doc(hidden)]
 pub mod small;
 mod sort;
+#[cfg(test)]
+mod steps;
 mod store;
 mod twins;
 pub mod types;

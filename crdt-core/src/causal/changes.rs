@@ -43,6 +43,9 @@ impl<S: DotStore> Causal<S> {
 
     /// Like [`merge_changes`](Self::merge_changes). Also returns the places under keys of maps that were written to, and
     /// show nothing before and after. A tombstone there, as in an [`LwwMap`](crate::LwwMap), makes the key above it come or go.
+    ///
+    /// If items of lists came, went or moved, the place of one of them follows. [Indexes](Observed::Index) hold for one merge.
+    /// Where changes and places of several merges stand in a row, this tells where each merge ends.
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<(Path, Kind, Vec<Kind>), Touched<S>>::new();
@@ -112,6 +115,10 @@ impl<S: DotStore> Causal<S> {
         );
         let mut changes = changes.into_vec();
         change::leave_out_unchanged(&mut changes);
+        let has_index = |change: &&Change| {
+            matches!((&change.before, &change.after), (Observed::Index(_), _) | (_, Observed::Index(_)))
+        };
+        unseen.extend(changes.iter().find(has_index).map(|change| change.path.clone()));
         (changes, unseen)
     }
 

@@ -5,6 +5,7 @@ use core::ops::RangeBounds;
 
 use super::map::Map;
 
+#[derive(Clone)]
 pub struct Set<T>(Map<T, ()>);
 
 impl<T> Default for Set<T> {

@@ -319,7 +319,9 @@ impl Sequence {
 
     /// The elements from an index on. There must be that many.
     pub(crate) fn points_from(&self, index: usize) -> impl Iterator<Item = Point> {
-        let spans = self.rope.spans_after(self.rope.gap(index)).map(|(_, span)| span).filter(|span| !span.is_dead());
+        // Begin at the element itself: a thousand removed ones may stand before it.
+        let gap = if index < self.len().len { self.rope.gap_before(index) } else { self.rope.gap(index) };
+        let spans = self.rope.spans_after(gap).map(|(_, span)| span).filter(|span| !span.is_dead());
         spans.flat_map(|Span { branch, index, len, .. }| (index..index + len).map(move |index| Point { branch, index }))
     }
 

@@ -14,9 +14,7 @@ use alloc::boxed::Box;
 use alloc::vec::{IntoIter, Vec};
 
 use super::items::{Item, Items, content_of};
-use super::moves::Moves;
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
-use crate::keyed::Keyed;
 use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::types::sequence::{Point, Sequence, columns};
@@ -112,7 +110,7 @@ impl<M: Removable> Items<M> {
         seed: u64,
     ) -> Option<Self> {
         let places: Vec<Point> = order.points_from(0).into_vec();
-        let mut list = Self { sequence: Some(Box::new(order)), items: Keyed::with_seed(seed), moves: Moves::default() };
+        let mut list = Self { sequence: Some(Box::new(order)), ..Self::with_seed(seed) };
         for (place, flags) in places.iter().zip(flags).filter(|(_, flags)| **flags & (INSERTED | FULL | KEPT) != 0) {
             // Nothing in an item is written as nothing.
             let data =
@@ -155,6 +153,7 @@ impl<M: Removable> Items<M> {
         let slot = self.items.slot_or_insert_with(name, || item);
         if let Some(order) = self.sequence.as_mut().filter(|_| self.items.len() > known) {
             order.hold(name.branch);
+            self.by_id.insert((order.dot(name), slot));
         }
         slot
     }

@@ -163,11 +163,8 @@ impl<M: Removable> Items<M> {
 
     /// The moves of items that are not there, and those inside them, each with the id of its item.
     fn lone_moves(&self) -> Vec<(Dot, Dot)> {
-        if self.items.len() == self.len() {
-            return Vec::new();
-        }
         let mut lone = Vec::new();
-        for (slot, _) in self.items.slots().filter(|(_, (_, item))| item.place.is_none()) {
+        for slot in self.lone.iter().copied() {
             self.visit_item(slot, &mut |dots, _| dots.iter().for_each(|dot| lone.push((self.id_of(slot), dot))));
         }
         lone

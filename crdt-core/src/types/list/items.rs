@@ -7,6 +7,7 @@ use alloc::boxed::Box;
 
 use super::moves::Moves;
 use crate::keyed::Keyed;
+use crate::small::BTreeSet;
 use crate::types::sequence::{Anchor, Name, Point, Sequence, Side};
 use crate::{Dot, DotRun, DotStore as _, EwFlag, Place, Removable};
 
@@ -22,6 +23,10 @@ pub struct Items<M: Removable> {
     /// By where they were inserted.
     pub(super) items: Keyed<Point, Item<M>>,
     pub(super) moves: Moves,
+    /// The id and the slot of each item.
+    pub(super) by_id: BTreeSet<(Dot, u32)>,
+    /// The slots of the items that are gone, but for moves.
+    pub(super) lone: BTreeSet<u32>,
 }
 
 #[derive(Clone)]
@@ -74,12 +79,12 @@ impl<M: Removable> Items<M> {
         self.slots_from(index).next().map(|slot| self.id_of(slot))
     }
 
-    /// Returns the index of the item with this id, or `None` if it was removed. Takes time in the number of items.
+    /// Returns the index of the item with this id, or `None` if it was removed. Takes O(log n).
     #[must_use]
     pub fn position(&self, id: Dot) -> Option<usize> {
-        let found = self.items.slots().filter(|(slot, _)| self.id_of(*slot) == id);
+        let found = self.by_id.range((id, 0)..=(id, u32::MAX));
         // Two items have one id only if two replicas write under one id.
-        found.filter_map(|(_, (_, item))| self.index_of(item)).min()
+        found.filter_map(|(_, slot)| self.index_of(self.items.at(*slot).1)).min()
     }
 
     /// Returns the data of each item, in order.
@@ -152,6 +157,7 @@ impl<M: Removable> Items<M> {
         });
         if is_new {
             sequence.hold(place.branch);
+            self.by_id.insert((name.id(), slot));
             if let Some(other) = self.moves.set_free(place, name.id(), false) {
                 self.settle(other, true);
             }
@@ -162,7 +168,7 @@ impl<M: Removable> Items<M> {
     /// Puts an item where it belongs by now. If no entry is left of it, it is forgotten. If `remember` is set, the place that
     /// it leaves is remembered for a while.
     pub(super) fn settle(&mut self, slot: u32, remember: bool) {
-        let Self { sequence: Some(sequence), items, moves } = self else { return };
+        let Self { sequence: Some(sequence), items, moves, by_id, lone } = self else { return };
         let name = *items.at(slot).0;
         let item = items.at_mut(slot);
         let is_there = item.is_inserted || item.kept.is_some() || item.content > 0;
@@ -172,11 +178,17 @@ impl<M: Removable> Items<M> {
             before.into_iter().for_each(|before| sequence.hide(before, remember));
             place.into_iter().for_each(|place| sequence.show(place));
         }
-        if is_there || !item.data.is_bottom() || moves.of(slot).next().is_some() {
+        if !is_there && (!item.data.is_bottom() || moves.of(slot).next().is_some()) {
+            lone.insert(slot);
+            return;
+        }
+        lone.remove(&slot);
+        if is_there {
             return;
         }
         *item = Item::with_seed(0);
         items.remove_slot(slot);
+        by_id.remove(&(sequence.dot(name), slot));
         let other = moves.set_free(name, sequence.dot(name), true);
         sequence.release(name.branch);
         if let Some(other) = other {

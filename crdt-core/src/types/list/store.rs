@@ -9,6 +9,7 @@ use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
 use crate::keyed::Keyed;
+use crate::small::BTreeSet;
 use crate::types::sequence::{DEPTH_MAX, Name, Point, Sequence};
 use crate::{Dot, DotRun, DotStore, Edit, EwFlag, Removable, Undoing};
 
@@ -70,7 +71,13 @@ impl<M: Removable> DotStore for Items<M> {
     const KIND: Kind = Kind::List;
 
     fn with_seed(seed: u64) -> Self {
-        Self { sequence: None, items: Keyed::with_seed(seed), moves: Moves::default() }
+        Self {
+            sequence: None,
+            items: Keyed::with_seed(seed),
+            moves: Moves::default(),
+            by_id: BTreeSet::new(),
+            lone: BTreeSet::new(),
+        }
     }
 
     fn is_bottom(&self) -> bool {
@@ -254,7 +261,9 @@ impl<M: Removable> DotStore for Items<M> {
             .map(|(_, (_, item))| item.data.heap_bytes() + item.kept.as_ref().map_or(0, DotStore::heap_bytes))
             .sum();
         let order = self.sequence.as_ref().map_or(0, |sequence| size_of::<Sequence>() + sequence.heap_bytes());
-        self.items.heap_bytes() + self.moves.heap_bytes() + data + order
+        // Ids mostly ascend, which leaves the nodes of their tree half full.
+        let ids = 2 * self.items.len() * size_of::<(Dot, u32)>();
+        self.items.heap_bytes() + ids + self.moves.heap_bytes() + data + order
     }
 }
 

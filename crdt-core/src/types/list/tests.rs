@@ -52,6 +52,8 @@ fn by_entries(state: &Causal<Counts>) -> Vec<Dot> {
 fn check(state: &Causal<Counts>) {
     state.validate().unwrap();
     assert_eq!(state.ids().collect::<Vec<_>>(), by_entries(state));
+    assert!(state.ids().enumerate().all(|(index, id)| state.position(id) == Some(index)));
+    assert_eq!([state.by_id.iter().count(), state.len() + state.lone.iter().count()], [state.items.len(); 2]);
 }
 
 fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) -> Delta<Counts> {
@@ -351,4 +353,41 @@ fn passages_stay_whole_at_every_depth() {
 #[test]
 fn a_retyped_word_keeps_its_place_at_every_depth() {
     whole::a_retyped_word_keeps_its_place::<Counts>();
+}
+
+/// The steps of each operation on a list that others have edited, too.
+fn steps_at(len: usize) -> Vec<(&'static str, u64)> {
+    let [mut me, mut peer, mut late] = writers();
+    let (mut state, mut chance) = (Causal::<Counts>::new(), Chance::new(1));
+    let _ = state.edit(&mut peer, |list| (0..len).for_each(|len| drop(list.insert(chance.below(len + 1)))));
+    let mut other = Causal::<Counts>::decode(&state.encode()).unwrap();
+    // Removed items stand before the first one, and a move has arrived before its item.
+    other.merge(state.edit(&mut peer, |list| list.remove(..len / 4)).0);
+    let mut apart = state.clone();
+    let _ = apart.edit(&mut late, |list| drop(list.push()));
+    state.merge(apart.edit(&mut late, |list| list.move_to(list.len() - 1, 9)).0);
+    type Operation = fn(&mut Edit<'_, Counts>, usize);
+    let operations: [(&str, Operation); 6] = [
+        ("first", |list, _| assert!(list.view().unwrap().get(0).is_some())),
+        ("position", |list, at| assert_eq!(list.view().and_then(|list| list.position(list.id(at)?)), Some(at))),
+        ("insert", |list, at| drop(list.insert(at))),
+        ("edit", |list, at| list.at(at).add(1)),
+        ("move", |list, at| list.move_to(at, at / 2)),
+        ("remove", |list, at| list.remove(at..=at)),
+    ];
+    let mut steps = Vec::new();
+    for (name, operation) in operations {
+        let mut deltas = Vec::new();
+        let edit = |_| state.edit(&mut me, |list| operation(list, chance.below(list.len()))).0;
+        steps.push((name, crate::steps::of(|| deltas.extend((0..30).map(edit)))));
+        steps.push((name, crate::steps::of(|| deltas.iter().for_each(|delta| drop(other.merge_changes(delta))))));
+    }
+    steps
+}
+
+#[test]
+fn an_operation_takes_few_more_steps_in_a_list_that_is_thirty_times_as_long() {
+    let pairs = steps_at(200).into_iter().zip(steps_at(6_000));
+    let grown: Vec<_> = pairs.filter(|((_, short), (_, long))| *long > 3 * short).collect();
+    assert_eq!(grown, []);
 }

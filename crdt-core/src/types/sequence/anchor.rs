@@ -42,7 +42,7 @@ pub enum Side {
 /// assert_eq!(b.resolve(&Anchor::decode(&cursor).unwrap()), 9);    // "Oh! Hello| world"
 /// ```
 ///
-/// **Cost.** Making one takes O(√n), finding its position O(log n) and a step for each part of its name. The bytes hold
+/// **Cost.** Making one takes O(log n), finding its position O(log n) and a step for each part of its name. The bytes hold
 /// the name of a place, as those of an edit do: mostly 40 to 300, and at most some 45 kB.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Anchor {

@@ -82,6 +82,8 @@ impl Order {
 
     #[cfg_attr(crdt_small, inline(always))]
     fn node(&self, slot: u32) -> &Node {
+        #[cfg(test)]
+        crate::steps::count();
         &self.nodes.as_slice()[slot as usize]
     }
 

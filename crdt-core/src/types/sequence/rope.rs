@@ -2,6 +2,7 @@
 
 mod leaf;
 mod span;
+mod sums;
 
 use core::cmp::Ordering;
 use core::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -14,6 +15,7 @@ use crate::nested::Nested as _;
 use leaf::{ELEMENTS_MAX, Leaf};
 pub(crate) use leaf::{byte_at, extent};
 pub(crate) use span::Span;
+use sums::Sums;
 
 /// A block is halved when it has more leaves than this.
 const LEAVES_MAX: usize = 64;
@@ -28,6 +30,7 @@ const HAS_SHORTCUTS: bool = cfg!(not(crdt_small));
 #[derive(Clone, Default)]
 pub(crate) struct Rope {
     blocks: Vec<Block>,
+    sums: Sums,
     len: Extent,
     recent: Recent,
     finger: Finger,
@@ -207,10 +210,8 @@ impl Rope {
                 (gap.span, elements) = (span, elements - before_span);
             }
         } else {
-            while elements > self.blocks[gap.block].len.len {
-                elements -= self.blocks[gap.block].len.len;
-                gap.block += 1;
-            }
+            let (block, start) = self.sums.find(|start| start.len < elements);
+            (gap.block, elements) = (block, elements - start.len);
             let leaves = &self.blocks[gap.block].leaves;
             while elements > leaves[gap.leaf].len.len {
                 elements -= leaves[gap.leaf].len.len;
@@ -240,6 +241,8 @@ impl Rope {
     /// What follows a gap, with the gap right before it: the rest of a span, or the next one.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn after(&self, gap: Gap) -> Option<(Gap, Span)> {
+        #[cfg(test)]
+        crate::steps::count();
         let leaves = &self.blocks.get(gap.block)?.leaves;
         let span = leaves[gap.leaf].spans[gap.span];
         if gap.offset < span.len {
@@ -268,16 +271,18 @@ impl Rope {
 
     /// How much a reader sees before a gap.
     pub(crate) fn extent_before(&self, gap: Gap) -> Extent {
-        let blocks = self.blocks[..gap.block].iter().map(|block| block.len);
         let leaves = self.blocks[gap.block].leaves[..gap.leaf].iter().map(|leaf| leaf.len);
         let leaf = &self.blocks[gap.block].leaves[gap.leaf];
         let shown = leaf.shown_before(gap);
-        blocks.chain(leaves).fold(extent(shown, &leaf.text[..leaf.byte_at(shown)]), |sum, len| sum + len)
+        leaves
+            .fold(self.sums.before(gap.block) + extent(shown, &leaf.text[..leaf.byte_at(shown)]), |sum, len| sum + len)
     }
 
     /// The index of the element in which a UTF-16 code unit lies; there must be that many.
     pub(crate) fn index_at_utf16(&self, mut utf16: usize) -> usize {
-        let mut index = 0;
+        let (block, start) = self.sums.find(|start| start.utf16 <= utf16);
+        let mut index = start.len;
+        utf16 -= start.utf16;
         let mut ends_before = |len: Extent| {
             let ends_before = len.utf16 <= utf16;
             if ends_before {
@@ -286,8 +291,7 @@ impl Rope {
             }
             ends_before
         };
-        let block = self.blocks.iter().find(|block| !ends_before(block.len));
-        let leaf = block.and_then(|block| block.leaves.iter().find(|leaf| !ends_before(leaf.len)));
+        let leaf = self.blocks[block].leaves.iter().find(|leaf| !ends_before(leaf.len));
         let Some(leaf) = leaf.filter(|leaf| leaf.len.len < leaf.len.utf16) else { return index + utf16 };
         let before = |unit: &char| {
             let inside = unit.len_utf16() <= utf16;
@@ -322,7 +326,7 @@ impl Rope {
         self.finger.set(gap);
         let (recent, leaves) = (&mut self.recent, &self.blocks[gap.block].leaves);
         if (recent.block, recent.leaf) != (gap.block, gap.leaf) {
-            let blocks: usize = self.blocks[..gap.block].iter().map(|block| block.len.len).sum();
+            let blocks = self.sums.before(gap.block).len;
             let before_leaf = leaves[..gap.leaf].iter().fold(blocks, |sum, leaf| sum + leaf.len.len);
             *recent = Recent { block: gap.block, leaf: gap.leaf, before_leaf, ..Recent::default() };
         }
@@ -354,6 +358,7 @@ impl Rope {
             rope.len += block.len;
             rope.blocks.push(block);
         }
+        rope.sums = Sums::of(&rope.blocks);
         rope
     }
 
@@ -382,6 +387,7 @@ impl Rope {
         leaf.len += len;
         block.len += len;
         self.len += len;
+        self.sums.change(self.recent.block, |sum| *sum += len);
         true
     }
 
@@ -394,6 +400,7 @@ impl Rope {
             return self.blocks.push(Block { leaves: Vec::from([leaf]), len });
         }
         let before = self.approach(gap);
+        self.sums.change(gap.block, |sum| *sum += len);
         let block = &mut self.blocks[gap.block];
         block.len += len;
         let leaf = &mut block.leaves[gap.leaf];
@@ -439,6 +446,7 @@ impl Rope {
             leaf.len -= len;
             block.len -= len;
             self.len -= len;
+            self.sums.change(gap.block, |sum| *sum -= len);
         }
         let gone = Span { age: 1, restored: ROOT, ..whole.skip(gap.offset).take(elements) };
         let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
@@ -487,6 +495,7 @@ impl Rope {
             }
             self.len += block.len;
         }
+        self.sums = Sums::of(&self.blocks);
     }
 
     /// Splits and joins leaves after a change in one of them.
@@ -505,12 +514,14 @@ impl Rope {
                 let len = leaves.iter().fold(Extent::default(), |sum, leaf| sum + leaf.len);
                 self.blocks[gap.block].len -= len;
                 self.blocks.insert(gap.block + 1, Block { leaves, len });
+                self.sums = Sums::of(&self.blocks);
             }
         } else if leaf.spans.is_empty() {
             self.recent = Recent::default();
             leaves.remove(gap.leaf);
             if leaves.is_empty() {
                 self.blocks.remove(gap.block);
+                self.sums = Sums::of(&self.blocks);
             }
         } else if let Some(next) = leaves.get(gap.leaf + 1)
             && leaves[gap.leaf].has_few(next)
@@ -541,6 +552,7 @@ impl Rope {
             leaves.dedup_by(|next, leaf| leaf.has_few(next).then(|| leaf.absorb(next)).is_some());
             !leaves.is_empty()
         });
+        self.sums = Sums::of(&self.blocks);
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
@@ -548,7 +560,9 @@ impl Rope {
             let leaf = |leaf: &Leaf| leaf.spans.capacity() * size_of::<Span>() + leaf.text.capacity();
             block.leaves.capacity() * size_of::<Leaf>() + block.leaves.iter().map(leaf).sum::<usize>()
         };
-        self.blocks.capacity() * size_of::<Block>() + self.blocks.iter().map(leaves).sum::<usize>()
+        self.blocks.capacity() * size_of::<Block>()
+            + self.sums.heap_bytes()
+            + self.blocks.iter().map(leaves).sum::<usize>()
     }
 }
 

@@ -551,3 +551,27 @@ fn passages_in_the_middle_of_each_other_copy_nothing() {
         }
     }
 }
+
+/// So long that its rope has many blocks, which come and go.
+#[test]
+fn positions_in_a_long_text_are_those_of_a_string() {
+    let mut writer = Writer::new(ReplicaId::from_u128(1));
+    let (mut state, mut expected, mut chance) = (Causal::<Text>::new(), Vec::<char>::new(), Chance::new(4));
+    for turn in 1..=24 {
+        let start = chance.below(expected.len() + 1);
+        let end = expected.len().min(start + if turn % 5 == 0 { 30_000 } else { 3 });
+        for (range, with) in [(start..end, "abc😀defgh".repeat(1_000)), (start + 9_000..start + 9_000, "!".into())] {
+            expected.splice(range.clone(), with.chars());
+            let _ = state.edit(&mut writer, |text| text.splice(range, &with));
+        }
+        match turn {
+            11 => state.forget_removed(),
+            18 => state = Causal::decode(&state.encode()).unwrap(),
+            _ => {}
+        }
+        let at = chance.below(expected.len());
+        let utf16 = expected[..at].iter().map(|letter| letter.len_utf16()).sum();
+        assert_eq!((state.utf16_at(at), state.index_at_utf16(utf16)), (utf16, at));
+    }
+    assert!(state.chars().eq(expected));
+}
