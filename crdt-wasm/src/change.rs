@@ -18,6 +18,8 @@ pub(crate) struct Touched {
     places: Vec<(At, Seen)>,
     /// Which parts and places there are.
     known: Index,
+    /// Where items of lists were put in and taken out, in order.
+    pub(crate) steps: Vec<Change>,
 }
 
 /// What a reader saw at one place before a batch, and what is there after it.
@@ -166,7 +168,8 @@ impl Touched {
             }
         }
         let places = core::mem::take(&mut self.places);
-        Ok(places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec())
+        let changes = places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec();
+        Ok(crate::list::with_steps(changes, core::mem::take(&mut self.steps)))
     }
 }
 
@@ -268,7 +271,11 @@ fn write_step(step: &Step, out: &mut Out) {
 
 fn write_observed(observed: &Observed, out: &mut Out) {
     match observed {
-        Observed::Present | Observed::Index(_) => out.u8(1),
+        Observed::Present => out.u8(1),
+        Observed::Index(index) => {
+            out.u8(8);
+            out.u32(*index);
+        }
         Observed::Flag(set) => out.u8(2 + u8::from(*set)),
         Observed::Number(number) => {
             out.u8(4);

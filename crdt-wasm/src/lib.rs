@@ -12,6 +12,7 @@ mod events;
 mod handle;
 mod health;
 mod history;
+mod list;
 #[cfg(target_arch = "wasm32")]
 mod memory;
 mod merge;

@@ -272,6 +272,7 @@ impl Doc {
                 touched.note(self.replica.state(), &mut self.handles, handle, step)?;
             }
         }
+        let at_stake = self.touched.as_ref().map(|_| self.items_at_stake(handle, op, item)).transpose()?;
         let before = self.own_last();
         self.before.get_or_insert(before);
         let len = if let (Op::Splice(_), Some(_)) = (op, &self.touched) {
@@ -292,7 +293,9 @@ impl Doc {
         }
         let changed = self.own_last() > before;
         let placed = if let Op::Arrange { to: Some(to), .. } = op { self.item_at(handle, *to)? } else { None };
+        let steps = at_stake.map(|at_stake| self.list_steps(handle, op, item.or(placed), at_stake)).transpose()?;
         if let Some(touched) = &mut self.touched {
+            touched.steps.extend(steps.unwrap_or_default());
             if let Op::Splice(splices) = op {
                 touched.note_splices(self.handles.path(handle)?, len, splices);
             }
@@ -313,7 +316,7 @@ impl Doc {
     }
 
     /// The id of an item of a list.
-    fn item_at(&self, handle: u32, index: usize) -> Result<Option<Dot>, Code> {
+    pub(crate) fn item_at(&self, handle: u32, index: usize) -> Result<Option<Dot>, Code> {
         Ok(if let Some(Place::List(list)) = self.place(handle)? { list.id(index) } else { None })
     }
 

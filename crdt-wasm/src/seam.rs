@@ -246,6 +246,18 @@ pub fn arrange(doc: u32, handle: u32, from: f64, to: f64) -> f64 {
     number(with_draft(doc, |doc| doc.arrange(handle, index(from)?, index(to)?)).map(|answer| answer as f64))
 }
 
+/// The id of the item at an index of a list; nothing if there is none.
+#[wasm_bindgen]
+pub fn item(doc: u32, handle: u32, index: u32) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| Ok(doc.item_at(handle, index as usize)?.into_iter().for_each(|id| out.dot(id)))))
+}
+
+/// The index of an item of a list; the length of the list if it is not there.
+#[wasm_bindgen]
+pub fn position(doc: u32, handle: u32, id: &[u8]) -> f64 {
+    number(with_draft(doc, |doc| Ok(doc.position(handle, convert::dot(id)?)? as f64)))
+}
+
 /// Takes out all that can be taken out.
 #[wasm_bindgen]
 pub fn clear(doc: u32, handle: u32) -> f64 {

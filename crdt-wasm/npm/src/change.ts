@@ -32,6 +32,11 @@ export type Change = { readonly path: Path } & (
       readonly added: readonly string[];
       readonly removed: readonly string[];
       readonly moved: readonly string[];
+      /**
+       * The same with indices; every change that a document reports has them. Applied in order, the steps turn the ids from before
+       * into those after. A move is a removal and an insertion of one id.
+       */
+      readonly steps?: readonly { readonly action: "insert" | "remove"; readonly index: number; readonly id: string }[];
     }
   | {
       /** Elements of a set, or keys of a map. A change under a key that stays is reported separately, with its own path. */

@@ -21,6 +21,8 @@ interface Observed {
   readonly values: readonly Value[];
   /** What was replaced in a text. */
   readonly splices: readonly Splice[];
+  /** Where an item of a list is. */
+  readonly index: number | undefined;
 }
 
 const enum Seen {
@@ -33,6 +35,8 @@ const enum Seen {
   Splices,
   /** A register with too many concurrent writes to list them. */
   Crowded,
+  /** Is read as `Present`, with an index. */
+  Index,
 }
 
 const enum Step {
@@ -42,9 +46,11 @@ const enum Step {
   Item,
 }
 
+type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
+
 /** What came to a set or a list, what went, and what was moved. */
 interface Group {
-  readonly change: { readonly added: Value[]; readonly removed: Value[]; readonly moved?: Value[] };
+  readonly change: { readonly added: Value[]; readonly removed: Value[]; readonly moved?: Value[]; readonly steps?: ListStep[] };
   readonly items: Map<string, readonly [item: Value, was: boolean, is: boolean]>;
 }
 
@@ -72,7 +78,8 @@ export function readChanges(from: Reader): RawChange[] {
 function readObserved(from: Reader): Observed {
   const tag = from.byte();
   return {
-    tag,
+    tag: tag === Seen.Index ? Seen.Present : tag,
+    index: tag === Seen.Index ? from.u32() : undefined,
     number: tag === Seen.Number ? from.i128() : 0,
     values: tag === Seen.Values ? Array.from({ length: from.u32() }, () => readValue(from)) : [],
     splices: tag === Seen.Splices ? readSplices(new Reader(from.block())) : [],
@@ -126,22 +133,30 @@ export class Telling {
     if (at instanceof ListField) for (const id of at.readIds()) this.#learn(at.entry(id));
   }
 
-  tell(raws: readonly RawChange[]): readonly Change[] {
+  /** @param isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge. */
+  tell(raws: readonly RawChange[], isStepwise: boolean): readonly Change[] {
     const changes: Change[] = [];
     // Several records may change one element or item. Only how it was at first and how it is at last count.
     const groups = new Map<string, Group>();
+    const pending: (readonly [Group, ListStep])[] = [];
+    const endMerge = () => {
+      for (const [{ change }, step] of pending.splice(0).sort(([, one], [, other]) => turnOf(one) - turnOf(other))) change.steps?.push(step);
+    };
     const note = (at: Base<unknown>, item: Value, { before, after }: RawChange) => {
       let group = groups.get(idOf(at));
       if (!group) {
-        const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [] } : { kind: "set" }) };
+        const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [], steps: [] } : { kind: "set" }) };
         groups.set(idOf(at), (group = { change, items: new Map() }));
         changes.push(change as Change);
       }
+      if (before.index !== undefined) pending.push([group, { action: "remove", index: before.index, id: item as string }]);
+      if (after.index !== undefined) pending.push([group, { action: "insert", index: after.index, id: item as string }]);
       const key = hex(encodeValue(item));
       group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Seen.Present, after.tag === Seen.Present]);
     };
     const maps = new Map<AnyMap, Set<string | number>>();
     for (const raw of raws) {
+      if (pending.length > 0 && (isStepwise || (raw.before.tag === Seen.Absent && raw.after.tag === Seen.Absent))) endMerge();
       const place = this.#find(raw, maps);
       if (!place) continue;
       const { at, element, entry } = place;
@@ -162,6 +177,7 @@ export class Telling {
         if (change) changes.push(change);
       }
     }
+    endMerge();
     for (const { change, items } of groups.values()) {
       for (const [item, was, is] of items.values()) (was ? (is ? change.moved : change.removed) : is ? change.added : undefined)?.push(item);
     }
@@ -221,6 +237,11 @@ function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values
   if (tag === Seen.Number || tag === Seen.Off || tag === Seen.On) return now === (tag === Seen.Number ? number : tag === Seen.On);
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
   return tag === Seen.Absent || tag === Seen.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
+}
+
+/** Of one merge, removals come first, from the back. Insertions follow, from the front. */
+function turnOf({ action, index }: ListStep): number {
+  return action === "remove" ? -1 - index : index;
 }
 
 function idOf(at: Base<unknown>): string {

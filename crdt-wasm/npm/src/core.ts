@@ -375,7 +375,7 @@ export class Core {
       if (!isKnown && at instanceof ListField) at.forgetOrder();
     }
     // Now, as it looks at what is there: an edit that a listener makes may come before this batch is told.
-    const changes = this.#telling?.tell(raws) ?? [];
+    const changes = this.#telling?.tell(raws, isKnown) ?? [];
     this.batches.push({ places, batch: Object.freeze({ changes, origin, local }) });
     return true;
   }

@@ -36,6 +36,8 @@ export function write_entry(doc: number, handle: number, key: Uint8Array, value:
 export function insert(doc: number, handle: number, value: Uint8Array): number;
 export function remove(doc: number, handle: number, value: Uint8Array): number;
 export function splice(doc: number, handle: number, splices: Uint8Array): number;
+export function item(doc: number, handle: number, index: number): Bytes;
+export function position(doc: number, handle: number, id: Uint8Array): number;
 export function arrange(doc: number, handle: number, from: number, to: number): number;
 export function clear(doc: number, handle: number): number;
 export function history_open(doc: number, steps: number): number;

@@ -26,7 +26,9 @@ test("what several records do to one element or item is reported once, as it end
   // The later ones wait for the first.
   for (const delta of deltas.reverse()) b.merge(delta);
   const added = a.root.todo.ids().toReversed();
-  assert.deepEqual(batches, [[{ path: ["todo"], kind: "list", added, removed: [], moved: [] }]]);
+  const { steps } = batches[0][0];
+  assert.deepEqual(batches, [[{ path: ["todo"], kind: "list", added, removed: [], moved: [], steps }]]);
+  assert.equal(steps.map(({ action, index }) => `${action} ${index}`).join(), "insert 0,insert 1,insert 2,remove 2,insert 0,remove 1");
 });
 
 test("an edit of a listener stays in the snapshot, though an older write of that key was still to be reported", () => {

@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
+import { seam } from "../dist/wasm.js";
 import { hex, meet } from "./help.mjs";
 
 const schema = { todo: t.list(t.struct({ title: t.lwwRegister(), done: t.ewFlag(), tags: t.map(t.ewFlag()) })), lines: t.map(t.list(t.text())) };
 const make = () => createDoc({ schema, documentId: "a list" });
 const titles = ({ root }) => root.todo.snapshot().map(({ title }) => title).join(" ");
+const step = (action, index, id) => ({ action, index, id });
 const fill = ({ root }, words) => words.split(" ").forEach((word) => root.todo.push((item) => item.title.set(word)));
 
 test("items are put in, found, moved and removed, by index or id", () => {
@@ -54,8 +56,9 @@ test("what does not change stays the same object, and each change is told once",
       doc.root.todo.remove(three);
       doc.root.todo.push();
     });
+    const steps = [step("remove", 1, two), step("insert", 0, two), step("remove", 2, three), step("insert", 2, doc.root.todo.at(-1).id)];
     const told = doc === a ? [] : changes.splice(0);
-    if (doc === b) assert.deepEqual(told.filter(({ kind }) => kind === "list"), [{ path: ["todo"], kind: "list", added: [doc.root.todo.at(-1).id], removed: [three], moved: [two] }]);
+    if (doc === b) assert.deepEqual(told.filter(({ kind }) => kind === "list"), [{ path: ["todo"], kind: "list", added: [doc.root.todo.at(-1).id], removed: [three], moved: [two], steps }]);
   }
   assert.deepEqual(heard.splice(0), ["list"]);
   assert.equal(b.root.todo.at(1).id, one);
@@ -64,7 +67,7 @@ test("what does not change stays the same object, and each change is told once",
   const { id } = a.root.todo.at(0);
   a.root.todo.move(0, 2);
   b.merge(a.encode());
-  assert.deepEqual(changes, [{ path: ["todo"], kind: "list", added: [], removed: [], moved: [id] }]);
+  assert.deepEqual(changes, [{ path: ["todo"], kind: "list", added: [], removed: [], moved: [id], steps: [step("remove", 0, id), step("insert", 2, id)] }]);
   assert.equal(b.snapshot().todo.length, b.root.todo.length);
 });
 
@@ -85,4 +88,65 @@ test("who edits at the same time agrees on the order, and no edit is lost", () =
   assert.equal(a.root.todo.ids().filter((id) => id === first).length, 1);
   assert.deepEqual(a.root.todo.get(second).snapshot(), { title: undefined, done: true, tags: {} });
   assert.deepEqual(a.snapshot().lines.k.toSorted(), ["left", "right"]);
+});
+
+test("an operation on one item never reads the whole list, whoever edited it last", ({ mock }) => {
+  const [a, b] = [make(), make()];
+  fill(a, "a b c d e f");
+  const { todo } = b.root;
+  const read = mock.method(seam, "read");
+  for (const operate of [() => todo.at(-2), (id) => todo.move(id, 0), (id) => todo.remove(id), () => todo.remove(1), (id) => assert.equal(todo.indexOf(id), 2)]) {
+    meet(a, b);
+    const { id } = a.root.todo.insert(2);
+    meet(a, b);
+    read.mock.resetCalls();
+    operate(id);
+    assert.equal(read.mock.callCount(), 0, String(operate));
+  }
+  for (const index of [NaN, 1.5, -0.5, -99, 2 ** 32, Infinity]) assert.equal(todo.at(index)?.id, todo.ids().at(index));
+  for (const id of ["x", ...[0, 1, 2 ** 48, 2 ** 49].map((counter) => `${"0".repeat(32)}:${counter}`)]) assert.equal(todo.indexOf(id), -1);
+});
+
+test("the steps of changes keep a copy of each list right: after edits, undos and merges of many records", async () => {
+  let seed = 1;
+  const below = (bound) => (seed = (seed * 48_271) % 0x7f_ff_ff_ff) % bound;
+  const sides = [0, 1].map(() => {
+    const doc = createDoc({ schema: { rows: t.map(t.list(t.list(t.counter()))) }, documentId: "steps" });
+    const [copies, sent] = [{}, []];
+    doc.onDelta((delta) => sent.push(delta));
+    doc.onChange(({ changes }) => {
+      for (const { path, steps = [] } of changes) {
+        for (const { action, index, id } of steps) {
+          const copy = (copies[path.join()] ??= []);
+          if (action === "insert") copy.splice(index, 0, id);
+          else if (copy.splice(index, 1)[0] !== id) copy.push("a wrong item was removed");
+        }
+      }
+    });
+    return { doc, copies, sent, history: doc.undo({ captureMs: 0 }) };
+  });
+  const edit = ({ rows }) => {
+    const outer = rows.get("k");
+    const list = (below(2) && outer.at(below(3))) || outer;
+    const choice = list.length === 0 ? 0 : below(40);
+    if (choice < 20) list.insert(below(list.length + 1));
+    else if (choice < 32) list.move(below(list.length), below(list.length));
+    else if (choice < 38) list.remove(below(list.length));
+    else if (choice < 39) list.clear();
+    else rows.delete("k");
+  };
+  for (let turn = 0; turn < 400; turn++) {
+    const who = below(2);
+    const { doc, copies, history } = sides[who];
+    const choice = below(8);
+    // The later ones wait for the first, and all come as one batch.
+    if (choice === 0) for (const delta of sides[1 - who].sent.splice(0).reverse()) doc.merge(delta);
+    else if (choice === 1) history.undo();
+    else doc.edit(() => Array.from({ length: 1 + below(3) }, () => edit(doc.root)));
+    await new Promise(setImmediate);
+    const outer = doc.root.rows.get("k");
+    const lists = [["rows,k", outer.ids()], ...[...outer].map((inner) => [`rows,k,${inner.id}`, inner.ids()])];
+    const filled = (entries) => Object.fromEntries(entries.filter(([, ids]) => ids.length > 0));
+    assert.deepEqual(filled(Object.entries(copies)), filled(lists), `turn ${turn}`);
+  }
 });

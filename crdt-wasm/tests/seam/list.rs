@@ -41,10 +41,11 @@ fn items_are_put_in_moved_and_taken_out_and_readers_are_told() {
     let arrange = |from: f64, to: f64| crdt_wasm::arrange(page.doc, todo, from, to);
     assert_eq!((arrange(2.0, 0.0), read(page, todo)), (1.0, "c a b".to_owned()));
     let moved = page.commit();
-    assert_eq!((moved.len(), &moved[0].before, &moved[0].after), (1, &vec![1], &vec![1]));
+    assert_eq!((moved.len(), &moved[0].before, &moved[0].after), (2, &vec![1], &vec![1]));
+    assert_eq!([&moved[1].before, &moved[1].after], [&[8, 2, 0, 0, 0], &[8, 0, 0, 0, 0]]);
     assert_eq!((arrange(1.0, -1.0), read(page, todo)), (1.0, "c b".to_owned()));
-    // The item, and the text in it.
-    assert_eq!(page.commit().len(), 2);
+    // The item, the text in it, and its index.
+    assert_eq!(page.commit().len(), 3);
     assert_eq!(ids(page, todo), [c, b]);
     // Beyond the end, and in an item that is gone.
     assert_eq!([arrange(2.0, 0.0), arrange(-1.0, 3.0), arrange(2.0, -1.0)], [-9.0; 3]);
@@ -60,8 +61,8 @@ fn items_are_put_in_moved_and_taken_out_and_readers_are_told() {
     pair.pages[0].commit();
     pair.run(100);
     assert_eq!(read(&pair.pages[1], lists[1]), "b c");
-    assert!(pair.changes[1].iter().all(|change| change.before == [1] && change.after == [1]), "{:?}", pair.changes[1]);
-    assert_eq!(pair.changes[1].len(), 1);
+    let told: Vec<_> = pair.changes[1].iter().map(|change| [&change.before[..], &change.after].concat()).collect();
+    assert_eq!(told, [&[8, 0, 0, 0, 0, 8, 1, 0, 0, 0][..], &[0, 0]], "from index 0 to 1, and the end of the merge");
 }
 
 #[test]

@@ -306,6 +306,7 @@ impl<'b> From<'b> {
             6 => {
                 self.bytes();
             }
+            8 => drop(self.u32()),
             other => panic!("nothing observed has the tag {other}"),
         }
     }

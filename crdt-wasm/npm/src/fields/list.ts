@@ -36,12 +36,12 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     return list.#knownOrder() ?? (list.#order = new Order(this.readIds(), this.core.machine.telling));
   }
 
-  /** The order that was read before, if it is certainly that of the document. With another one, an edit would hit the wrong item. */
+  /** The order that was read before, if it is certainly that of the document. */
   #knownOrder(): Order | undefined {
     if (!this.#order) return undefined;
     const { length } = this;
     const { telling } = this.core.machine;
-    if (this.#order?.ids.length !== length || (telling !== 0 && telling !== this.#order.telling)) this.forgetOrder();
+    if (this.#order?.length !== length || (telling !== 0 && telling !== this.#order.telling)) this.forgetOrder();
     return this.#order;
   }
 
@@ -68,8 +68,22 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** The item at an index. A negative one counts from the end, as in arrays. */
   at(index: number): Item<F> | undefined {
-    const id = this.#ordered().ids.at(index);
+    const whole = Math.trunc(index) || 0;
+    const id = this.#idAt(whole < 0 ? this.length + whole : whole);
     return id === undefined ? undefined : this.get(id);
+  }
+
+  #idAt(index: number): string | undefined {
+    if (index !== index >>> 0) return undefined;
+    const from = this.reach((handle) => answerOf(seam.item(this.core.doc, handle, index)));
+    return from.done ? undefined : readId(from);
+  }
+
+  /** The index of the item with an id, or −1 if it is not in the list. */
+  indexOf(id: string): number {
+    if (!/^[0-9a-f]{32}:[1-9]\d*$/.test(id) || counterOf(id) > 2 ** 48) return -1;
+    const index = this.ask((doc, handle) => seam.position(doc, handle, this.bytesOf(id)));
+    return index < this.length ? index : -1;
   }
 
   /** The item with an id. If it was removed, it is empty, and edits of it throw `OUT_OF_RANGE`. */
@@ -105,10 +119,9 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** Removes an item, given by its index or id, with all that this replica has seen in it. @returns whether it was there. */
   remove(item: number | string): boolean {
-    const order = this.#ordered();
-    const index = typeof item === "string" ? order.indexOf(item) : checked(item);
+    const index = typeof item === "string" ? this.indexOf(item) : checked(item);
     if (index < 0) return false;
-    const id = order.ids[index] as string;
+    const id = this.#idAt(index) as string;
     return this.core.step(() => {
       const removed = this.#arrange(index, -1) > 0;
       this.known()?.below(id)?.drop();
@@ -118,7 +131,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** Moves an item, given by its index or id. Afterwards it is at index `to`. @returns whether anything changed. */
   move(item: number | string, to: number): boolean {
-    const index = typeof item === "string" ? this.#ordered().indexOf(item) : checked(item);
+    const index = typeof item === "string" ? this.indexOf(item) : checked(item);
     return index >= 0 && this.#arrange(index, checked(to)) > 0;
   }
 
@@ -139,10 +152,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
       const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to));
       if (answer === 0) return 0;
       this.touch();
-      if (order) {
-        const id = from < 0 ? this.#ownId(answer) : order.remove(from);
-        if (to >= 0) order.insert(to, id);
-      }
+      if (order && !order.follow(from, to, from < 0 ? this.#ownId(answer) : "")) list.forgetOrder();
       return answer;
     });
   }

@@ -1,34 +1,35 @@
 /** The number in the id of an item. */
 export const counterOf = (id: string): number => Number(id.slice(33));
 
-/** The ids of the items of a list, in order. Edits made here keep it up to date, so that a loop reads the list only once. */
+/** After so many edits, reading the list again is cheaper than following them. */
+const BEHIND_MAX = 256;
+
+/** The ids of the items of a list, in order. Edits made here are noted, and applied only when all ids are needed again. */
 export class Order {
-  /** Ids begin alike, so comparing them is slow. A search looks through their numbers instead. */
-  readonly #counters: number[];
+  readonly #ids: string[];
+  readonly #behind: (readonly [from: number, to: number, id: string])[] = [];
+  length: number;
 
   constructor(
-    readonly ids: string[],
+    ids: string[],
     /** The machine's `telling` when the ids were read. */
     readonly telling: number,
   ) {
-    this.#counters = ids.map(counterOf);
+    this.#ids = ids;
+    this.length = ids.length;
   }
 
-  indexOf(id: string): number {
-    const counter = counterOf(id);
-    let at = -1;
-    do at = this.#counters.indexOf(counter, at + 1);
-    while (at >= 0 && this.ids[at] !== id);
-    return at;
+  get ids(): readonly string[] {
+    for (const [from, to, id] of this.#behind.splice(0)) {
+      const item = from < 0 ? id : (this.#ids.splice(from, 1)[0] as string);
+      if (to >= 0) this.#ids.splice(to, 0, item);
+    }
+    return this.#ids;
   }
 
-  insert(at: number, id: string): void {
-    this.ids.splice(at, 0, id);
-    this.#counters.splice(at, 0, counterOf(id));
-  }
-
-  remove(at: number): string {
-    this.#counters.splice(at, 1);
-    return this.ids.splice(at, 1)[0] as string;
+  /** Notes that an item was moved, removed (`to` is −1), or inserted with this id (`from` is −1). @returns whether to keep the order. */
+  follow(from: number, to: number, id: string): boolean {
+    this.length += Number(from < 0) - Number(to < 0);
+    return this.#behind.push([from, to, id]) <= BEHIND_MAX;
   }
 }
