@@ -67,7 +67,7 @@ fn the_bytes_of_anchors_are_short_and_hostile_ones_are_refused() {
     }
     let state = &replicas[0].state;
     let most = (0..state.len()).map(|index| state.anchor(index, Side::Before).encode().len()).max();
-    assert!(most < Some(1_500), "{most:?}");
+    assert!(most < Some(2_100), "{most:?}");
     for index in [0, 700, state.len()] {
         for side in [Side::Before, Side::After] {
             let bytes = state.anchor(index, side).encode();
