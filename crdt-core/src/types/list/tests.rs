@@ -53,7 +53,7 @@ fn check(state: &Causal<Counts>) {
     state.validate().unwrap();
     assert_eq!(state.ids().collect::<Vec<_>>(), by_entries(state));
     assert!(state.ids().enumerate().all(|(index, id)| state.position(id) == Some(index)));
-    assert_eq!([state.by_id.iter().count(), state.len() + state.lone.iter().count()], [state.items.len(); 2]);
+    assert_eq!([state.by_id.len(), state.len() + state.lone.len()], [state.items.len(); 2]);
 }
 
 fn edit(state: &mut Causal<Counts>, writer: &mut Writer, chance: &mut Chance) -> Delta<Counts> {

@@ -372,3 +372,14 @@ fn leaves_are_joined_when_little_is_left_in_them() {
     }
     assert!(leaves > 200 && author.sequence.texts().count() < 40, "{} of {leaves}", author.sequence.texts().count());
 }
+
+/// Its id would put it between them at the rank of the second one, too. But then no rank would be left between these two.
+#[test]
+fn a_writer_who_climbs_takes_a_rank_of_its_own() {
+    let mut author = Author::new(2);
+    for (id, rank, text) in [(1, 0, "a"), (3, branch::STEP, "b")] {
+        let head = Dot::known(ReplicaId::from_u128(id), 1);
+        author.hear(&Typed { branch: nested(40, rank, head), dots: DotRun::known(head, 1), text: text.into() });
+    }
+    assert_eq!(author.type_at(1, "x").branch.hook().rank, branch::STEP / 2);
+}

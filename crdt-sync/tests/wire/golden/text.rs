@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Causal, DotSet, Text, Timestamp, Writer};
+use crdt_core::{Causal, DotSet, Merge as _, Text, Timestamp, Writer};
 use crdt_sync::{FrameError, Own, Payload, Plan, RepairId};
 
 use super::samples::{A, B, MS, summary};
@@ -34,9 +34,23 @@ fn typed() -> (Vec<(&'static str, Message<Text>)>, Causal<Text>) {
     for (turn, letter) in ('!'..='~').enumerate() {
         let _ = state.edit(&mut writers[turn / 2 % 2], |body| body.insert(9 + turn / 2, &letter.to_string()));
     }
+    // Which places a writer chooses is no part of the format. Those in the file must give the same text.
+    let (now, state) = (state, committed_text());
+    assert_eq!((state.to_string(), state.live()), (now.to_string(), now.live()));
     all.push(("summary-edges", Message::Summary(Box::new(summary(Plan::Edges)))));
     all.push(("entries", Message::Entries { repair: RepairId(5), index: 0, entries: state.restrict(state.seen()) }));
     (all, state)
+}
+
+/// The text in the last frame of the file.
+fn committed_text() -> Causal<Text> {
+    let (mut reader, mut state) = (reader(), Causal::<Text>::new());
+    for (_, frame) in lines(FILE) {
+        if let Some(Message::Entries { entries, .. }) = reader.read::<Text>(&frame).expect("it is committed") {
+            state.merge(entries);
+        }
+    }
+    state
 }
 
 fn reader() -> FrameReader {
