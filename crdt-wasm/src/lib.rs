@@ -13,6 +13,7 @@ mod events;
 mod handle;
 mod health;
 mod history;
+mod list;
 #[cfg(target_arch = "wasm32")]
 mod memory;
 mod merge;
