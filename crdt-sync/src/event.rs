@@ -86,8 +86,10 @@ pub enum Event {
         /// A dot with this replica's id that was not made here, if one was seen.
         dot: Option<Dot>,
     },
-    /// The store was put back to an older copy, and the edits since the opening had taken dots under which a peer has other
-    /// edits. Nobody had been sent them. The replica has issued them again under a fresh id, and goes on under that id. These
+    /// Edits that were made since the opening, or without a link, had taken dots under which a peer has other edits. The store
+    /// was put back to an older copy, or somebody else has used the id.
+    ///
+    /// Nobody had been sent them. The replica has issued them again under a fresh id, and goes on under that id. These
     /// edits and the peer's edits under their dots all survive.
     ///
     /// A reader sees the same data. But [`Changed`](Self::Changed) and the feed report that the edits were removed and made
@@ -98,7 +100,6 @@ pub enum Event {
     ///
     /// In two cases the edits count twice. A copy of the store has sent them under the same id, and the peer's log does not show
     /// that. Or somebody restores a copy that was made after the edits and before this event.
-    #[cfg(not(crdt_small))]
     Reissued {
         /// The dots that the edits had.
         from: crdt_core::DotRun,
@@ -113,6 +114,7 @@ pub enum Event {
     /// - the replica can't find out whether the peer has different edits or the same ones;
     /// - the store has dropped the checkpoint of that opening: it keeps 64, and spends up to 1 MiB on the older ones;
     /// - the only voter has committed on top of the edits;
+    /// - [guarded](crate::Replica::guard_edits) edits have left, but no permanent replica had confirmed them;
     /// - a data type of your own does not [say how its entries move](crdt_core::DotStore::undo).
     ///
     /// The event saves the edits that were made here. After the [repair](Self::Repaired), compare them with the data, and
@@ -120,7 +122,6 @@ pub enum Event {
     /// these very edits from a copy of the store or of the state. In that case nothing was lost: do not make them again.
     ///
     /// [`IdentityLost`](Self::IdentityLost) comes as well if the peer's edits are known to be other ones.
-    #[cfg(not(crdt_small))]
     Contested {
         /// The dots of all edits that were not sent yet.
         dots: DotSet,

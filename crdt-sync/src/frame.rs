@@ -18,7 +18,6 @@ mod check;
 pub(crate) mod outdated;
 mod pack;
 pub(crate) mod pieces;
-#[cfg(not(crdt_small))]
 mod postmark;
 mod sets;
 
@@ -51,7 +50,7 @@ const HEARD: u8 = 128;
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
-    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD && cfg!(not(crdt_small))
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD
 }
 
 const OPEN: u8 = 0;
@@ -99,7 +98,6 @@ pub struct FrameWriter {
     /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
     pub(crate) is_for_outdated: bool,
     /// The postmark for the next frame.
-    #[cfg(not(crdt_small))]
     pub(crate) postmark: Option<crate::Opening>,
 }
 
@@ -116,7 +114,6 @@ impl FrameWriter {
             bytes_max: bytes_max(link, limits),
             packer: None,
             is_for_outdated: false,
-            #[cfg(not(crdt_small))]
             postmark: None,
         }
     }
@@ -156,7 +153,6 @@ impl FrameWriter {
         let kind = message.kind();
         let mut flags = if names_scope(self.link, kind) { SCOPE } else { 0 };
         let new = self.take_in_ids(message, &mut flags);
-        #[cfg(not(crdt_small))]
         let postmark =
             self.postmark.take().map(|postmark| postmark::write(postmark, &self.ids)).inspect(|_| flags |= EXTENSIONS);
         let mut to = Encoder::new(&self.ids);
@@ -174,7 +170,6 @@ impl FrameWriter {
             }
         }
         message.write_body(&mut to);
-        #[cfg(not(crdt_small))]
         if let Some(postmark) = postmark {
             crate::record::codec::write_extensions(&[postmark], &mut to);
         }
@@ -264,7 +259,6 @@ pub struct FrameReader {
     /// Reads damaged frames, for a fault.
     trusts: bool,
     /// The postmark of the last frame that was read.
-    #[cfg(not(crdt_small))]
     pub(crate) postmark: Option<crate::Opening>,
 }
 
@@ -293,7 +287,6 @@ impl FrameReader {
             #[cfg(any(test, feature = "sim"))]
             believes: false,
             trusts: false,
-            #[cfg(not(crdt_small))]
             postmark: None,
         }
     }
@@ -461,16 +454,11 @@ impl FrameReader {
         let mut from = Decoder::within(frame, head.body, &self.ids, limits);
         let message =
             Message::read_body(head.kind, self.scope, &self.limits, &mut from).map_err(|error| self.named(error))?;
-        #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers skip all extensions"))]
         let extensions =
             if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
-        #[cfg(not(crdt_small))]
-        {
-            // Other frames bring no edits, and some of them are read before their sender is authorised.
-            let may_have_one =
-                self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
-            self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
-        }
+        // Other frames bring no edits, and some of them are read before their sender is authorised.
+        let may_have_one = self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
+        self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }

@@ -170,7 +170,7 @@ pub use message::{
 };
 pub use parcel::ParcelError;
 pub use record::{Extension, Own, Payload, Record};
-pub use replica::{Replica, Transmit};
+pub use replica::{Replica, Transmit, Unsent};
 pub use rights::AskRights;
 pub use roster::Standing;
 pub use session::{Session, SessionError};

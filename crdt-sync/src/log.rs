@@ -216,7 +216,6 @@ impl<S: DotStore> Log<S> {
     }
 
     /// Forgets the records of these dots, which hold no others. Says which.
-    #[cfg(not(crdt_small))]
     pub(crate) fn withdraw(&mut self, dots: &DotSet) -> Vec<Own> {
         let mut dropped = Vec::new();
         self.in_memory.retain(|own| !own.touches(dots));

@@ -125,7 +125,6 @@ pub enum Message<S: DotStore> {
     AskRights(Box<AskRights<S>>),
     /// (128) Says how far an opening of a store has got. If that is the receiver's store and it does not know this, it was
     /// restored from an older copy. Other receivers remember the message and pass it on.
-    #[cfg(not(crdt_small))]
     Heard(crate::Opening),
 }
 

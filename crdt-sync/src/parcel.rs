@@ -28,7 +28,6 @@ const MAGIC: &[u8; 9] = b"crdt-sync";
 const VERSION: u8 = 1;
 const SEAL_BYTES: usize = 16;
 /// More openings in one parcel are skipped.
-#[cfg(not(crdt_small))]
 const OPENINGS_MAX: usize = 64;
 
 /// A parcel could not be exported or imported. Nothing has changed.
@@ -162,7 +161,6 @@ pub(crate) struct Messages<'b> {
     /// Whether release `b7c24c6` packed it, whose sums over dots are other ones.
     pub(crate) is_outdated: bool,
     /// The openings among the messages so far.
-    #[cfg(not(crdt_small))]
     pub(crate) openings: Vec<crate::Opening>,
 }
 
@@ -176,7 +174,6 @@ impl Messages<'_> {
             let respelled = outdated::respell_open(frame);
             self.is_outdated |= respelled.is_some();
             match self.frames.read_bare::<S>(respelled.as_deref().unwrap_or(frame))? {
-                #[cfg(not(crdt_small))]
                 Some(Message::Heard(opening)) => {
                     self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
                 }
@@ -213,13 +210,7 @@ pub(crate) fn unpack<'b, S: DotStore>(
     }
     let rest = sealed.get(MAGIC.len() + 2..).ok_or(ParcelError::Damaged)?;
     let frames = FrameReader::new(LinkKind::Stream, config.scope, &config.limits).seeded(seed);
-    let mut messages = Messages {
-        rest,
-        frames,
-        is_outdated: false,
-        #[cfg(not(crdt_small))]
-        openings: Vec::new(),
-    };
+    let mut messages = Messages { rest, frames, is_outdated: false, openings: Vec::new() };
     match messages.next::<S>()? {
         Some((Message::Open(open), _)) => Ok(Unpacked { open, messages }),
         _ => Err(ParcelError::Damaged),

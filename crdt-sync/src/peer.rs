@@ -72,13 +72,10 @@ pub(crate) struct Peer {
     /// A repair on this link has succeeded.
     pub(crate) is_repaired: bool,
     /// Unshown edits wait until it has said what it has, or so many more repairs have failed. On some links none succeeds.
-    #[cfg(not(crdt_small))]
     pub(crate) tries_left: u8,
     /// The dot whose record it was asked for as a proof, and until when the replica waits for that.
-    #[cfg(not(crdt_small))]
     pub(crate) proof: Option<(crdt_core::Dot, Steady)>,
     /// After so many more repairs it is told again of the earlier openings of its store.
-    #[cfg(not(crdt_small))]
     pub(crate) reminders_left: u8,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
@@ -136,11 +133,8 @@ impl Peer {
             behind: false,
             is_too_narrow: false,
             is_repaired: false,
-            #[cfg(not(crdt_small))]
             tries_left: if kind == LinkKind::Hint { 0 } else { 3 },
-            #[cfg(not(crdt_small))]
             proof: None,
-            #[cfg(not(crdt_small))]
             reminders_left: 0,
             retirements_told: 0,
             retirements_heard: None,

@@ -235,13 +235,11 @@ impl<S: DotStore> Repairs<S> {
     }
 
     /// The received dots that this side has told in an open repair.
-    #[cfg(not(crdt_small))]
     pub(crate) fn told_in(&self, peer: PeerId, repair: RepairId) -> Option<&DotSet> {
         self.open.get(&peer).filter(|exchange| exchange.id == repair).map(Exchange::received)
     }
 
     /// The next summary for this peer must not build on an earlier one.
-    #[cfg(not(crdt_small))]
     pub(crate) fn forget_agreed(&mut self, peer: PeerId) {
         self.links.get_mut(&peer).into_iter().for_each(Link::forget_agreed);
     }

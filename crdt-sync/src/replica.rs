@@ -23,7 +23,6 @@ mod answer;
 mod ask;
 mod carry;
 mod change;
-#[cfg(not(crdt_small))]
 mod checkpoints;
 mod commit;
 mod commits;
@@ -34,33 +33,34 @@ mod electorate;
 #[cfg(feature = "feed")]
 mod feed;
 mod former;
+mod guard;
 #[cfg(feature = "drive")]
 mod hint;
 mod lend;
 mod links;
 mod mend;
 mod open;
-#[cfg(not(crdt_small))]
 mod openings;
 mod order;
 mod pace;
 mod pass;
+mod peek;
 mod rank;
 mod reading;
 mod receive;
-#[cfg(not(crdt_small))]
 mod reissue;
 mod rights;
-#[cfg(not(crdt_small))]
 mod screen;
 mod spread;
 mod timers;
 mod turns;
-#[cfg(not(crdt_small))]
 mod unshown;
 mod wait;
+mod watch;
 mod ways;
 mod window;
+
+pub use guard::Unsent;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -120,14 +120,13 @@ pub struct Replica<S: DotStore> {
     earlier: Vec<ReplicaId>,
     /// Told to peers, so that two runs under one id are told apart.
     instance: u64,
-    #[cfg(not(crdt_small))]
     unshown: unshown::Unshown,
-    #[cfg(not(crdt_small))]
     openings: openings::Openings,
-    #[cfg(not(crdt_small))]
     reissue: reissue::Reissue<S>,
-    #[cfg(not(crdt_small))]
+    moves: reissue::Moves<S>,
     suspicion: screen::Suspicion,
+    guard: guard::Guard,
+    watch: watch::Watch<S>,
     clock: HybridClock,
     state: Causal<S>,
     received: DotSet,
@@ -217,7 +216,6 @@ struct Pending {
     /// The identity and what belongs to it changed.
     meta: bool,
     /// The checkpoints changed. That alone needs no batch: an opening ignores those whose edits were shown.
-    #[cfg(not(crdt_small))]
     checkpoints: bool,
     /// Bytes of the frames that came since.
     bytes: usize,
@@ -461,14 +459,10 @@ impl<S: DotStore> Replica<S> {
         while self.pieces.is_empty()
             && let Some((peer, message)) = self.ready.pop_front()
         {
-            #[cfg(not(crdt_small))]
             let postmark = self.postmark_for(peer, &message);
             // The link may have gone, and what was said on it with it.
             let Some(link) = self.peers.get_mut(&peer) else { continue };
-            #[cfg(not(crdt_small))]
-            {
-                link.writer.postmark = postmark;
-            }
+            link.writer.postmark = postmark;
             // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
             let Ok(frame) = link.writer.try_write(&message) else {
                 self.stats.frames_too_large += 1;

@@ -258,7 +258,6 @@ impl Roster {
     }
 
     /// These dots name other edits from now on.
-    #[cfg(not(crdt_small))]
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
         self.stable.subtract(dots);
     }

@@ -80,7 +80,6 @@ impl Violations {
             Event::Equivocation(_) => self.equivocation += 1,
             Event::IdentityLost { .. } => self.identity_lost += 1,
             Event::RolledBack { .. } => self.rolled_back += 1,
-            #[cfg(not(crdt_small))]
             Event::Reissued { .. } => self.rolled_back += 1,
             _ => {}
         }

@@ -15,7 +15,6 @@ pub use self::redb::{RedbStorage, Rescued};
 pub use error::{StorageError, StorageFault};
 pub use memory::MemoryStorage;
 
-#[cfg(not(crdt_small))]
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -82,8 +81,7 @@ pub struct Batch {
     /// The keys of rows of the data to delete. Some of them may not exist.
     pub remove: Vec<Dot>,
     /// Dots to take out of the seen and of the received dots, before the next two are added; see
-    /// [`Event::Reissued`](crate::Event::Reissued). It is always empty for a store that never sets [`Loaded::is_newest`].
-    #[cfg(not(crdt_small))]
+    /// [`Event::Reissued`](crate::Event::Reissued).
     pub withdrawn: DotSet,
     /// Dots to add to the set of seen dots.
     pub seen: DotSet,
@@ -96,7 +94,6 @@ pub struct Batch {
     /// Records to delete from the log, after `log_put`.
     pub log_drop: Vec<Own>,
     /// Rows of the change feed by their numbers: to insert or replace, or with `None` to delete.
-    #[cfg(not(crdt_small))]
     pub feed: BTreeMap<u64, Option<Vec<u8>>>,
     /// A change of the staged entries, which wait for the end of a repair.
     pub stage: Option<Stage>,
@@ -108,7 +105,6 @@ pub struct Batch {
     pub slot: Option<Vec<u8>>,
     /// What the replica needs to [issue its edits again](crate::Event::Reissued) after a restart, if it changed. It replaces
     /// the old bytes.
-    #[cfg(not(crdt_small))]
     pub checkpoints: Option<Vec<u8>>,
     /// The new metadata, if it changed. It replaces the old one.
     pub meta: Option<Meta>,
@@ -121,24 +117,20 @@ impl Batch {
         let Self {
             put,
             remove,
-            #[cfg(not(crdt_small))]
             withdrawn,
             seen,
             received,
             frontier,
             log_put,
             log_drop,
-            #[cfg(not(crdt_small))]
             feed,
             stage,
             retired,
             slot,
-            #[cfg(not(crdt_small))]
             checkpoints,
             meta,
         } = self;
         let has_rows = !put.is_empty() || !remove.is_empty() || !log_put.is_empty() || !log_drop.is_empty();
-        #[cfg(not(crdt_small))]
         let has_rows = has_rows || !feed.is_empty() || !withdrawn.is_empty() || checkpoints.is_some();
         let has_dots = !seen.is_empty() || !received.is_empty() || !retired.is_empty() || frontier.is_some();
         !has_rows && !has_dots && stage.is_none() && slot.is_none() && meta.is_none()
@@ -246,7 +238,6 @@ pub struct Loaded {
     /// The records of the log, without their bytes, oldest first.
     pub log: Vec<LogEntry>,
     /// The rows of the change feed.
-    #[cfg(not(crdt_small))]
     pub feed: BTreeMap<u64, Vec<u8>>,
     /// The staged entries, which an interrupted repair left.
     pub staged: Vec<(Dot, Vec<u8>)>,
@@ -255,7 +246,6 @@ pub struct Loaded {
     /// What this replica has promised and accepted as a voter, as the last batch had it; `None` if none had.
     pub slot: Option<Vec<u8>>,
     /// The last [`Batch::checkpoints`]; empty if no batch had any.
-    #[cfg(not(crdt_small))]
     pub checkpoints: Vec<u8>,
     /// The metadata; `None` in a new store.
     pub meta: Option<Meta>,

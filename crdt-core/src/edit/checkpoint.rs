@@ -76,10 +76,24 @@ impl<S: DotStore> Checkpoint<S> {
     /// Sets a checkpoint before the writer's next edit. It reads every entry that the writer has in the state.
     #[must_use]
     pub fn new(state: &Causal<S>, writer: &Writer) -> Self {
+        Self::among(DotSet::new(), 0, state, writer)
+    }
+
+    /// Sets a later checkpoint in the same state, as [`new`](Self::new) does. For the same writer, it reads only the running
+    /// totals and the entries that were made since this one.
+    #[must_use]
+    pub fn advance(&self, state: &Causal<S>, writer: &Writer) -> Self {
+        if writer.id() != self.replica || writer.last() < self.last {
+            return Self::new(state, writer);
+        }
+        Self::among(self.totals.seen.clone(), self.last, state, writer)
+    }
+
+    /// Looks for running totals under these dots, and under the writer's dots after `since`.
+    fn among(mut own: DotSet, since: u64, state: &Causal<S>, writer: &Writer) -> Self {
         let (replica, last, held) = (writer.id(), writer.last(), &state.held);
-        let mut own = DotSet::new();
-        if last > 0 {
-            own.insert_run(replica, 1, last);
+        if last > since {
+            own.insert_run(replica, since + 1, last);
         }
         let mut totals = Causal::<S>::with_seed(held.live.seed());
         // This renames no dot that there is, and only asks what an entry is.

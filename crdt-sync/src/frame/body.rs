@@ -129,7 +129,6 @@ impl<S: DotStore> Message<S> {
             Self::Answer(_) => 27,
             Self::Slot(message) => message.kind(),
             Self::AskRights(_) => ASK_RIGHTS,
-            #[cfg(not(crdt_small))]
             Self::Heard(_) => super::HEARD,
         }
     }
@@ -160,7 +159,6 @@ impl<S: DotStore> Message<S> {
             }
             Self::Slot(message) => message.each_id(take),
             Self::AskRights(ask) => ask.each_id(take),
-            #[cfg(not(crdt_small))]
             Self::Heard(opening) => take(opening.replica),
             Self::Finish(finish) => {
                 [&finish.since, &finish.since_ahead, &finish.frontier, &finish.kept, &finish.retired]
@@ -274,7 +272,6 @@ impl<S: DotStore> Message<S> {
             }
             Self::Slot(message) => message.write(to),
             Self::AskRights(ask) => ask.write(to),
-            #[cfg(not(crdt_small))]
             Self::Heard(opening) => {
                 to.id(opening.replica);
                 write_u64(opening.nonce, to);
@@ -370,7 +367,6 @@ impl<S: DotStore> Message<S> {
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(from)?)),
-            #[cfg(not(crdt_small))]
             super::HEARD => {
                 Self::Heard(crate::Opening { replica: from.replica()?, nonce: read_u64(from)?, last: read_last(from)? })
             }

@@ -22,9 +22,7 @@ const SUMMED_DOTS_MAX: u64 = 1 << 20;
 /// What is here apart from the `doubted` dots, for somebody who will tell the rest.
 pub(crate) fn ask<S: DotStore>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
     let mut message = summary(&Told::now(view), Plan::Ask, view);
-    if cfg!(not(crdt_small))
-        && let Message::Summary(summary) = &mut message
-    {
+    if let Message::Summary(summary) = &mut message {
         summary.received.subtract(doubted);
         summary.frontier.subtract(doubted);
         summary.live_count = summary.live_count.min(summary.received.len());

@@ -345,7 +345,6 @@ impl<S: DotStore> Exchange<S> {
     }
 
     /// The received dots, as this side has told them.
-    #[cfg(not(crdt_small))]
     pub(super) fn received(&self) -> &DotSet {
         &self.told.received
     }

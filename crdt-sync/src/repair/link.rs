@@ -62,7 +62,6 @@ impl Link {
         }
     }
 
-    #[cfg(not(crdt_small))]
     pub(super) fn forget_agreed(&mut self) {
         self.agreed.clear();
     }

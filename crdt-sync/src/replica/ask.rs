@@ -75,7 +75,6 @@ impl<S: DotStore> Replica<S> {
             return Err(LevelError::NoVoters);
         }
         self.commit(now);
-        #[cfg(not(crdt_small))]
         let dots = &self.with_reissued(dots.clone());
         let is_long = dots.run_count() > self.config.limits.ask_dots_max;
         let need = if is_long { self.in_few_dots(dots.clone(), now) } else { dots.clone() };
@@ -125,7 +124,6 @@ impl<S: DotStore> Replica<S> {
             return;
         }
         // A peer may have other edits under dots that can still be issued again, and would say yes.
-        #[cfg(not(crdt_small))]
         if self.reissuable().runs().any(|(id, first, _)| ask.need.last(id) >= first) {
             return;
         }

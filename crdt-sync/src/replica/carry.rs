@@ -8,7 +8,6 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::Replica;
 use super::receive::News;
-#[cfg(not(crdt_small))]
 use super::screen::Shown;
 use crate::inbox::{in_causal_order, missing_cause};
 use crate::parcel::{Kind, Unpacked, pack, unpack};
@@ -30,13 +29,9 @@ impl<S: DotStore> Replica<S> {
     pub fn export_request(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
         // The peer may have other edits under dots that can still be issued again. Its answer should bring them.
-        #[cfg(not(crdt_small))]
         let doubted = self.reissuable();
-        #[cfg(crdt_small)]
-        let doubted = DotSet::new();
         let summary = self.with_view(None, now, |_, view| ask(&doubted, view));
         let messages = core::iter::once(summary);
-        #[cfg(not(crdt_small))]
         let messages = messages.chain(self.openings_for_parcel(&[]).into_iter().map(Message::Heard));
         let bytes = pack(Kind::Request, self.label(), messages.collect(), u32::MAX, &self.config)?;
         Ok((bytes, self.disk.last))
@@ -61,13 +56,10 @@ impl<S: DotStore> Replica<S> {
         let asked = self.with_view(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
-        #[cfg(not(crdt_small))]
         self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
         self.check_identity(asked.received(), now);
-        #[cfg(not(crdt_small))]
         self.check_unshown(asked.received());
         // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
-        #[cfg(not(crdt_small))]
         messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
         let ids = [open.replica, open.former.unwrap_or(open.replica)];
         self.answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
@@ -109,14 +101,12 @@ impl<S: DotStore> Replica<S> {
         self.close_for_parcel(now)?;
         let mut unpacked = self.unpack(Kind::Answer, parcel)?;
         let carried = self.with_view(None, now, |_, view| read(&mut unpacked.messages, view))?;
-        #[cfg(not(crdt_small))]
         if self.screen_parcel(&carried, &unpacked.messages.openings, now) {
             // It was read against the old dots.
             return self.import(parcel, now);
         }
         let Carried { received, frontier, news, retirements } = carried;
         let fresh = received.difference(&self.received);
-        #[cfg(not(crdt_small))]
         self.check_unshown(&received);
         match news {
             CarriedNews::Records(records) => {
@@ -127,7 +117,6 @@ impl<S: DotStore> Replica<S> {
             CarriedNews::Merge(Some(delta)) => self.take_told(Cow::Owned(delta), &received, &frontier, None, now),
         }
         self.check_identity(&received, now);
-        #[cfg(not(crdt_small))]
         self.take_carried_openings(unpacked.open.replica, &unpacked.messages.openings, now);
         retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
         self.take_retirements(retirements);
@@ -137,7 +126,6 @@ impl<S: DotStore> Replica<S> {
         Ok((fresh, self.disk.last))
     }
 
-    #[cfg(not(crdt_small))]
     fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::Opening], now: Now) -> bool {
         let (records, entries) = match &carried.news {
             CarriedNews::Records(records) => (&records[..], None),
@@ -165,7 +153,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Reads only the openings of a parcel whose dots are all here. They may name other edits there.
-    #[cfg(all(feature = "engine", not(crdt_small)))]
+    #[cfg(feature = "engine")]
     pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
         let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
         messages.next::<S>()?;
@@ -173,7 +161,6 @@ impl<S: DotStore> Replica<S> {
         Ok(())
     }
 
-    #[cfg(not(crdt_small))]
     fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.remember_openings();
@@ -190,21 +177,17 @@ impl<S: DotStore> Replica<S> {
     ) -> Result<(Vec<u8>, Ticket), ParcelError> {
         // A replica that asks for its own edits may have been put back. Records show best whether it has other ones.
         let lacks_own = |id: &ReplicaId| self.received.last(*id) > asked.received().last(*id);
-        let wants_records = cfg!(not(crdt_small)) && asker.iter().any(lacks_own);
+        let wants_records = asker.iter().any(lacks_own);
         let mut pack = |wants_records| self.pack_answer(asked, asker, wants_records, (bytes_max, frame_bytes_max), now);
         let bytes = match pack(wants_records) {
             Err(ParcelError::TooLarge { .. }) if wants_records => pack(false),
             packed => packed,
         }?;
-        #[cfg(not(crdt_small))]
-        {
-            self.show();
-            self.commit(now);
-        }
+        self.show();
+        self.commit(now);
         Ok((bytes, self.disk.last))
     }
 
-    #[cfg_attr(crdt_small, expect(unused_variables, reason = "browsers pass on no openings"))]
     fn pack_answer(
         &mut self,
         asked: &Asked,
@@ -225,14 +208,11 @@ impl<S: DotStore> Replica<S> {
         let rows: Vec<_> = self.retired().into_vec();
         let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
         messages.extend(parts);
-        #[cfg(not(crdt_small))]
-        {
-            // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
-            let is_passed_on = !asker.is_empty() || asked.received().is_empty();
-            let others = if is_passed_on { self.openings_for_parcel(asker) } else { Vec::new() };
-            let own = self.postmark(self.received.last(self.id()));
-            messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
-        }
+        // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
+        let is_passed_on = !asker.is_empty() || asked.received().is_empty();
+        let others = if is_passed_on { self.openings_for_parcel(asker) } else { Vec::new() };
+        let own = self.postmark(self.received.last(self.id()));
+        messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
         pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)
     }
 

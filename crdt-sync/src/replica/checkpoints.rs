@@ -15,12 +15,16 @@ const COUNT_MAX: usize = 64;
 /// How many bytes it spends on them, apart from the newest one.
 const BYTES_MAX: usize = 1 << 20;
 
-/// Oldest first. The last one belongs to this opening, and may have no edits yet.
-pub(super) struct Checkpoints<S: DotStore>(Vec<Checkpoint<S>>);
+pub(super) struct Checkpoints<S: DotStore> {
+    /// Oldest first. The last one may have no edits yet.
+    all: Vec<Checkpoint<S>>,
+    /// So many of the last ones belong to this opening: one for each id that it has had.
+    of_this_run: usize,
+}
 
 impl<S: DotStore> Checkpoints<S> {
     pub(super) fn none() -> Self {
-        Self(Vec::new())
+        Self { all: Vec::new(), of_this_run: 1 }
     }
 
     /// Reads those whose edits are still unshown. Bytes that can't be read count as none: a clash is then only reported.
@@ -34,13 +38,13 @@ impl<S: DotStore> Checkpoints<S> {
                 None => return Self::none(),
             }
         }
-        Self(all)
+        Self { all, ..Self::none() }
     }
 
     /// The bytes of the newest ones that have edits.
     pub(super) fn encode(&self, state: &Causal<S>) -> Vec<u8> {
         let (mut rows, mut room) = (Vec::new(), BYTES_MAX);
-        for checkpoint in self.0.iter().rev().filter(|one| one.dots(state).is_some()).take(COUNT_MAX) {
+        for checkpoint in self.all.iter().rev().filter(|one| one.dots(state).is_some()).take(COUNT_MAX) {
             let (first, totals) = (checkpoint.first(), checkpoint.totals().encode());
             if !rows.is_empty() {
                 let Some(left) = room.checked_sub(totals.len()) else { break };
@@ -54,33 +58,56 @@ impl<S: DotStore> Checkpoints<S> {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.all.is_empty()
     }
 
     /// The store was opened, and goes on with this writer.
     pub(super) fn begin(&mut self, state: &Causal<S>, writer: &Writer) {
-        self.0.push(Checkpoint::new(state, writer));
+        self.all.push(Checkpoint::new(state, writer));
+    }
+
+    /// This opening goes on with another writer.
+    pub(super) fn follow(&mut self, state: &Causal<S>, writer: &Writer) {
+        let unused = self.all.pop_if(|last| last.dots(state).is_none());
+        self.of_this_run += usize::from(unused.is_none());
+        self.begin(state, writer);
+    }
+
+    pub(super) fn firsts_of_this_run(&self) -> impl Iterator<Item = Dot> {
+        self.firsts().rev().take(self.of_this_run)
+    }
+
+    pub(super) fn push(&mut self, checkpoint: Checkpoint<S>) {
+        self.all.push(checkpoint);
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Checkpoint<S>> {
+        self.all.pop()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Checkpoint<S>> {
+        self.all.iter()
     }
 
     /// The first dot after each checkpoint.
     pub(super) fn firsts(&self) -> impl DoubleEndedIterator<Item = Dot> {
-        self.0.iter().map(Checkpoint::first)
+        self.all.iter().map(Checkpoint::first)
     }
 
     /// The dots of all edits since the oldest checkpoint.
     pub(super) fn dots(&self, state: &Causal<S>) -> DotSet {
-        self.0.iter().filter_map(|checkpoint| checkpoint.dots(state)).collect()
+        self.all.iter().filter_map(|checkpoint| checkpoint.dots(state)).collect()
     }
 
     /// Drops the checkpoint with this first dot, and all older ones.
     pub(super) fn drop_through(&mut self, first: Dot) {
         let count = self.firsts().position(|other| other == first).map_or(0, |at| at + 1);
-        self.0.drain(..count);
+        self.all.drain(..count);
     }
 
     /// Drops them all, and returns the one with this first dot. It knows the writers that came after it.
     pub(super) fn take(&mut self, first: Dot) -> Option<Checkpoint<S>> {
-        let mut from_there = self.0.drain(..).skip_while(|checkpoint| checkpoint.first() != first);
+        let mut from_there = self.all.drain(..).skip_while(|checkpoint| checkpoint.first() != first);
         let mut checkpoint = from_there.next()?;
         from_there.for_each(|later| checkpoint.followed_by(later.first().replica()));
         Some(checkpoint)
@@ -94,7 +121,11 @@ fn read<S: DotStore>(bytes: &mut &[u8]) -> Option<Checkpoint<S>> {
     let totals;
     (totals, *bytes) = rest.split_at_checked(u64::from_le_bytes(*len).try_into().ok()?)?;
     let first = Dot::new(ReplicaId::from_bytes(*replica), u64::from_le_bytes(*counter))?;
+    Some(restore(first, Delta::decode(totals).ok()?))
+}
+
+pub(super) fn restore<S: DotStore>(first: Dot, totals: Delta<S>) -> Checkpoint<S> {
     let mut state = Causal::<S>::new();
-    state.merge(Delta::decode(totals).ok()?);
-    Some(Checkpoint::new(&state, &Writer::resume(first.replica(), first.counter() - 1)))
+    state.merge(totals);
+    Checkpoint::new(&state, &Writer::resume(first.replica(), first.counter() - 1))
 }

@@ -129,7 +129,6 @@ impl<S: DotStore> Replica<S> {
 
     pub(super) fn write_record(&mut self, own: Own, payload: Payload<S>, now: Now) {
         self.move_frontier();
-        #[cfg(not(crdt_small))]
         self.note_unshown(own);
         // Its own previous record goes without saying.
         let after = self.frontier.difference(&Own { first: 1, last: COUNTER_MAX, ..own }.to_dot_set());
@@ -137,6 +136,7 @@ impl<S: DotStore> Replica<S> {
         self.frontier = core::iter::once(own.last_dot()).collect();
         self.pending.batch.frontier = Some(self.frontier.clone());
         let record = Arc::new(Record { own, after, time, payload, extensions: Vec::new() });
+        self.guard_record(&record);
         self.log_and_spread(record, None, now);
     }
 
@@ -173,11 +173,8 @@ impl<S: DotStore> Replica<S> {
         }
         self.close_record(now);
         self.move_frontier();
-        #[cfg(not(crdt_small))]
-        {
-            self.remember_openings_in_batch(now);
-            self.add_checkpoints_to_batch();
-        }
+        self.remember_openings_in_batch(now);
+        self.add_checkpoints_to_batch();
         let Pending { put, remove, mut batch, meta, .. } = core::mem::take(&mut self.pending);
         if !self.has_disk() {
             self.truncate_log(now);
@@ -189,7 +186,6 @@ impl<S: DotStore> Replica<S> {
         }
         self.stored.write(&self.state, put, remove, &mut batch);
         let dropped = self.truncate_log(now);
-        #[cfg(not(crdt_small))]
         let dropped = [batch.log_drop, dropped].concat();
         batch.log_drop = dropped;
         // What never reaches the disk need not be dropped there.

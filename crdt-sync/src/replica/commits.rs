@@ -8,7 +8,6 @@
 //! To propose a record again does no harm: a slot has one record, whoever offers it. So a commit whose time is over is
 //! proposed on until its slot is decided, and whoever made it can still find out what became of it.
 
-#[cfg(not(crdt_small))]
 mod held;
 mod route;
 #[cfg(feature = "drive")]
@@ -300,7 +299,6 @@ impl<S: DotStore> Replica<S> {
             self.events.push_back(Event::Answered { call, outcome: Outcome::Busy });
         } else {
             self.add_proposal(Arc::new(record), bytes, origin, by, 0, now);
-            #[cfg(not(crdt_small))]
             self.hold_new_proposal();
         }
         self.look_at_order(now);
@@ -444,7 +442,6 @@ impl<S: DotStore> Replica<S> {
             self.notice_gaps(now);
         }
         // Either this replica made the proposal, or it names lost edits with the same dots. The first repair shows which.
-        #[cfg(not(crdt_small))]
         if self.names_unshown(&record) {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
         }

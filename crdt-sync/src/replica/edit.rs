@@ -178,7 +178,7 @@ impl<S: DotStore> Replica<S> {
         self.roster.forget(fresh);
         self.doubt_lent();
         let stood_as = self.stand_anew();
-        self.write_as(crdt_core::Writer::new(fresh));
+        self.write_as_fresh(fresh);
         self.former = stood_as;
         self.disk.lease = (0, self.disk.last);
         self.disk.clean = false;
@@ -305,6 +305,10 @@ impl<S: DotStore> Replica<S> {
 
     /// Somebody else writes under this id, or memory of it was lost.
     pub(super) fn identity_lost(&mut self, dot: Option<Dot>, now: Now) {
+        // The other edits are merged next, and must never move as own ones.
+        if dot.is_some() {
+            self.keep_dots();
+        }
         if self.frozen || now.steady < self.due.fresh_id {
             return;
         }

@@ -42,8 +42,7 @@ pub(super) struct Return {
 impl<S: DotStore> Replica<S> {
     /// A repair with this peer has ended: everything that it had is here.
     pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
-        // The stores of browsers keep no former id.
-        let Some(former) = self.former.as_mut().filter(|_| cfg!(not(crdt_small))) else { return };
+        let Some(former) = self.former.as_mut() else { return };
         // One that may only read here has brought nothing.
         let witness = self.peers.get(&peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
         let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
@@ -124,16 +123,9 @@ impl<S: DotStore> Replica<S> {
             let temporary = self.writer.id();
             former.since.push(temporary);
             self.write_as(Writer::resume(former.replica, former.last));
-            #[cfg(not(crdt_small))]
-            {
-                self.set_checkpoint_after(temporary);
-                self.unshown.resume(&self.writer);
-                self.openings.begin(crate::Opening {
-                    replica: former.replica,
-                    nonce: self.instance,
-                    last: former.last,
-                });
-            }
+            self.set_checkpoint_after(temporary);
+            self.unshown.resume(&self.writer);
+            self.openings.begin(crate::Opening { replica: former.replica, nonce: self.instance, last: former.last });
             self.roster.forget(former.replica);
             self.disk.lease = (0, self.disk.last);
             self.introduce_again();
@@ -157,7 +149,6 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn write_as(&mut self, writer: Writer) {
         let before = core::mem::replace(&mut self.writer, writer).id();
         self.former = None;
-        #[cfg(not(crdt_small))]
         self.keep_dots();
         self.earlier.retain(|id| *id != self.writer.id());
         if self.received.last(before) > 0 {

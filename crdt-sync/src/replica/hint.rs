@@ -22,21 +22,16 @@ impl<S: DotStore> Replica<S> {
         self.notice_sleep(now);
         let peer = self.peers.get_mut(&from).ok_or(FrameError::Closed)?;
         let Some(message) = peer.reader.read::<S>(frame)? else { return Ok(Vec::new()) };
-        #[cfg(not(crdt_small))]
         let postmark = peer.reader.postmark;
         self.stats.received(&message, frame.len());
         let Message::Push(records) = message else {
             return Err(FrameError::OutOfTurn(frame.get(1).copied().unwrap_or_default()));
         };
         self.pending.bytes += frame.len();
-        #[cfg(not(crdt_small))]
-        {
-            self.remember_postmark(from, postmark);
-            records.iter().try_for_each(|record| self.check_record(record))?;
-            self.screen_hint(&records, postmark, now);
-        }
+        self.remember_postmark(from, postmark);
+        records.iter().try_for_each(|record| self.check_record(record))?;
+        self.screen_hint(&records, postmark, now);
         self.take_push(from, records.clone(), now)?;
-        #[cfg(not(crdt_small))]
         self.check_postmark(from, postmark, now);
         Ok(records)
     }
@@ -75,7 +70,6 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(), crate::ParcelError> {
         if dots.is_subset(&self.received) && dots.is_disjoint(&self.reissuable()) {
-            #[cfg(not(crdt_small))]
             self.import_openings(parcel, now)?;
             return Ok(());
         }

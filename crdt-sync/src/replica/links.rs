@@ -42,7 +42,6 @@ impl<S: DotStore> Replica<S> {
 
     /// Reports that a link is down. The replica assumes that frames on their way to the peer are lost.
     pub fn peer_down(&mut self, peer: PeerId, now: Now) {
-        #[cfg(not(crdt_small))]
         self.remember_opening(peer);
         self.repair_peer_down(peer, now);
         if let Some(gone) = self.peers.remove(&peer) {
@@ -53,6 +52,9 @@ impl<S: DotStore> Replica<S> {
             self.forget_asked(peer, replica);
             self.forget_in_order(peer);
             self.lose_ways(peer, replica);
+            if replica.is_some() && !self.peers.values().any(Peer::is_open) {
+                self.set_checkpoint_now(now);
+            }
             #[cfg(any(test, feature = "sim"))]
             if gone.kind == LinkKind::Stream {
                 self.kept_writer = Some(gone.writer);
@@ -143,8 +145,8 @@ impl<S: DotStore> Replica<S> {
         if in_use {
             self.say_refused(from, OPEN, RefuseReason::Busy);
         }
-        #[cfg(not(crdt_small))]
         self.remember_opening(from);
+        self.meet_guarded(&open, now);
         let Some(peer) = self.peers.get_mut(&from) else { return };
         let first = peer.open.is_none();
         let before = peer.open.as_ref().map(|before| before.replica);
@@ -157,7 +159,6 @@ impl<S: DotStore> Replica<S> {
             // What was known of another replica at this end says nothing of this one.
             peer.forget();
         }
-        #[cfg(not(crdt_small))]
         if !(same && goes_on) {
             self.meet_opening(from, replica);
         }
@@ -173,7 +174,6 @@ impl<S: DotStore> Replica<S> {
         }
         self.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
-        #[cfg(not(crdt_small))]
         self.tell_opening(from);
         self.ask_newcomer(from, now);
         if self.roster.retired().contains_key(&replica) {
@@ -202,7 +202,6 @@ impl<S: DotStore> Replica<S> {
             peer.greeted = now.steady;
             let greeting = self.greeting();
             self.send(to, Message::Open(greeting));
-            #[cfg(not(crdt_small))]
             self.tell_opening(to);
         }
     }

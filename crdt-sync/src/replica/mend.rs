@@ -6,6 +6,7 @@ use crdt_core::{Delta, DotSet, DotStore, Moves, ReplicaId};
 
 use super::Replica;
 use super::receive::News;
+use super::screen::Shown;
 use crate::peer::Peer;
 use crate::repair::{RepairAction, Repairs, View, join_frontiers};
 use crate::{Durability, Event, FrameError, LinkKind, Message, Now, PeerId, RepairTier, Stage, Ticket};
@@ -133,7 +134,6 @@ impl<S: DotStore> Replica<S> {
             if !self.admit_action(&action, now) {
                 break;
             }
-            #[cfg(not(crdt_small))]
             self.follow_repair(&action);
             match action {
                 RepairAction::Send(to, message) => self.send(to, message),
@@ -236,14 +236,10 @@ impl<S: DotStore> Replica<S> {
         if self.disk.failed || !seen.is_subset(&self.received) || !delta.retired().is_subset(&received) {
             return Ok(false);
         }
-        #[cfg(not(crdt_small))]
-        {
-            use super::screen::Shown;
-            if self.screen_carried(&Shown { entries: Some(delta), ..Shown::of(&received) }, now) {
-                return self.merge_outside(delta, seen, now);
-            }
-            self.check_unshown(&received);
+        if self.screen_carried(&Shown { entries: Some(delta), ..Shown::of(&received) }, now) {
+            return self.merge_outside(delta, seen, now);
         }
+        self.check_unshown(&received);
         self.check_identity(&received, now);
         if received.is_subset(&self.received) && self.state.moves_of(delta) == Moves::default() {
             return Ok(true);
@@ -303,7 +299,6 @@ impl<S: DotStore> Replica<S> {
         if !told {
             self.events.push_back(Event::RepairOpened { peer });
         }
-        #[cfg(not(crdt_small))]
         self.tell_opening_again(peer);
         let Some(tier) = tier else {
             self.stats.repairs_failed += 1;
@@ -311,6 +306,7 @@ impl<S: DotStore> Replica<S> {
             return;
         };
         self.stats.repaired(tier);
+        self.watch.repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
         let Some(link) = self.peers.get_mut(&peer) else { return };
         (link.behind, link.is_repaired) = (false, true);

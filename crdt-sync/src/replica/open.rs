@@ -19,14 +19,6 @@ use crate::schedule::Draw;
 use crate::sketch::{LiveSketch, SketchKey};
 use crate::{Config, Durability, Event, FormerId, Loaded, Meta, Now, OpenError, Role, Stats, Ticket, Voters};
 
-/// The stores of browsers keep no staged entries, and of the metadata only the clock. Their build leaves out the code for the rest.
-const KEEPS_ALL: bool = cfg!(not(crdt_small));
-
-/// Calls `make`. The build for browsers leaves the call out, and returns the default value.
-fn kept<T: Default>(make: impl FnOnce() -> T) -> T {
-    if KEEPS_ALL { make() } else { T::default() }
-}
-
 impl<S: DotStore> Replica<S> {
     /// Opens a replica from the content of its store. Normally it continues under its former id.
     ///
@@ -56,8 +48,8 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
-    /// `loaded.rows` and `loaded.seen` are ignored. Such a replica does not ask its peers whether its store was put back
-    /// unnoticed, so it never reports `Event::Reissued` or `Event::Contested`. While it has only one link, it does not
+    /// `loaded.rows` and `loaded.seen` are ignored. Such a replica reports `Event::Reissued` and `Event::Contested` only
+    /// after [`guard_edits`](Self::guard_edits). While it has only one link, it does not
     /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. If that link leads to
     /// its [home](Self::set_home), it stores them within 200 ms, and acknowledges them within another 400 ms. These times
     /// replace `batch_every` and `announce_after` of [`Timing`](crate::Timing). Own edits, calls and repairs do not wait.
@@ -107,36 +99,31 @@ impl<S: DotStore> Replica<S> {
         let sketch = LiveSketch::asleep(SketchKey::of(&config));
         let (roster, time_hi) = match meta {
             None => (Roster::default(), 0),
-            Some(meta) => {
-                (Roster::load(kept(|| &meta.acked[..]), &loaded.retired, &meta.stable, now.steady), meta.time_hi)
-            }
+            Some(meta) => (Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady), meta.time_hi),
         };
         let mut clock = HybridClock::new(config.limits.skew_ms_max);
         // All that was issued before lies below what was stored; the clock goes on above it.
         let _ = clock.observe(time_hi, Timestamp::new(time_hi, 0));
-        let lent = kept(|| meta.iter().flat_map(|meta| meta.lent.iter().copied()).collect());
-        let doubted = kept(|| is_copied(&loaded) || !loaded.is_newest);
+        let lent = meta.iter().flat_map(|meta| meta.lent.iter().copied()).collect();
+        let doubted = is_copied(&loaded) || !loaded.is_newest;
         let log = Log::new(&loaded.log);
         let mut repairs = Repairs::new(draw.next());
-        kept(|| repairs.restore(&loaded.staged, &config, now));
+        repairs.restore(&loaded.staged, &config, now);
         let (repair, known) = (now.steady, now.steady + config.timing.known_every);
         let lease_last = writer.last();
         // Not of the seed alone: a copy of this store may be opened with the same one.
         let mut unlike = Draw::new(seed_with(seed, fresh));
         let instance = unlike.next();
         // The original of a copy may have shown what the copy takes for unshown.
-        #[cfg(not(crdt_small))]
         let unshown = meta.filter(|_| !is_copied(&loaded) && config.durability != Durability::Memory);
-        #[cfg(not(crdt_small))]
         let ids = former.iter().map(|former| (former.replica, former.last)).chain([(writer.id(), writer.last())]);
         let mut replica = Self {
-            #[cfg(not(crdt_small))]
             reissue: super::reissue::Reissue::Never,
-            #[cfg(not(crdt_small))]
+            moves: super::reissue::Moves::new(fresh, Draw::new(seed_with(seed.map(|byte| !byte), fresh))),
             suspicion: Default::default(),
-            #[cfg(not(crdt_small))]
+            guard: Default::default(),
+            watch: super::watch::Watch::new(),
             openings: super::openings::Openings::open(meta, &loaded.received, instance, ids, now.steady),
-            #[cfg(not(crdt_small))]
             unshown: if has_rows { super::unshown::Unshown::open(unshown, &writer) } else { Default::default() },
             instance,
             writer,
@@ -207,7 +194,6 @@ impl<S: DotStore> Replica<S> {
             kept_writer: None,
             config,
         };
-        #[cfg(not(crdt_small))]
         if has_rows {
             replica.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();
             if let Some(meta) = unshown {
@@ -217,7 +203,6 @@ impl<S: DotStore> Replica<S> {
             replica.pending.checkpoints = replica.checkpoint_firsts().is_empty();
         }
         // A feed that is not continued would lack the changes of this run, so it goes.
-        #[cfg(not(crdt_small))]
         replica.pending.batch.feed.extend(loaded.feed.keys().map(|number| (*number, None)));
         #[cfg(feature = "feed")]
         if let Some(bytes_max) = replica.config.feed_bytes_max {
@@ -257,22 +242,13 @@ impl<S: DotStore> Replica<S> {
             time_hi: self.disk.time_hi,
             clean: self.disk.clean,
             marker: self.disk.marker,
-            acked: kept(|| self.roster.active().map(|(replica, known)| (replica, known.clone())).collect()),
-            stable: kept(|| self.roster.stable().clone()),
-            former: kept(|| self.former.clone()),
-            lent: kept(|| self.lent.iter().map(|(replica, last)| (*replica, *last)).collect()),
-            #[cfg(not(crdt_small))]
+            acked: self.roster.active().map(|(replica, known)| (replica, known.clone())).collect(),
+            stable: self.roster.stable().clone(),
+            former: self.former.clone(),
+            lent: self.lent.iter().map(|(replica, last)| (*replica, *last)).collect(),
             unshown: self.first_unshown(),
-            #[cfg(not(crdt_small))]
             openings: self.openings.own.clone(),
-            #[cfg(not(crdt_small))]
             heard: self.heard_openings(),
-            #[cfg(crdt_small)]
-            unshown: DotSet::new(),
-            #[cfg(crdt_small)]
-            openings: Vec::new(),
-            #[cfg(crdt_small)]
-            heard: Vec::new(),
         }
     }
 }
@@ -317,7 +293,7 @@ fn is_copied(loaded: &Loaded) -> bool {
 /// certain later, also who that was.
 fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Option<FormerId>) {
     let Some(meta) = &loaded.meta else { return (Writer::new(fresh), None) };
-    if !KEEPS_ALL || faulty!(config, UsedIsForgotten) {
+    if faulty!(config, UsedIsForgotten) {
         return (Writer::resume(meta.replica, loaded.received.last(meta.replica)), None);
     }
     let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);

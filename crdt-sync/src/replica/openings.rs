@@ -153,7 +153,7 @@ impl<S: DotStore> Replica<S> {
     /// What the store keeps of the openings of others, including those that are linked now.
     pub(super) fn heard_openings(&self) -> Vec<Opening> {
         let mut heard = self.openings.heard.clone();
-        for peer in self.peers.values().filter(|_| self.unshown.is_on) {
+        for peer in self.peers.values().filter(|_| self.disk.has_rows) {
             heard.add_linked(peer, &self.received);
         }
         heard.0
@@ -169,7 +169,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Notes how far the replicas at all links have got, and has the next batch store all news.
     pub(super) fn remember_openings(&mut self) {
-        for peer in self.peers.values().filter(|_| self.unshown.is_on) {
+        for peer in self.peers.values().filter(|_| self.disk.has_rows) {
             self.pending.meta |= self.openings.heard.add_linked(peer, &self.received);
         }
         self.pending.meta |= core::mem::take(&mut self.openings.is_unsaved);
@@ -177,7 +177,7 @@ impl<S: DotStore> Replica<S> {
 
     /// The replica at this link leaves.
     pub(super) fn remember_opening(&mut self, link: PeerId) {
-        if let Some(peer) = self.peers.get(&link).filter(|_| self.unshown.is_on) {
+        if let Some(peer) = self.peers.get(&link).filter(|_| self.disk.has_rows) {
             self.pending.meta |= self.openings.heard.add_linked(peer, &self.received);
         }
     }
@@ -185,7 +185,7 @@ impl<S: DotStore> Replica<S> {
     /// Says which opening has made the own dots up to `last`. A replica without a store can't be put back, and has no postmark.
     pub(super) fn postmark(&self, last: u64) -> Option<Opening> {
         let (replica, last) = (self.writer.id(), last.min(self.writer.last()));
-        let has_store = self.unshown.is_on && self.has_disk() && self.config.role == Role::Replica;
+        let has_store = self.disk.has_rows && self.has_disk() && self.config.role == Role::Replica;
         let present = Opening { replica, nonce: self.instance, last };
         (has_store && last > 0).then(|| self.openings.maker_of(replica, last).unwrap_or(present))
     }
@@ -205,7 +205,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Remembers the postmark of a frame. Call this before its edits are stored.
     pub(super) fn remember_postmark(&mut self, from: PeerId, postmark: Option<Opening>) {
-        let is_trusted = |id| self.unshown.is_on && self.may_witness(from, id);
+        let is_trusted = |id| self.disk.has_rows && self.may_witness(from, id);
         if let Some(postmark) =
             postmark.filter(|postmark| is_trusted(postmark.replica) && postmark.replica != self.writer.id())
         {
@@ -225,7 +225,7 @@ impl<S: DotStore> Replica<S> {
 
     /// A peer that may write says how far an opening has got. Only the writer of that opening can judge it.
     pub(super) fn take_opening(&mut self, heard: Opening, is_from_writer: bool, now: Now) {
-        if !self.unshown.is_on {
+        if !self.disk.has_rows {
             return;
         }
         self.judge_opening(heard, now);
@@ -236,7 +236,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Gives up the id if this is an opening of its store that was lost. A tab has none to lose: it takes a fresh id each time.
     pub(super) fn judge_opening(&mut self, heard: Opening, now: Now) {
-        let is_own = self.unshown.is_on && self.config.role == Role::Replica && heard.replica == self.writer.id();
+        let is_own = self.disk.has_rows && self.config.role == Role::Replica && heard.replica == self.writer.id();
         if is_own && self.openings.is_behind(heard) {
             self.identity_lost(Dot::new(heard.replica, heard.last), now);
         }

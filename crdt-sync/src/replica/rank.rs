@@ -143,7 +143,6 @@ impl<S: DotStore> Replica<S> {
             | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
                 None
             }
-            #[cfg(not(crdt_small))]
             Message::Heard(heard) => self.may_witness(from, heard.replica).then_some(message),
 
             // A repair with a reader ends before the reader's part.

@@ -76,14 +76,11 @@ impl<S: DotStore> Replica<S> {
             return Err(self.strike(from, kind, FrameError::OutOfTurn(kind)));
         }
         peer.confirmed |= !is_greeting;
-        #[cfg(not(crdt_small))]
         let postmark = peer.reader.postmark;
-        #[cfg(not(crdt_small))]
         self.remember_postmark(from, postmark);
         self.hear(from, now);
         self.pending.bytes += crate::frame::plain_len(frame);
         let result = self.take_message(from, kind, message, frame.len(), now);
-        #[cfg(not(crdt_small))]
         self.check_postmark(from, postmark, now);
         self.commit_received(now);
         self.look_at_calls(now);
@@ -99,10 +96,10 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(), FrameError> {
         let Some(message) = self.admit(from, kind, message, now) else { return Ok(()) };
-        #[cfg(not(crdt_small))]
         if !self.screen(from, &message, now) {
             return Ok(());
         }
+        self.watch.hear(from, &message, &mut self.events);
         match message {
             Message::Open(open) => self.opened(from, open, now),
             Message::Refuse(refuse) => self.refused(from, &refuse, now),
@@ -127,7 +124,6 @@ impl<S: DotStore> Replica<S> {
             Message::Slot(message) => return self.take_slot(from, message, now),
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
-            #[cfg(not(crdt_small))]
             Message::Heard(opening) => self.take_opening(opening, false, now),
             Message::Borrow => self.lend(from, now),
             Message::Lent { replica, next } => self.take_lent(from, replica, next),
@@ -175,7 +171,6 @@ impl<S: DotStore> Replica<S> {
     /// The same for all that a record names. What it was made on, and what it retires, may be the only sign of dots
     /// that were made here before the store was put back, and whose own record nobody has any more.
     pub(super) fn check_named(&mut self, record: &Record<S>, now: Now) {
-        #[cfg(not(crdt_small))]
         if self.unshown.is_pending() {
             self.check_unshown(&record.after);
             if let Payload::Edit(delta) = &record.payload {
@@ -226,7 +221,6 @@ impl<S: DotStore> Replica<S> {
             }
             if record.own.is_within(&self.received) {
                 self.stats.records_repeated += 1;
-                #[cfg(not(crdt_small))]
                 if self.unshown.is_on && writer == self.writer.id() && self.log.contradicts(&record) {
                     self.identity_lost(Some(record.own.last_dot()), now);
                 }
@@ -348,6 +342,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
         let equivocated = self.state.equivocations(&delta);
+        self.watch.merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
         if self.has_disk() {
             self.pending.batch.seen.union_with(delta.own());
@@ -455,7 +450,6 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
         // Edits that are not taken are no gap to be filled.
         let dots = &*self.credible(from, dots);
-        #[cfg(not(crdt_small))]
         if self.unshown.is_pending() && self.peers.get(&from).is_some_and(|peer| !peer.only_reads()) {
             self.check_unshown(dots);
         }
@@ -470,6 +464,9 @@ impl<S: DotStore> Replica<S> {
         }
         if let Some(replica) = peer.member() {
             self.roster.heard(replica, dots, now.steady, limits);
+            if peer.tries_left == 0 {
+                self.watch.forget(dots);
+            }
         }
     }
 

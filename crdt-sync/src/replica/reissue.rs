@@ -1,16 +1,19 @@
-//! Issues edits again under a fresh id, if a store was put back and they have taken dots that a peer has.
+//! Issues edits again under a fresh id, if they have taken dots that a peer has: the store was put back, or somebody else has
+//! used the id.
 //!
-//! A replica that keeps its id sets a checkpoint when it opens (`checkpoints.rs`). It holds its checkpoints until one of its edits
-//! leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in (`screen.rs`).
+//! A replica sets a checkpoint when it opens under its old id, and when its last link goes (`checkpoints.rs`). It holds its
+//! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
+//! (`screen.rs`).
 
 use std::borrow::Cow;
 
-use crdt_core::{Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
 
 use super::Replica;
 use super::checkpoints::Checkpoints;
 use super::receive::News;
 use super::wait::Aim;
+use crate::schedule::Draw;
 use crate::{Event, Now, Own};
 
 /// What becomes of the unshown edits.
@@ -25,7 +28,79 @@ pub(super) enum Reissue<S: DotStore> {
     Done { from: DotRun, to: DotRun },
 }
 
+/// What outlasts the checkpoints of one time without a link.
+pub(super) struct Moves<S: DotStore> {
+    /// The old and the new dots of the latest moves, oldest first. Callers may still name the old ones.
+    done: Vec<(DotRun, DotRun)>,
+    /// The last checkpoint that was dropped. The next one reads only what was written since.
+    dropped: Option<Checkpoint<S>>,
+    /// The random id of this opening, and what makes further ones of it.
+    fresh: ReplicaId,
+    draw: Draw,
+}
+
+impl<S: DotStore> Moves<S> {
+    const DONE_MAX: usize = 16;
+
+    pub(super) fn new(fresh: ReplicaId, draw: Draw) -> Self {
+        Self { done: Vec::new(), dropped: None, fresh, draw }
+    }
+
+    fn unused_id(&mut self) -> ReplicaId {
+        ReplicaId::from_u128(u128::from_be_bytes(self.fresh.to_bytes()) ^ u128::from(self.draw.next() | 1))
+    }
+
+    fn note(&mut self, from: DotRun, to: DotRun) {
+        self.done.push((from, to));
+        self.done.drain(..self.done.len().saturating_sub(Self::DONE_MAX));
+        self.dropped = None;
+    }
+}
+
 impl<S: DotStore> Replica<S> {
+    /// The last link has gone. Somebody else may use the id before the next one is up.
+    pub(super) fn set_checkpoint_now(&mut self, now: Now) {
+        let has_all = self.state.seen().last(self.id()) == self.writer.last();
+        if !self.unshown.is_on || self.frozen || self.disk.failed || !has_all {
+            return;
+        }
+        if self.open.is_some() {
+            self.commit(now);
+        }
+        if self.reissuable().is_empty() {
+            self.keep_dots();
+        }
+        if matches!(self.reissue, Reissue::Never | Reissue::Done { .. }) {
+            self.set_checkpoint_behind(Checkpoints::none());
+        }
+    }
+
+    /// Sets a checkpoint before the next edit. Nobody was shown the edits of these earlier ones.
+    pub(super) fn set_checkpoint_behind(&mut self, mut checkpoints: Checkpoints<S>) {
+        match self.moves.dropped.take() {
+            Some(dropped) => checkpoints.push(dropped.advance(&self.state, &self.writer)),
+            None => checkpoints.begin(&self.state, &self.writer),
+        }
+        checkpoints.firsts().for_each(|first| self.unshown.add(first));
+        self.suspicion = Default::default();
+        self.reissue = Reissue::Possible(checkpoints, self.moves.unused_id());
+    }
+
+    /// Goes on under an id that was never used. The edits so far can still move: a server may refuse an id before it says what
+    /// it has under it.
+    pub(super) fn write_as_fresh(&mut self, fresh: ReplicaId) {
+        if self.reissuable().is_empty() {
+            return self.write_as(Writer::new(fresh));
+        }
+        let mut reissue = core::mem::replace(&mut self.reissue, Reissue::Never);
+        let suspicion = core::mem::take(&mut self.suspicion);
+        self.write_as(Writer::new(fresh));
+        if let Reissue::Possible(checkpoints, _) = &mut reissue {
+            checkpoints.follow(&self.state, &self.writer);
+        }
+        (self.reissue, self.suspicion) = (reissue, suspicion);
+    }
+
     /// The replica was opened with these checkpoints in its store.
     pub(super) fn set_checkpoint(&mut self, mut checkpoints: Checkpoints<S>, fresh: ReplicaId) {
         let is_resumed = self.id() != fresh;
@@ -63,21 +138,20 @@ impl<S: DotStore> Replica<S> {
         checkpoints.firsts().filter(|first| self.state.seen().contains(*first)).collect()
     }
 
-    /// The first of these edits since the last opening.
-    pub(super) fn first_of_this_run(&self) -> Option<Dot> {
+    /// The first of these edits under an id since the last opening.
+    pub(super) fn first_of_this_run(&self, id: ReplicaId) -> Option<Dot> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return None };
-        checkpoints.firsts().next_back().filter(|first| self.state.seen().contains(*first))
+        checkpoints.firsts_of_this_run().find(|first| first.replica() == id && self.state.seen().contains(*first))
     }
 
     /// Whether it still holds a checkpoint.
-    #[cfg(any(feature = "sim", feature = "engine"))]
     pub(crate) fn may_reissue(&self) -> bool {
         matches!(self.reissue, Reissue::Possible(..))
     }
 
     /// A record of unshown edits was closed. The first one of an opening takes its checkpoint to the store.
     pub(super) fn store_checkpoint_of(&mut self, own: Own) {
-        self.pending.checkpoints |= self.first_of_this_run() == Dot::new(own.replica, own.first);
+        self.pending.checkpoints |= self.first_of_this_run(own.replica) == Dot::new(own.replica, own.first);
     }
 
     pub(super) fn add_checkpoints_to_batch(&mut self) {
@@ -102,7 +176,8 @@ impl<S: DotStore> Replica<S> {
     /// Others may rely on the dots of all edits from now on.
     pub(super) fn keep_dots(&mut self) {
         self.report_named();
-        if matches!(self.reissue, Reissue::Possible(..)) {
+        if let Reissue::Possible(checkpoints, _) = &mut self.reissue {
+            self.moves.dropped = checkpoints.pop();
             self.pending.checkpoints = true;
             self.reissue = self.suspicion.other_run.map_or(Reissue::Never, |other_run| Reissue::Missed { other_run });
             self.calls.ask_for_acknowledgements();
@@ -128,21 +203,26 @@ impl<S: DotStore> Replica<S> {
 
     /// Dots that somebody may have got before the edits were issued again, with the new ones in their place.
     pub(super) fn with_reissued(&self, mut dots: DotSet) -> DotSet {
-        let Some((from, to)) = self.reissued() else { return dots };
-        let from = DotSet::from_iter([from]);
-        if !dots.is_disjoint(&from) {
-            dots.subtract(&from.difference(&self.received));
-            // The new dots travel together, so the last one stands for all.
-            dots.insert(to.last());
+        for (from, to) in &self.moves.done {
+            let from = DotSet::from_iter([*from]);
+            if !dots.is_disjoint(&from) {
+                dots.subtract(&from.difference(&self.received));
+                // The new dots travel together, so the last one stands for all.
+                dots.insert(to.last());
+            }
         }
         dots
     }
 
     /// Takes back the edits from this first dot of an opening on, and makes them under the fresh id, in one batch. Returns
-    /// false if they can't be renamed.
+    /// false if they can't be renamed. With a shared store it only asks the driver, and returns true.
     ///
     /// They get no record. A repair or a parcel brings them to the peers, together with everything that they were made on.
     pub(super) fn reissue(&mut self, first: Dot, now: Now) -> bool {
+        self.guard.ask(Some(first)) || self.reissue_now(first, now)
+    }
+
+    pub(super) fn reissue_now(&mut self, first: Dot, now: Now) -> bool {
         self.close_record(now);
         let Reissue::Possible(checkpoints, fresh) = &mut self.reissue else { return false };
         let fresh = *fresh;
@@ -171,6 +251,7 @@ impl<S: DotStore> Replica<S> {
         self.disk.lease = (0, self.disk.last);
         self.extend_lease(to.len());
         self.reissue = Reissue::Done { from, to };
+        self.moves.note(from, to);
         self.note_received(Own { replica: fresh, first: 1, last: to.len() });
         self.mended.insert_dots(to);
         self.peers.values_mut().for_each(|peer| peer.behind = true);
@@ -214,6 +295,7 @@ impl<S: DotStore> Replica<S> {
         sets.into_iter().chain(on_the_way).chain(announced).for_each(|set| set.subtract(dots));
         self.roster.withdraw(dots);
         self.unshown.withdraw(dots);
+        self.watch.forget(dots);
     }
 
     /// No peer was asked for the old dots (`ask.rs`), so no late answer can pass for one about the new ones.

@@ -4,7 +4,9 @@
 //! very edit from a copy of the store. In the second case the edit must not be issued again, or it would count twice.
 //!
 //! So the replica compares the peer's record with its own, at one checkpoint after the other. On a link it asks for that record,
-//! and meanwhile takes nothing that names these dots. If there is no record, weaker signs decide. The peer has heard another
+//! and meanwhile takes nothing that names these dots. If there is no record, it asks for the entries (`peek.rs`).
+//!
+//! Then weaker signs decide. The peer has heard another
 //! opening get further than this store knows (`openings.rs`), it has another entry under one of the dots, or it has more dots
 //! of the id than were made here. Only a copy that goes on under the same id can give these signs falsely.
 //!
@@ -16,8 +18,8 @@ use std::sync::Arc;
 use crdt_core::{Delta, Dot, DotSet, DotStore, ReplicaId};
 
 use super::Replica;
+use super::peek::{Peek, Sight};
 use super::reissue::Reissue;
-use crate::repair::LogIndex as _;
 use crate::{CancelReason, LinkKind, Message, Now, Opening, Payload, PeerId, Record, Steady};
 
 /// How long the replica waits for a peer's record.
@@ -34,6 +36,8 @@ pub(super) struct Suspicion {
     made_elsewhere: Option<Dot>,
     /// Until then, repairs with all peers wait for a proof. It never moves forward, so no peer can stall the others for long.
     all_wait_until: Option<Steady>,
+    /// The question for a peer's entries that is not answered yet.
+    pub(super) peek: Option<Peek>,
 }
 
 /// What one message or parcel shows of its sender.
@@ -69,9 +73,19 @@ impl<S: DotStore> Replica<S> {
 
     /// Returns whether a message may be handled. The next repair brings the edits that were held back.
     pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+        if let Some(sight) = self.take_peek(from, message) {
+            if self.is_screening() {
+                self.judge_sight(from, sight, now);
+            }
+            return false;
+        }
         if self.is_screening() && self.holds_back(from, message, now) {
             self.decline(from, message, now);
-            return false;
+            // A hint can't wait, as no repair brings it again.
+            if self.peers.get(&from).is_none_or(|peer| peer.kind != LinkKind::Hint) {
+                return false;
+            }
+            self.guard.stop_asking();
         }
         if let Reissue::Missed { other_run } = self.reissue {
             self.reissue = Reissue::Never;
@@ -92,6 +106,8 @@ impl<S: DotStore> Replica<S> {
             Finding::Clash(first) => self.reissue(first, now),
             Finding::Open(_) => self.go_by_signs(now),
         };
+        let is_reissued = is_reissued && self.reissued().is_some();
+        self.guard.stop_asking();
         if is_reissued {
             self.repair_anew(now);
         }
@@ -112,16 +128,20 @@ impl<S: DotStore> Replica<S> {
         if let (Message::NotInLog(missing), Some((asked, due))) = (message, &mut peer.proof)
             && missing.contains(*asked)
         {
-            *due = now.steady;
-            if self.peers.values().any(|other| other.proof.is_some_and(|(_, due)| due > now.steady)) {
+            let (first, is_awaited) = (*asked, now.steady < *due);
+            // The entries could only show that the clash begins in an earlier opening.
+            let is_clear = self.suspicion.other_run.is_some() && self.first_of_this_run(first.replica()) == Some(first);
+            if is_awaited && !is_clear && self.peek(from, first, now) {
                 return false;
             }
-            self.suspicion.all_wait_until = Some(now.steady);
-            return self.go_by_signs(now) || self.stop_waiting(now);
+            return self.do_without_proof(from, now);
         }
         let mut named = DotSet::new();
         if self.may_witness(from, self.id()) {
             named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
+        }
+        if self.guard.is_asking() {
+            return is_repair || !named.is_empty();
         }
         let records = if let Message::Push(records) = message { &records[..] } else { &[] };
         let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
@@ -134,8 +154,48 @@ impl<S: DotStore> Replica<S> {
             }
             Finding::Same => self.stop_waiting(now),
             Finding::Clash(first) => self.reissue(first, now),
-            Finding::Open(first) => self.ask_for_proof(from, first, is_repair, now) || self.go_by_signs(now),
+            Finding::Open(first) => {
+                self.ask_for_proof(from, first, is_repair, now) || self.go_by_signs(now) || self.guard.ask(None)
+            }
         }
+    }
+
+    /// This peer has nothing more to show. Returns whether edits were issued again.
+    fn do_without_proof(&mut self, from: PeerId, now: Now) -> bool {
+        if let Some((_, due)) = self.peers.get_mut(&from).and_then(|peer| peer.proof.as_mut()) {
+            *due = now.steady;
+        }
+        if self.peers.values().any(|other| other.proof.is_some_and(|(_, due)| due > now.steady)) {
+            return false;
+        }
+        self.suspicion.all_wait_until = Some(now.steady);
+        self.go_by_signs(now) || self.stop_waiting(now)
+    }
+
+    fn judge_sight(&mut self, from: PeerId, sight: Sight, now: Now) {
+        // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
+        let is_vouched = |first: Dot| self.guard.is_on() && self.first_of_this_run(first.replica()) == Some(first);
+        let made = match sight {
+            Sight::Partial => return,
+            Sight::Differs(dot) => Some(dot),
+            // Nothing is left there that could count twice.
+            Sight::Empty(first) => Some(first).filter(|first| is_vouched(*first)),
+            Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !self.has_disk()),
+            Sight::Unclear => None,
+        };
+        if let Some(made) = made {
+            let earlier = self.suspicion.made_elsewhere.filter(|earlier| earlier.replica() == made.replica());
+            self.suspicion.made_elsewhere = Some(earlier.map_or(made, |earlier| earlier.min(made)));
+            self.suspicion.other_run.get_or_insert(made);
+        }
+        if self.do_without_proof(from, now) && self.reissued().is_some() {
+            self.repair_anew(now);
+        }
+    }
+
+    /// The hash of the own record that begins with the first dot of a checkpoint.
+    fn own_hash(&self, first: Dot) -> Option<u64> {
+        self.guard.hash_of(first).or_else(|| self.log.hash_of(first))
     }
 
     /// Notes the signs, and compares the records. It drops the checkpoints whose edits the sender has as well.
@@ -163,9 +223,9 @@ impl<S: DotStore> Replica<S> {
         self.close_record(now);
         for first in self.checkpoint_firsts().into_iter().filter(|first| first.replica() == id && *first <= named) {
             let dot = DotSet::from_iter([first]);
-            match shown.records.iter().find(|record| record.own.touches(&dot)).filter(|_| self.log.holds(&dot)) {
+            match shown.records.iter().find(|record| record.own.touches(&dot)).zip(self.own_hash(first)) {
                 _ if faulty!(self.config, ReissuedWithoutProof) => return Finding::Clash(first),
-                Some(theirs) if self.log.contradicts(theirs) => return Finding::Clash(first),
+                Some((theirs, mine)) if theirs.hash64() != mine => return Finding::Clash(first),
                 Some(_) => self.keep_dots_of_opening(first),
                 None => return Finding::Open(first),
             }
@@ -185,7 +245,7 @@ impl<S: DotStore> Replica<S> {
                 let of_id = self.checkpoint_firsts().into_iter().filter(|first| first.replica() == made.replica());
                 of_id.reduce(|earlier, later| if later <= made { later } else { earlier })
             }
-            _ => self.first_of_this_run().filter(|first| first.replica() == other_run.replica() && *first <= other_run),
+            _ => self.first_of_this_run(other_run.replica()).filter(|first| *first <= other_run),
         };
         first.is_some_and(|first| self.reissue(first, now))
     }
@@ -212,6 +272,8 @@ impl<S: DotStore> Replica<S> {
         self.peers.get_mut(&from).into_iter().for_each(|peer| peer.tries_left = tries_left);
         if self.reissued().is_some() {
             self.repair_anew(now);
+        } else if matches!(message, Message::Hello(_)) {
+            self.peek_again(from, now);
         }
     }
 
@@ -241,13 +303,19 @@ impl<S: DotStore> Replica<S> {
     /// Asks a peer for its record of a dot, once or `again`. Returns false if it is no use to wait for that.
     fn ask_for_proof(&mut self, link: PeerId, first: Dot, again: bool, now: Now) -> bool {
         let dot = DotSet::from_iter([first]);
-        let peer = self.peers.get_mut(&link).filter(|peer| peer.kind != LinkKind::Hint && self.log.holds(&dot));
+        let has_record = self.own_hash(first).is_some();
+        let can_prove = |kind| kind == LinkKind::Stream || kind == LinkKind::Datagram && has_record;
+        let peer = self.peers.get_mut(&link).filter(|peer| can_prove(peer.kind));
         let Some(peer) = peer else { return false };
         let asked = peer.proof.filter(|(asked, _)| *asked == first);
         let (_, due) = *peer.proof.insert(asked.unwrap_or((first, now.steady + PROOF_WITHIN)));
         self.suspicion.all_wait_until.get_or_insert(due);
         if asked.is_none() || now.steady < due && again {
-            self.send(link, Message::Want(dot));
+            if has_record {
+                self.send(link, Message::Want(dot));
+            } else {
+                self.peek(link, first, now);
+            }
         }
         now.steady < due
     }

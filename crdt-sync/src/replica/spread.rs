@@ -71,7 +71,6 @@ impl<S: DotStore> Replica<S> {
     /// Pushes records, in frames that the peer takes; says which dots went. If too much is on its way there already,
     /// nothing does, and a repair brings them later.
     pub(super) fn push(&mut self, to: PeerId, records: Vec<Arc<Record<S>>>) -> DotSet {
-        #[cfg(not(crdt_small))]
         let records = self.hold_back(to, records);
         let mut pushed = DotSet::new();
         let Some(peer) = self.peers.get_mut(&to) else { return pushed };

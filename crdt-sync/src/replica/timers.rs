@@ -43,7 +43,6 @@ impl<S: DotStore> Replica<S> {
             self.order.due,
             self.change.due(),
             self.gathering.due,
-            #[cfg(not(crdt_small))]
             self.back.due,
         ]
         .into_iter()
@@ -66,7 +65,7 @@ impl<S: DotStore> Replica<S> {
             self.announce();
         }
         self.greet_again(now);
-        if cfg!(not(crdt_small)) && self.back.due.take_if(|due| *due <= now.steady).is_some() {
+        if self.back.due.take_if(|due| *due <= now.steady).is_some() {
             self.look_at_former(true, now);
         }
         if self.gaps.due.is_some_and(|due| due <= now.steady) {
@@ -76,9 +75,7 @@ impl<S: DotStore> Replica<S> {
             self.repairs_timeout(now);
         }
         if self.due.repair <= now.steady {
-            #[cfg(not(crdt_small))]
             self.remember_openings();
-            #[cfg(not(crdt_small))]
             self.pass_on_openings(now);
             self.repair_somebody(now);
         }

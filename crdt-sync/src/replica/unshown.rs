@@ -22,7 +22,7 @@ use crate::{Event, Message, Meta, Own, Payload, PeerId, Record};
 /// Which own edits have not left this replica, and which records it compares with those of its peers.
 #[derive(Default)]
 pub(super) struct Unshown {
-    /// Off for a store that keeps the state in its own form, as those of browsers do. Their build leaves this code out.
+    /// Off for a store that keeps the state in its own form, until its driver turns it on (`guard.rs`).
     pub(super) is_on: bool,
     /// One dot for each id of this replica. Nobody was shown that dot or a later one of its id. It may not be made yet.
     firsts: DotSet,
@@ -48,12 +48,15 @@ impl Unshown {
         self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
     }
 
+    /// Nobody was shown this dot, which may not be made yet.
+    pub(super) fn add(&mut self, first: Dot) {
+        self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
+    }
+
     /// A peer has all edits before these, which are the first ones of their openings.
     pub(super) fn begin_at(&mut self, openings: Vec<Dot>) {
         self.firsts = DotSet::new();
-        for first in openings {
-            self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
-        }
+        openings.into_iter().for_each(|first| self.add(first));
     }
 
     /// These dots name no own edits any more.
@@ -89,7 +92,8 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn note_unshown(&mut self, own: Own) {
         // A record names the edits that it was made on. So it waits with them, also if they have another id.
         let waits = !self.first_unshown().is_empty() || !self.peers.values().any(Peer::is_open);
-        if self.unshown.is_on && self.has_disk() && waits && self.unshown.firsts.last(own.replica) == 0 {
+        let is_kept = self.has_disk() || self.may_reissue();
+        if self.unshown.is_on && is_kept && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }
         if self.unshown.covers(own) {
@@ -148,6 +152,7 @@ impl<S: DotStore> Replica<S> {
                 let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
                 let entries = self.state.restrict(&dots).encode();
                 self.suspicion.named.take_if(|named| named.replica() == id);
+                self.watch.forget(&dots);
                 self.events.push_back(Event::Contested { dots, entries });
                 self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
             }
@@ -170,8 +175,11 @@ impl<S: DotStore> Replica<S> {
                 let is_member = peer.member().is_some();
                 self.check_unshown(received);
                 let probes = self.unshown.probes.intersection(received);
-                let probes: DotSet =
+                let mut probes: DotSet =
                     probes.iter().filter(|dot| self.log.holds(&[*dot].into_iter().collect())).collect();
+                if is_member {
+                    probes.union_with(&self.watch.doubt(*from, received, &self.state, &self.log));
+                }
                 if is_member && !probes.is_empty() {
                     self.send(*from, Message::Want(probes));
                 }

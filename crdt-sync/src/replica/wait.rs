@@ -144,7 +144,6 @@ impl Calls {
     }
 
     /// The dots of own edits are final now, so peers can be asked for them at once.
-    #[cfg(not(crdt_small))]
     pub(super) fn ask_for_acknowledgements(&mut self) {
         for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
             (waiting.again, self.due) = (Some(Steady(0)), Some(Steady(0)));
@@ -185,6 +184,7 @@ impl<S: DotStore> Replica<S> {
     /// Takes in a call, and answers it if it can.
     pub(super) fn call(&mut self, need: DotSet, aim: Aim, by: Steady, now: Now) -> Call {
         self.notice_sleep(now);
+        let need = if matches!(aim, Aim::Read { .. }) { self.with_reissued(need) } else { need };
         let call = self.calls.next_call();
         let refusal = if self.disk.failed {
             Some(Outcome::Closed)

@@ -263,6 +263,9 @@ impl<S: Enrolled> World<S> {
                 return Ok(());
             }
         }
+        if self.replica(node).is_some_and(Replica::asks_for_readers) {
+            return self.input(node, |replica, now| replica.tell_readers(false, now));
+        }
         if self.write_due(node)? {
             return self.drain(node);
         }
@@ -461,7 +464,13 @@ impl<S: Enrolled> World<S> {
         place.wake_at = None;
         let config = Config { role: self.role(node), ..self.profile.config.clone() };
         let opened = Replica::open(loaded, config, fresh, seed, now);
-        let replica = opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
+        let mut replica =
+            opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
+        // Tabs run natively, in pages with a store of their own, and in pages that share one.
+        if let (crate::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
+            replica.act_as_page(kind == 2);
+            replica.flush(now);
+        }
         if had_id {
             self.tally.restarts += 1;
             self.tally.fresh_ids += u64::from(replica.id() == fresh);

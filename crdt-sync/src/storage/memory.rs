@@ -16,12 +16,10 @@ pub struct MemoryStorage {
     received: DotSet,
     frontier: DotSet,
     log: BTreeMap<Own, LogRecord>,
-    #[cfg(not(crdt_small))]
     feed: BTreeMap<u64, Vec<u8>>,
     staged: BTreeMap<Dot, Vec<u8>>,
     retired: BTreeMap<ReplicaId, u64>,
     slot: Option<Vec<u8>>,
-    #[cfg(not(crdt_small))]
     checkpoints: Vec<u8>,
     meta: Option<Meta>,
     engine_cursor: Option<Vec<u8>>,
@@ -39,7 +37,6 @@ impl MemoryStorage {
             self.rows.remove(dot);
         }
         self.rows.extend(batch.put.iter().cloned());
-        #[cfg(not(crdt_small))]
         for set in [&mut self.seen, &mut self.received] {
             set.subtract(&batch.withdrawn);
         }
@@ -52,7 +49,6 @@ impl MemoryStorage {
         for own in &batch.log_drop {
             self.log.remove(own);
         }
-        #[cfg(not(crdt_small))]
         for (number, row) in &batch.feed {
             match row {
                 Some(row) => self.feed.insert(*number, row.clone()),
@@ -71,7 +67,6 @@ impl MemoryStorage {
         if batch.slot.is_some() {
             self.slot.clone_from(&batch.slot);
         }
-        #[cfg(not(crdt_small))]
         if let Some(checkpoints) = &batch.checkpoints {
             self.checkpoints.clone_from(checkpoints);
         }
@@ -91,13 +86,11 @@ impl Storage for MemoryStorage {
             received: self.received.clone(),
             frontier: self.frontier.clone(),
             log,
-            #[cfg(not(crdt_small))]
             feed: self.feed.clone(),
             staged: self.staged.clone().into_iter().collect(),
             retired: self.retired.clone().into_iter().collect(),
             marker: self.meta.as_ref().map(|meta| meta.marker),
             slot: self.slot.clone(),
-            #[cfg(not(crdt_small))]
             checkpoints: self.checkpoints.clone(),
             meta: self.meta.clone(),
             is_newest: true,

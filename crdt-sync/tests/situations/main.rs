@@ -35,5 +35,6 @@ mod sessions;
 mod strange;
 mod unshown;
 mod upgrade;
+mod usurped;
 mod voters;
 mod window;

@@ -14,8 +14,7 @@ pub struct Undoing {
     pub(crate) items_gone: u32,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
-    /// The dot of an entry that is issued again, and the new names. Pages never do that, and their build leaves the code out.
-    #[cfg(not(crdt_small))]
+    /// The dot of an entry that is issued again, and the new names.
     pub(crate) reissue: Option<(Dot, Renaming)>,
 }
 
@@ -48,31 +47,15 @@ pub(crate) enum Task {
 
 impl Undoing {
     pub(crate) fn new(task: Task) -> Self {
-        Self {
-            task,
-            rivals: None,
-            items_there: 0,
-            items_gone: 0,
-            moves: Moves::Whole,
-            #[cfg(not(crdt_small))]
-            reissue: None,
-        }
+        Self { task, rivals: None, items_there: 0, items_gone: 0, moves: Moves::Whole, reissue: None }
     }
 
-    #[cfg_attr(crdt_small, expect(unused_variables, reason = "pages issue nothing again"))]
     pub(crate) fn reissuing(dot: Dot, renaming: Renaming) -> Self {
-        Self {
-            #[cfg(not(crdt_small))]
-            reissue: Some((dot, renaming)),
-            ..Self::new(Task::Reissue)
-        }
+        Self { reissue: Some((dot, renaming)), ..Self::new(Task::Reissue) }
     }
 
     pub(crate) fn reissue(&self) -> Option<(Dot, &Renaming)> {
-        #[cfg(not(crdt_small))]
-        return self.reissue.as_ref().map(|(dot, renaming)| (*dot, renaming));
-        #[cfg(crdt_small)]
-        None
+        self.reissue.as_ref().map(|(dot, renaming)| (*dot, renaming))
     }
 
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that

@@ -40,7 +40,6 @@ impl<S: DotStore> Replica<S> {
 
     /// A record is put to the voters.
     pub(in crate::replica) fn offered(&mut self, record: &Record<S>) {
-        #[cfg(not(crdt_small))]
         self.keep_causes_of(record);
         let same = |one: &&mut Proposal<S>| *one.record == *record;
         self.order.proposals.waiting.iter_mut().filter(same).for_each(|proposal| proposal.is_out = true);
@@ -83,7 +82,6 @@ impl<S: DotStore> Replica<S> {
             // So that the answer comes in time.
             let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
             let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
-            #[cfg(not(crdt_small))]
             self.keep_causes_of(&value);
             let proposal = &mut self.order.proposals.waiting[at];
             // Who says nothing about it may have put it to the voters.

@@ -48,7 +48,8 @@ impl<S: Enrolled> Oracle<S> {
         let Some(first) = edit.own().iter().next().filter(|_| *may_reissue) else {
             return self.bind(edit.own(), name);
         };
-        if !std::mem::replace(has_edited, true) {
+        let goes_on = provisional.checkpoints.last().is_some_and(|last| last.first().replica() == first.replica());
+        if !std::mem::replace(has_edited, true) || !goes_on {
             provisional.checkpoints.push(Checkpoint::new(model, &Writer::resume(first.replica(), first.counter() - 1)));
         }
         provisional.names.extend(edit.own().iter().map(|dot| (dot, name)));
