@@ -1,7 +1,7 @@
 //! What comes out: frames, rows, changes and events, in one buffer.
 
-use crdt_sync::crdt_core::DotSet;
 use crdt_sync::crdt_core::small::Nested as _;
+use crdt_sync::crdt_core::{Causal, Delta, Document, DotRun, DotSet, Merge as _, Step};
 use crdt_sync::{Event, LinkKind, Outcome, PeerId, RepairTier};
 
 use crate::acks::without_gap;
@@ -47,6 +47,9 @@ impl Doc {
             self.settle();
         }
         self.write_events();
+        if self.replica.asks_for_readers() {
+            self.items.raw(&[EVENT, 25]);
+        }
         self.move_window();
         while let Some(transmit) = self.replica.poll_transmit() {
             if Some(transmit.peer) == self.deltas {
@@ -171,9 +174,35 @@ impl Doc {
                 let since = age.map_or(f64::NAN, |age| self.now.steady.0 as f64 - (age.as_secs_f64() * 1e3).ceil());
                 write_answer(call, outcome, since, out);
             }
+            Event::Reissued { from, to } => self.write_move(from, to),
+            Event::Contested { dots, entries } => {
+                let mut state = Causal::<Document>::new();
+                state.merge(Delta::decode(&entries).unwrap_or_default());
+                start(out, 24);
+                out.count(dots.len());
+                out.bytes(&state.encode());
+            }
             // Newer than this seam.
             _ => {}
         }
+    }
+
+    /// The next event says that the edits were removed and made again. A reader sees only that list items have other ids.
+    fn write_move(&mut self, from: DotRun, to: DotRun) {
+        self.acks.note(to.first().replica(), 0);
+        let (mut changes, other) = match self.replica.poll_event() {
+            Some(Event::Changed { changes, received }) if received.is_empty() => (changes, None),
+            other => (Vec::new(), other),
+        };
+        let moved = DotSet::from_iter([from, to]);
+        let is_renamed = |step: &Step| matches!(step, Step::Item { id, .. } if moved.contains(*id));
+        changes.retain(|change| change.path.iter().any(is_renamed));
+        self.items.raw(&[EVENT, 23]);
+        self.items.dot(from.first());
+        self.items.id(to.first().replica());
+        self.items.count(to.len());
+        change::write(&changes, &self.handles, &mut self.items);
+        other.into_iter().for_each(|event| self.write_event(event));
     }
 
     pub(crate) fn inspect(&self, out: &mut Out) {

@@ -22,6 +22,7 @@ mod rows;
 mod seam;
 mod table;
 mod unchecked;
+mod unsent;
 mod window;
 
 pub use seam::*;

@@ -93,6 +93,8 @@ impl Doc {
         stored.check()?;
         stored.acks.iter().for_each(|(writer, acked)| self.acks.note_stored(writer, acked));
         if !stored.received.is_subset(self.replica.received()) {
+            self.ledger.take_from(&stored.checkpoints);
+            self.show();
             self.merge_whole(&stored.state)?;
             self.retry_waiting();
             self.settle();

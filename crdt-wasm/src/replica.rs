@@ -14,6 +14,7 @@ use crate::handle::{Handle, Handles, Name};
 use crate::read::{self, Place};
 use crate::rows::{self, Stored};
 use crate::table::{NEVER, Table};
+use crate::unsent::Ledger;
 use crate::window::Window;
 
 /// A tab that never counts for stability.
@@ -67,6 +68,7 @@ pub(crate) struct Doc {
     /// How many own writes others may lack before a batch is refused.
     pub(crate) window: Option<Window>,
     pub(crate) acks: Acks,
+    pub(crate) ledger: Ledger,
     /// The commit whose function runs.
     pub(crate) trial: Option<Trial>,
     /// The newest commit of this replica that took effect.
@@ -109,6 +111,8 @@ impl Doc {
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
         let time_hi = stored.time_hi;
         let mut acks = core::mem::take(&mut stored.acks);
+        stored.checkpoints.drop_confirmed(&acks);
+        let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints));
         let (state, loaded) = stored.into_loaded(scope, fresh);
         let replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
         acks.note(replica.id(), 0);
@@ -127,6 +131,7 @@ impl Doc {
             recording: NEVER,
             window: None,
             acks,
+            ledger,
             trial: None,
             committed: None,
             items: Out::default(),
@@ -163,9 +168,22 @@ impl Doc {
     /// Hands batches on to the store.
     pub(crate) fn settle(&mut self) {
         while let Some(persist) = self.replica.poll_persist() {
+            if !persist.batch.withdrawn.is_empty() {
+                self.acks.note(self.replica.id(), 0);
+                self.items.u8(6);
+                rows::write_withdrawal(&persist, &mut self.items);
+            }
             self.items.u8(2);
             self.items.count(persist.ticket.0);
-            rows::write(&persist, self.replica.state(), self.run, &mut self.time_hi, &mut self.acks, &mut self.items);
+            rows::write(
+                &persist,
+                &self.replica,
+                self.run,
+                &mut self.time_hi,
+                &mut self.acks,
+                &mut self.ledger,
+                &mut self.items,
+            );
         }
         // Only what is in memory is in the log, so this is for questions that nobody can answer.
         while let Some(fetch) = self.replica.poll_fetch() {
@@ -375,6 +393,30 @@ impl Doc {
 
     pub(crate) fn flush(&mut self) {
         self.replica.flush(self.now);
+        self.settle();
+    }
+
+    /// Begins to keep unsent edits safe. The store has given it these ids, the present one and earlier ones.
+    pub(crate) fn guard(&mut self, ids: &[u8]) -> Result<(), Code> {
+        let ids = ids.chunks(16).map(convert::id).collect::<Result<Vec<_>, _>>()?;
+        let config = self.replica.config();
+        let is_shared = config.role == Role::Tab && config.durability != Durability::Memory;
+        self.ledger.guard(&mut self.replica, &ids, is_shared);
+        self.flush();
+        Ok(())
+    }
+
+    /// The edits so far leave by a way that is no link.
+    pub(crate) fn show(&mut self) {
+        self.replica.show_edits(self.now);
+        self.settle();
+    }
+
+    /// Tells the replica whether others have taken its unsent edits. If the store could not be read, they may have.
+    pub(crate) fn tell_readers(&mut self, stored: Option<&Stored>) {
+        let were_read = stored.is_none_or(|stored| self.ledger.were_read(&stored.checkpoints));
+        self.flush();
+        self.replica.tell_readers(were_read, self.now);
         self.settle();
     }
 

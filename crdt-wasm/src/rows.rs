@@ -7,8 +7,11 @@
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
 //! 'm' · id · acked u64 (big-endian)             →  1 · acked u64 · u32 0   a local writer, and how far it is confirmed
+//! 'd' · id · first u64 · hash u64 · number u64  →  as 'd' above: unsent edits begin here, on these running totals
+//! 'm' · id · first u64 · hash u64               →  1 · 0 u64 · u32 0       those edits have left
 //! ```
-//! To versions that do not know the last kind, it is a time long past. A fold writes all ones for `acked` in its key.
+//! To versions that do not know the last three kinds, they are times long past and entries that the store has seen.
+//! A fold writes all ones for `acked` in its key.
 //!
 //! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
 //!
@@ -16,15 +19,16 @@
 //! A newer version may take another first byte, but has to keep the check: that tells its rows from damaged ones.
 //!
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
-//! belongs to one writer and is joined by the highest.
+//! belongs to one writer and is joined by the highest. Only when edits move to another id are all rows replaced, in one step.
 
 use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
-use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, with_check};
+use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, Unsent, with_check};
 
 use crate::acks::Acks;
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::unchecked::has_check;
+use crate::unsent::{Checkpoints, Ledger, Name, Row, name_of};
 
 /// The version of rows that are not records.
 const FORMAT: u8 = 1;
@@ -59,17 +63,29 @@ pub(crate) struct Stored {
     pub(crate) received: DotSet,
     pub(crate) time_hi: u64,
     pub(crate) acks: Acks,
+    pub(crate) checkpoints: Checkpoints,
     retired: Vec<(ReplicaId, u64)>,
     /// What is still to be folded, and how many of these dots to try in the next row.
     left: Option<(Vec<Dot>, usize)>,
     /// The run of a document whose deltas are in the state already.
     copied_run: Option<u64>,
+    seed: u64,
 }
 
 impl Stored {
     pub(crate) fn new(seed: u64) -> Self {
         let (state, received) = (Causal::with_seed(seed), DotSet::with_seed(seed));
-        Self { state, received, time_hi: 0, acks: Acks::default(), retired: Vec::new(), left: None, copied_run: None }
+        Self {
+            state,
+            received,
+            time_hi: 0,
+            acks: Acks::default(),
+            checkpoints: Checkpoints::default(),
+            retired: Vec::new(),
+            left: None,
+            copied_run: None,
+            seed,
+        }
     }
 
     /// Takes in the state of a small document, so that the deltas which it has stored in this run need not be decoded. A busy
@@ -93,6 +109,10 @@ impl Stored {
             let blame = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
             match key {
                 [DELTA, ..] if row.is_err() => return row.map(drop),
+                [DELTA, name @ ..] if name.len() == 40 => self.take_checkpoint(name, row?).map_err(blame)?,
+                [META, name @ ..] if name.len() == 32 => {
+                    self.checkpoints.mark_left(row.and(read_name(&mut In::new(name)))?)
+                }
                 [DELTA, name @ ..] if self.copied_run.is_some_and(|run| name.starts_with(&run.to_be_bytes())) => {}
                 [RECORD, ..] => self.take_record(row?).map_err(blame)?,
                 [DELTA | SNAPSHOT, ..] => self.take_delta(row?).map_err(blame)?,
@@ -123,16 +143,32 @@ impl Stored {
     }
 
     fn take_delta(&mut self, row: &[u8]) -> Result<(), Code> {
-        let (received, delta) = match row {
-            [ONLY_DELTA, delta @ ..] => (None, delta),
-            _ => {
-                let mut from = format(row)?;
-                (Some(dots(from.bytes()?)?), from.rest())
-            }
-        };
-        let delta = Delta::decode(delta)?;
+        let (received, delta) = read_delta_row(row)?;
         self.received.union_with(received.as_ref().unwrap_or(delta.own()));
         self.state.merge(delta);
+        Ok(())
+    }
+
+    fn take_checkpoint(&mut self, name: &[u8], row: &[u8]) -> Result<(), Code> {
+        let mut from = In::new(name);
+        let (first, hash) = read_name(&mut from)?;
+        self.checkpoints.add(from.u64()?, Unsent::new(first, hash, read_delta_row(row)?.1));
+        Ok(())
+    }
+
+    /// Forgets what [`write_withdrawal`] names. The rows of that batch must follow.
+    pub(crate) fn withdraw(&mut self, withdrawal: &[u8]) -> Result<(), Code> {
+        let mut from = In::new(withdrawal);
+        let (withdrawn, replaced) = (dots(from.bytes()?)?, dots(from.rest())?);
+        let stays = self.state.seen().difference(&withdrawn).difference(&replaced);
+        let live = self.state.live_within(&stays);
+        let entries = self.state.restrict(&live);
+        self.state = Causal::with_seed(self.seed);
+        self.state.merge(entries);
+        self.state.merge(Delta::retiring(stays.difference(&live), DotSet::new()));
+        self.received.subtract(&withdrawn);
+        self.checkpoints.withdraw(&withdrawn);
+        self.left = None;
         Ok(())
     }
 
@@ -215,6 +251,8 @@ impl Stored {
             rows.put(&meta_key(ReplicaId::from_u128(0)), &meta_row(self.time_hi, &self.retired));
         }
         if is_first {
+            self.checkpoints.drop_confirmed(&self.acks);
+            self.checkpoints.fold(&mut |row| rows.put_unsent(row));
             self.acks.iter().for_each(|(writer, acked)| rows.put_ack(writer, u64::MAX, acked));
         }
         rows.end();
@@ -290,23 +328,48 @@ impl<'o> Rows<'o> {
         self.put(&key, &meta_row(acked, &[]));
     }
 
+    fn put_unsent(&mut self, row: Row<'_>) {
+        let key = |kind: u8, (first, hash): Name, rest: &[u8]| {
+            [&[kind][..], &first.replica().to_bytes(), &first.counter().to_le_bytes(), &hash.to_le_bytes(), rest]
+                .concat()
+        };
+        match row {
+            Row::Checkpoint(number, unsent) => {
+                self.put(
+                    &key(DELTA, name_of(unsent), &number.to_le_bytes()),
+                    &delta_row(&DotSet::new(), &unsent.totals),
+                );
+            }
+            Row::Left(name) => self.put(&key(META, name, &[]), &meta_row(0, &[])),
+        }
+    }
+
     fn end(self) {
         self.out.set(self.at, self.count);
     }
 }
 
-/// A batch as rows. `state` is the one that the batch was made of; `run` tells this run of the document from all others.
+/// What a store has to forget before the rows of a batch that moves edits: their old dots, and the entries that it puts anew.
+pub(crate) fn write_withdrawal(persist: &Persist, out: &mut Out) {
+    let mut withdrawal = Out::default();
+    withdrawal.bytes(&dots_to_bytes(&persist.batch.withdrawn));
+    withdrawal.raw(&dots_to_bytes(&persist.batch.dots()));
+    out.bytes(&withdrawal.into_bytes());
+}
+
+/// A batch of a replica as rows. `run` tells this run of the document from all others.
 /// `time_hi` is what the store has already: a document that is only opened writes no row.
 pub(crate) fn write(
     persist: &Persist,
-    state: &Causal<Document>,
+    replica: &Replica<Document>,
     run: u64,
     time_hi: &mut u64,
     acks: &mut Acks,
+    ledger: &mut Ledger,
     out: &mut Out,
 ) {
     let mut rows = Rows::new(out);
-    let batch = &persist.batch;
+    let (batch, state) = (&persist.batch, replica.state());
     let mut recorded = DotSet::new();
     for record in &batch.log_put {
         recorded.insert_run(record.own.replica, record.own.first, record.own.last);
@@ -329,6 +392,7 @@ pub(crate) fn write(
         let mut gone = batch.seen.difference(&state.live_within(&batch.seen));
         // An entry whose row is removed may have come to lie in another one.
         gone.extend(batch.remove.iter().copied().filter(|dot| !put.contains(*dot)));
+        gone.subtract(&batch.withdrawn);
         // So the delta mostly creates just the dots that were received, and the row need not name them twice.
         delta.merge(Delta::retiring(batch.received.intersection(&gone), gone));
         let mut key = vec![DELTA];
@@ -346,6 +410,7 @@ pub(crate) fn write(
         *time_hi = meta.time_hi;
         rows.put(&meta_key(meta.replica), &meta_row(meta.time_hi, &[]));
     }
+    ledger.write(batch, replica, &mut |row| rows.put_unsent(row));
     acks.store_new(&batch.received, |writer, acked| rows.put_ack(writer, acked, acked));
     rows.end();
 }
@@ -377,6 +442,19 @@ fn verified(value: &[u8]) -> Result<&[u8], Code> {
 fn format(row: &[u8]) -> Result<In<'_>, Code> {
     let mut from = In::new(row);
     if from.u8()? == FORMAT { Ok(from) } else { Err(Code::UnsupportedFormat) }
+}
+
+/// The received dots, if they are not those of the delta, and the delta.
+fn read_delta_row(row: &[u8]) -> Result<(Option<DotSet>, Delta<Document>), Code> {
+    if let [ONLY_DELTA, delta @ ..] = row {
+        return Ok((None, Delta::decode(delta)?));
+    }
+    let mut from = format(row)?;
+    Ok((Some(dots(from.bytes()?)?), Delta::decode(from.rest())?))
+}
+
+fn read_name(from: &mut In<'_>) -> Result<Name, Code> {
+    Ok((Dot::new(from.id()?, from.u64()?).ok_or(Code::BadBytes)?, from.u64()?))
 }
 
 fn delta_row(received: &DotSet, delta: &Delta<Document>) -> Vec<u8> {

@@ -95,6 +95,32 @@ pub fn load_merge(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
+/// Forgets the dots of a withdrawal in what was read.
+#[wasm_bindgen]
+pub fn load_withdraw(load: u32, withdrawal: &[u8]) -> f64 {
+    done(LOADS.with_borrow_mut(|loads| loads.get_mut(load).ok_or(Code::Disposed)?.withdraw(withdrawal)))
+}
+
+/// Answers a document that asks whether others have taken its unsent edits from the store.
+#[wasm_bindgen]
+pub fn load_readers(load: u32, doc: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        LOADS.with_borrow(|loads| Ok(doc.tell_readers(loads.get(load).map(Box::as_ref))))
+    }))
+}
+
+/// Begins to keep unsent edits safe.
+#[wasm_bindgen]
+pub fn guard(doc: u32, ids: &[u8]) -> f64 {
+    done(with(doc, |doc| doc.guard(ids)))
+}
+
+/// Says that the edits so far are about to be exported.
+#[wasm_bindgen]
+pub fn show(doc: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| Ok(doc.show())))
+}
+
 /// Some of the same in fewer rows.
 #[wasm_bindgen]
 pub fn fold(load: u32) -> Vec<u8> {

@@ -3,7 +3,7 @@
 //! Such a store has no log, so it keeps the hash of the first record with each checkpoint. Other replicas may read it, and send
 //! the edits that they find. So the replica asks its driver about that before it moves any.
 
-use crdt_core::{Delta, Dot, DotStore};
+use crdt_core::{Delta, Dot, DotStore, ReplicaId};
 
 use super::Replica;
 use super::checkpoints::{Checkpoints, restore};
@@ -34,6 +34,8 @@ impl<S: DotStore> Unsent<S> {
 pub(super) struct Guard {
     is_on: bool,
     is_shared: bool,
+    /// The id that the store has kept. So it takes itself for the newest one that has written under it.
+    kept_id: Option<ReplicaId>,
     /// The hash of the first record after each checkpoint.
     hashes: Vec<(Dot, u64)>,
     question: Option<Question>,
@@ -48,6 +50,10 @@ struct Question {
 impl Guard {
     pub(super) fn is_on(&self) -> bool {
         self.is_on
+    }
+
+    pub(super) fn has_kept(&self, id: ReplicaId) -> bool {
+        self.kept_id == Some(id)
     }
 
     pub(super) fn hash_of(&self, first: Dot) -> Option<u64> {
@@ -80,7 +86,7 @@ impl<S: DotStore> Replica<S> {
     /// - answer [`asks_for_readers`](Self::asks_for_readers), if the store `is_shared` with other replicas.
     pub fn guard_edits(&mut self, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.unshown.is_on = true;
-        self.guard = Guard { is_on: true, is_shared, ..Guard::default() };
+        self.guard = Guard { is_on: true, is_shared, kept_id: Some(self.id()), ..Guard::default() };
         // Nobody knows the id of a replica without a store before its first link.
         if !self.has_disk() {
             return;

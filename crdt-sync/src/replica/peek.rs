@@ -1,9 +1,9 @@
-//! Asks a peer for its entries under the dots of unshown edits, without merging anything.
+//! Asks a peer for its entries under the dots of own edits, without merging anything.
 //!
 //! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
 //! the entries that come, and cancels. Peers of every release answer that.
 
-use crdt_core::{Dot, DotSet, DotStore};
+use crdt_core::{Causal, Checkpoint, Delta, Dot, DotSet, DotStore, Merge as _, Writer};
 
 use super::Replica;
 use crate::repair::carried::ask;
@@ -13,11 +13,12 @@ use crate::{CancelReason, Hello, LinkKind, Message, Now, PeerId, Plan, RepairId}
 pub(super) struct Peek {
     link: PeerId,
     repair: RepairId,
-    /// The first dot of the checkpoint in question.
+    /// The first dot in question.
     first: Dot,
+    may_move: bool,
     /// Whether the peer has that dot, once it has said so.
     has_first: Option<bool>,
-    /// The dots in question that have an entry there.
+    /// The dots in question that have an entry there, and later ones with a running total, which may include the edits.
     live: DotSet,
     differs: Option<Dot>,
 }
@@ -25,8 +26,8 @@ pub(super) struct Peek {
 /// What a peer has under the dots in question.
 #[derive(Clone, Copy)]
 pub(super) enum Sight {
-    /// More is to come.
-    Partial,
+    /// More is to come, or the edits can't move anyway.
+    Nothing,
     /// Another entry, first under this dot.
     Differs(Dot),
     /// No entry from this dot on.
@@ -47,7 +48,9 @@ impl<S: DotStore> Replica<S> {
             return false;
         }
         self.commit(now);
-        let doubted = self.reissuable();
+        let mut doubted = self.reissuable();
+        let may_move = doubted.contains(first);
+        doubted.insert_run(first.replica(), first.counter(), self.received.last(first.replica()).max(first.counter()));
         let Message::Summary(mut summary) = self.with_view(Some(link), now, |_, view| ask(&doubted, view)) else {
             return false;
         };
@@ -58,8 +61,18 @@ impl<S: DotStore> Replica<S> {
         let hello =
             Hello { repair, received_hash: !received_hash, state_hash: 0, summary: Some(summary), content_hash: None };
         self.send(link, Message::Hello(hello));
-        self.suspicion.peek = Some(Peek { link, repair, first, has_first: None, live: DotSet::new(), differs: None });
+        self.suspicion.peek =
+            Some(Peek { link, repair, first, may_move, has_first: None, live: DotSet::new(), differs: None });
         true
+    }
+
+    /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`watch.rs`).
+    pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
+        if self.suspicion.peek.as_ref().is_none_or(|peek| peek.link != link)
+            && let Some(first) = self.watch.take_unproven(link)
+        {
+            self.peek(link, first, now);
+        }
     }
 
     /// The peer had opened a repair of its own, so it may have ignored the question.
@@ -78,12 +91,13 @@ impl<S: DotStore> Replica<S> {
         let is_whole = match message {
             Message::Summary(summary) if summary.repair == repair => {
                 peek.has_first = Some(summary.received.contains(first));
-                return Some(Sight::Partial);
+                return Some(Sight::Nothing);
             }
             Message::Entries { repair: of, entries, .. } if *of == repair => {
                 peek.live.extend(entries.entry_dots().intersection(&self.received).iter().filter(is_asked));
+                peek.live.extend(totals_in(entries, first).iter().filter(is_asked));
                 peek.differs = self.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
-                return Some(Sight::Partial);
+                return Some(Sight::Nothing);
             }
             Message::Finish(finish) if finish.repair == repair => true,
             Message::Cancel { repair: of, .. } if *of == repair => false,
@@ -93,6 +107,10 @@ impl<S: DotStore> Replica<S> {
         if is_whole {
             self.send(from, Message::Cancel { repair, reason: CancelReason::Busy });
         }
+        if !peek.may_move {
+            self.watch.merged(&DotSet::new(), peek.differs.as_slice(), &mut self.events);
+            return Some(Sight::Nothing);
+        }
         Some(match peek.differs {
             Some(dot) => Sight::Differs(dot),
             None if !is_whole || peek.has_first != Some(true) => Sight::Unclear,
@@ -101,6 +119,13 @@ impl<S: DotStore> Replica<S> {
             None => Sight::Unclear,
         })
     }
+}
+
+/// The dots of the running totals that the writer of this dot has among these entries.
+fn totals_in<S: DotStore>(entries: &Delta<S>, of: Dot) -> DotSet {
+    let mut state = Causal::<S>::new();
+    state.merge(entries);
+    Checkpoint::new(&state, &Writer::resume(of.replica(), state.seen().last(of.replica()))).totals().entry_dots()
 }
 
 /// True repairs have smaller names.

@@ -82,6 +82,7 @@ impl<S: DotStore> Replica<S> {
         self.pending.bytes += crate::frame::plain_len(frame);
         let result = self.take_message(from, kind, message, frame.len(), now);
         self.check_postmark(from, postmark, now);
+        self.peek_for_watch(from, now);
         self.commit_received(now);
         self.look_at_calls(now);
         result.map_err(|error| self.strike(from, kind, error))

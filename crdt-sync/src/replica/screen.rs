@@ -176,10 +176,12 @@ impl<S: DotStore> Replica<S> {
         // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
         let is_vouched = |first: Dot| self.guard.is_on() && self.first_of_this_run(first.replica()) == Some(first);
         let made = match sight {
-            Sight::Partial => return,
+            Sight::Nothing => return,
             Sight::Differs(dot) => Some(dot),
             // Nothing is left there that could count twice.
-            Sight::Empty(first) => Some(first).filter(|first| is_vouched(*first)),
+            Sight::Empty(first) => {
+                Some(first).filter(|first| is_vouched(*first) || self.guard.has_kept(first.replica()))
+            }
             Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !self.has_disk()),
             Sight::Unclear => None,
         };

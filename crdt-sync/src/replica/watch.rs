@@ -30,6 +30,7 @@ struct Doubt<S: DotStore> {
     entries: Delta<S>,
     is_syncing: bool,
     has_lost_entries: bool,
+    is_compared: bool,
 }
 
 impl<S: DotStore> Watch<S> {
@@ -58,7 +59,16 @@ impl<S: DotStore> Watch<S> {
             let kept = self.hashes.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash);
             let (hash, entries) = (kept.or_else(|| log.hash_of(first)), state.restrict(&dots));
             self.doubts.retain(|doubt| doubt.first.replica() != replica);
-            self.doubts.push(Doubt { link, first, hash, dots, entries, is_syncing: true, has_lost_entries: false });
+            self.doubts.push(Doubt {
+                link,
+                first,
+                hash,
+                dots,
+                entries,
+                is_syncing: true,
+                has_lost_entries: false,
+                is_compared: false,
+            });
         }
         // An earlier link may have gone before its answer.
         self.doubts.iter_mut().for_each(|doubt| doubt.link = link);
@@ -91,6 +101,14 @@ impl<S: DotStore> Watch<S> {
             let differs = differing.iter().any(|dot| doubt.dots.contains(*dot));
             !doubt.report_if(differs || doubt.has_lost_entries && doubt.hash.is_none(), events)
         });
+    }
+
+    /// The first dot of edits that are still in doubt after the sync, as there is no record. It names each once.
+    pub(super) fn take_unproven(&mut self, link: PeerId) -> Option<Dot> {
+        let mut open = self.doubts.iter_mut().filter(|doubt| !doubt.is_syncing && !doubt.is_compared);
+        let doubt = open.find(|doubt| doubt.link == link && doubt.hash.is_none())?;
+        doubt.is_compared = true;
+        Some(doubt.first)
     }
 
     /// What is removed from now on was removed by somebody who had seen it.

@@ -325,8 +325,7 @@ fn text_of_a_later_id_moves_with_the_text_that_it_stands_in() {
 }
 
 /// The peer has no log, and remembers only an opening that began after the copy was made.
-#[test]
-fn edits_that_may_have_been_in_the_copy_are_handed_back() {
+fn put_back_and_opened_twice() -> Net {
     let mut net = Net::with(2, |_, config| Config { plan: Some(Plan::Whole), ..config });
     let image = net.replicas[0].1.clone();
     net.restart(0, 60);
@@ -339,6 +338,21 @@ fn edits_that_may_have_been_in_the_copy_are_handed_back() {
         net.restart(0, fresh);
         put_offline(&mut net, &[tag]);
     }
+    net
+}
+
+#[test]
+fn another_entry_shows_in_which_opening_the_clash_begins() {
+    let mut net = put_back_and_opened_twice();
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!((handed_back(&net).len(), net.replicas[1].0.state().tags().len()), (0, 4));
+}
+
+#[test]
+fn edits_that_may_have_been_in_the_copy_are_handed_back() {
+    let mut net = put_back_and_opened_twice();
+    net.edit(1, |shop| _ = shop.tags().remove("lost"));
     net.link(0, 1);
     net.pass(1_000);
     assert_eq!(handed_back(&net), ["a"]);

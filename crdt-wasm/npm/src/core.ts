@@ -15,6 +15,7 @@ import { StructField } from "./fields/struct.js";
 import { steady } from "./host.js";
 import { Listeners } from "./listeners.js";
 import type { Machine } from "./machine.js";
+import type { Move } from "./moves.js";
 import { type AnyType, type Kind, KINDS, type Schema } from "./schema.js";
 import { compose, type Splice } from "./splice.js";
 import type { UndoHistory } from "./undo.js";
@@ -91,6 +92,8 @@ export class Core {
   shadow: Base<unknown> | undefined;
   /** What records edits for undo, the newest first. */
   histories: UndoHistory[] = [];
+  /** The moves of unsent edits so far. Objects for list items follow them. */
+  readonly moves: Move[] = [];
   /** In whose name the function of a commit writes, while it runs. */
   #group: string | undefined;
   /** The structs that are not below a map or a list. */
@@ -346,6 +349,18 @@ export class Core {
     this.#taken++;
     // A field of another kind may have arrived at a place that was not reported.
     if (!this.#take(from, origin, false)) for (const struct of this.#structs) struct.survey();
+  }
+
+  /** Edits have moved to another id. List items among them have other ids now, and all else looks the same. */
+  moved(move: Move, from: Reader, origin: unknown): void {
+    this.moves.push(move);
+    this.root.drop();
+    const raws = readChanges(from);
+    const places: Places = new Map([...this.watched].map((at) => [at, []]));
+    this.batches.push({ places, batch: Object.freeze({ changes: this.#telling?.tell(raws) ?? [], origin, local: false }) });
+    // Their steps name the old dots, which belong to somebody else's edits now.
+    for (const history of this.histories) history.clear();
+    for (const listeners of this.histories.map((history) => history.ended())) listeners?.emit();
   }
 
   /** Takes in what an undo changed. No field knows of that yet. It is told when the edit ends. */

@@ -1,7 +1,7 @@
 import { type Bytes, hex, Reader } from "./bytes.js";
 import { CrdtError } from "./errors.js";
 import { attempt, later, steady } from "./host.js";
-import { type Amount, dropLoaded, fold, load, type Loaded } from "./load.js";
+import { type Amount, dropLoaded, fold, load, type Loaded, rewrite, type Step } from "./load.js";
 import type { Machine } from "./machine.js";
 import { Stall } from "./stall.js";
 import { countRows, joinRows, type Kept, packRows } from "./store/store.js";
@@ -23,7 +23,7 @@ const ACKS_AFTER_MS = 1_000;
 const REREAD_AFTER_MS = 100;
 
 /** Rows to append. Those without a ticket hold no edits, and nobody waits for them. */
-interface Write {
+interface Write extends Step {
   readonly ticket: number | undefined;
   readonly rows: Bytes;
 }
@@ -77,6 +77,11 @@ export class Keeper {
   /** Folding broke the compiled part, or met rows of a newer version: it is not tried again. */
   #cannotFold = false;
   #folding = false;
+  /** What the store has to forget before the next rows. */
+  #withdrawal: Bytes | undefined;
+  /** How often edits have moved. Rows that were read before a move must not come back. */
+  #moves = 0;
+  #looksForReaders = false;
   #closed = false;
   #written = -1;
   #failure: CrdtError | undefined;
@@ -120,10 +125,13 @@ export class Keeper {
 
   async #reread(): Promise<void> {
     const { machine } = this;
+    const moves = this.#moves;
     let loaded: Loaded | undefined;
     try {
       loaded = await load(await this.#alone(() => this.kept.load()), undefined, () => this.#goOn());
       this.#goOn();
+      machine.poll();
+      if (moves !== this.#moves) return this.rereadSoon();
       if (loaded.instance === currentInstance()) ok(seam.load_merge(loaded.number, machine.doc, steady(), Date.now()));
       machine.wake();
     } catch {
@@ -131,6 +139,28 @@ export class Keeper {
     } finally {
       if (loaded) dropLoaded(loaded);
     }
+  }
+
+  /** Tells the document whether another one has taken its unsent edits from the store. */
+  async lookForReaders(): Promise<void> {
+    if (this.#looksForReaders) return;
+    this.#looksForReaders = true;
+    const { machine } = this;
+    const loaded = await this.#alone(() => this.kept.load()).then(load).catch(() => undefined);
+    if (!this.#closed && !this.#failure) {
+      machine.quietly(() => {
+        ok(seam.load_readers(loaded?.instance === currentInstance() ? loaded.number : -1, machine.docQuietly, steady(), Date.now()));
+        machine.poll();
+      });
+    }
+    this.#looksForReaders = false;
+    if (loaded) dropLoaded(loaded);
+  }
+
+  /** Edits have moved to another id, and the next rows say so. */
+  withdraw(withdrawal: Bytes): void {
+    this.#withdrawal = withdrawal;
+    this.#moves++;
   }
 
   /** More edits are confirmed. */
@@ -150,7 +180,8 @@ export class Keeper {
 
   persist(ticket: number | undefined, rows: Bytes): void {
     if (this.#failure) return;
-    this.#waiting.push({ ticket, rows });
+    this.#waiting.push({ ticket, rows, withdrawal: this.#withdrawal });
+    this.#withdrawal = undefined;
     if (this.#busy) return;
     this.#busy = true;
     this.#writing = this.#writing.then(() => this.#write());
@@ -164,6 +195,8 @@ export class Keeper {
    */
   leave(): void {
     this.#storeAcks();
+    // A move cannot be appended, and nor can what builds on it. The next opening moves the edits again.
+    if ([this.#current, ...this.#waiting].some((write) => write?.withdrawal)) return;
     const rows = [this.#current, ...this.#waiting].flatMap((write) => (write ? [write.rows] : []));
     if (rows.length > 0 && !this.#failure) attempt(() => this.kept.append(joinRows(rows), true).catch(() => {}));
   }
@@ -177,8 +210,10 @@ export class Keeper {
       const rows = batch.length > 1 ? joinRows(batch.map((item) => item.rows)) : (batch[0] as Write).rows;
       const count = countRows(rows);
       try {
-        this.#current = { ticket, rows };
-        if (count > 0) await this.stall.during(() => this.kept.append(rows));
+        const withdrawal = batch.find((write) => write.withdrawal)?.withdrawal;
+        this.#current = { ticket, rows, withdrawal };
+        if (withdrawal) await this.stall.during(() => this.kept.compact((stored) => rewrite([{ rows: stored }, ...batch])));
+        else if (count > 0) await this.stall.during(() => this.kept.append(rows));
         this.#fresh.rows += count;
         this.#fresh.bytes += rows.length;
         if (ticket === undefined) continue;
@@ -246,6 +281,7 @@ export class Keeper {
     if (this.#busy || this.#folding) return;
     this.#folding = true;
     try {
+      const moves = this.#moves;
       let taken = this.#fresh;
       const pieces = await this.#alone(() => {
         taken = { ...this.#fresh };
@@ -255,7 +291,7 @@ export class Keeper {
       let done = false;
       await this.#alone(() =>
         this.kept.compact((rows) => {
-          const next = replace(rows, pieces, folded);
+          const next = moves === this.#moves ? replace(rows, pieces, folded) : rows;
           done = next !== rows;
           return next;
         }),

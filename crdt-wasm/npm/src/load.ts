@@ -122,6 +122,28 @@ export async function fold(pieces: readonly Uint8Array[], goOn: () => void, begu
   }
 }
 
+/** Rows to add to a store, and what it has to forget before them. */
+export interface Step {
+  readonly rows: Uint8Array;
+  readonly withdrawal?: Uint8Array | undefined;
+}
+
+/** Folds the rows of all steps without a pause, so that it can run inside a transaction. */
+export function rewrite(steps: readonly Step[]): Bytes {
+  const [instance, number] = begin();
+  try {
+    for (const { rows, withdrawal } of steps) {
+      if (withdrawal) ok(seam.load_withdraw(number, withdrawal));
+      for (const slice of slices(rows, { rows: 0, bytes: 0 }, () => {})) ok(seam.load(number, slice));
+    }
+    const folded: Bytes[] = [];
+    for (let rows; countRows((rows = bytesOf(seam.fold(number)))) > 0; ) folded.push(rows);
+    return joinRows(folded);
+  } finally {
+    dropLoaded({ number, instance });
+  }
+}
+
 /** Forgets what was read: no document is opened from it. */
 export function dropLoaded({ number, instance }: Pick<Loaded, "number" | "instance">): void {
   if (currentInstance() === instance) seam.load_drop(number);

@@ -29,6 +29,9 @@ export const enum Happened {
   NotLent,
   ReadOnly,
   Answered,
+  Reissued,
+  Contested,
+  AsksForReaders,
 }
 
 /** Who takes what a document puts out. */
@@ -37,6 +40,8 @@ export interface Outputs {
   readonly busy: boolean;
   transmit(link: number, frame: Bytes): void;
   persist(ticket: number, rows: Bytes): void;
+  /** The store has to forget some dots before the next rows. */
+  withdraw(withdrawal: Bytes): void;
   delta(bytes: Bytes): void;
   changed(changes: Reader): void;
   happened(what: Happened, from: Reader): void;
@@ -221,6 +226,11 @@ export class Machine {
     return (this.#replica ??= hex(answerOf(seam.replica(this.doc)).raw(16)));
   }
 
+  /** It has taken another id by itself. */
+  forgetId(): void {
+    this.#replica = undefined;
+  }
+
   /** Goes on under another id, from this counter on. */
   adopt(id: Uint8Array, next: number): void {
     this.#replica = undefined;
@@ -265,6 +275,8 @@ export class Machine {
         return outputs.changed(from);
       case 5:
         return outputs.happened(from.byte(), from);
+      case 6:
+        return outputs.withdraw(from.block().slice());
       default:
         throw from.broken("an output of unknown type");
     }

@@ -14,6 +14,17 @@ export type Notice =
   | { readonly kind: "otherKind"; readonly path: Path; readonly found: Kind }
   /** Another replica used the same id, for example because a browser profile was copied. This replica continues with a new id. */
   | { readonly kind: "replicaChanged"; readonly replicaId: string }
+  /**
+   * Somebody else had written under this replica's id, or its store was put back. So many unsent edits have moved to a new id, and
+   * nothing is lost. Undo histories are empty now. List items that these edits made have new ids; the objects that you hold for
+   * them follow. Make anchors in the moved text again.
+   */
+  | { readonly kind: "reissued"; readonly edits: number; readonly replicaId: string }
+  /**
+   * Another replica has edits under the numbers of unconfirmed ones from here, which could not move. They may be lost, or it may
+   * have these very edits. `data` is a snapshot with only what they wrote. After the sync, offer the user what is missing.
+   */
+  | { readonly kind: "contested"; readonly edits: number; readonly data: unknown }
   /** Two replicas wrote different edits under one id and number. All replicas settle on the same one, and the other is lost. */
   | { readonly kind: "duplicateId"; readonly replica: string; readonly counter: number }
   /** The clock of a replica is ahead of the others. Its last-writer-wins values win against theirs. */

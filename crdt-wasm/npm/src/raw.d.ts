@@ -13,6 +13,10 @@ export function open(
 ): number;
 export function load_begin(seed: number): number;
 export function load(load: number, rows: Uint8Array): number;
+export function load_withdraw(load: number, withdrawal: Uint8Array): number;
+export function load_readers(load: number, doc: number, steady: number, wall: number): number;
+export function guard(doc: number, ids: Uint8Array): number;
+export function show(doc: number, steady: number, wall: number): number;
 export function load_merge(load: number, doc: number, steady: number, wall: number): number;
 export function load_copy(load: number, doc: number, steady: number, wall: number): number;
 export function fold(load: number): Bytes;

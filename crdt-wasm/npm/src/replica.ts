@@ -14,6 +14,7 @@ import type { Link, Links } from "./link.js";
 import { Listeners } from "./listeners.js";
 import { dropLoaded, type Loaded } from "./load.js";
 import { Happened, Machine, type Outputs } from "./machine.js";
+import { readMove } from "./moves.js";
 import type { Notice } from "./notice.js";
 import { checkSchema, type Schema } from "./schema.js";
 import { type Status, StatusField } from "./status.js";
@@ -95,8 +96,8 @@ export class Inside implements Outputs {
 
   constructor(
     readonly documentId: string,
-    schema: Schema,
-    scope: Uint8Array,
+    readonly schema: Schema,
+    readonly scope: Uint8Array,
     voters: VoterOptions = {},
     stored?: Stored,
   ) {
@@ -108,6 +109,7 @@ export class Inside implements Outputs {
     this.acks = new Acks(this.machine, () => this.keeper?.storeAcksSoon());
     for (const id of kept?.earlier ?? []) this.acks.include(id);
     this.#takeId(kept?.id);
+    this.#guard(kept);
     if (kept?.earlier?.length) this.#earlier = new Earlier(kept.earlier, (id) => this.#known(id));
     this.core = new Core(
       this.machine,
@@ -142,6 +144,33 @@ export class Inside implements Outputs {
     [this.#made] = this.#known(this.machine.replica);
   }
 
+  /** From now on, unsent edits move to another id if somebody else has used theirs. */
+  #guard(kept: Kept | undefined): void {
+    const earlier = (kept?.id && kept.earlier) ?? [];
+    ok(seam.guard(this.machine.doc, unhex(this.machine.replica + earlier.filter((id) => id.length === 32).join(""))));
+  }
+
+  #moved(from: Reader): void {
+    const move = readMove(from);
+    this.machine.forgetId();
+    this.#identity = "ephemeral";
+    this.#made = move.count;
+    this.core.moved(move, from, this.source);
+    this.#notice({ kind: "replicaChanged", replicaId: move.to });
+    this.#notice({ kind: "reissued", edits: move.count, replicaId: move.to });
+  }
+
+  /** What a document with only this state shows. */
+  #snapshotOf(state: Uint8Array): unknown {
+    const alone = new Inside(this.documentId, this.schema, this.scope);
+    try {
+      alone.merge(state, undefined);
+      return alone.core.root.current();
+    } finally {
+      alone.machine.dispose();
+    }
+  }
+
   broken(cause: unknown): void {
     this.asks.end(new CrdtError("POISONED", "crdt-wasm crashed before there was an answer", { cause }));
     this.#reopening = this.#reopening.then(() => this.#reopen(cause));
@@ -171,6 +200,7 @@ export class Inside implements Outputs {
       // These bytes may hold edits that are lost now.
       if (this.#whole) [this.#whole, this.#owesDeltas] = [undefined, true];
       this.#takeId(this.#storedId);
+      this.#guard(keeper.kept);
       this.core.reopen();
     } catch (error) {
       // It broke again, of which this is told by itself.
@@ -406,6 +436,8 @@ export class Inside implements Outputs {
   export(what: string, take: (doc: number) => Bytes): [bytes: Bytes, ticket: number] {
     this.core.notInEdit(what);
     const { doc } = this.machine;
+    // A version holds no edits.
+    if (what !== "version") ok(seam.show(doc, steady(), Date.now()));
     const ticket = ok(seam.flush(doc, steady(), Date.now()));
     this.machine.wake();
     return [bytesOf(take(doc)).slice(), ticket];
@@ -438,6 +470,10 @@ export class Inside implements Outputs {
 
   persist(ticket: number, rows: Bytes): void {
     this.keeper?.persist(ticket, rows);
+  }
+
+  withdraw(withdrawal: Bytes): void {
+    this.keeper?.withdraw(withdrawal);
   }
 
   delta(bytes: Bytes): void {
@@ -528,6 +564,15 @@ export class Inside implements Outputs {
         break;
       case Happened.Answered:
         this.asks.answered(from);
+        break;
+      case Happened.Reissued:
+        this.#moved(from);
+        break;
+      case Happened.Contested:
+        this.#notice({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
+        break;
+      case Happened.AsksForReaders:
+        void this.keeper?.lookForReaders();
         break;
       case Happened.IdsWanted:
       case Happened.StoreFailed:

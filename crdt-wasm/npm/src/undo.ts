@@ -112,6 +112,13 @@ export class UndoHistory {
     this.#handle = ok(seam.history_open(this.#core.doc, this.#steps));
   }
 
+  /** @internal Forgets all steps. */
+  clear(): void {
+    seam.history_close(this.#core.doc, this.#handle);
+    this.open();
+    this.endStep();
+  }
+
   /** @internal Whether this history wants such an edit. */
   covers(path: Path, origin: unknown): boolean {
     return this.#origins?.includes(origin) !== false && this.#paths.some((field) => field.every((name, at) => name === path[at]));

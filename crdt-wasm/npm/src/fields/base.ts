@@ -5,6 +5,7 @@ import { type Field, type Path, START_SNAPSHOT } from "../field.js";
 import { CrdtError, type CrdtErrorCode } from "../errors.js";
 import { Listeners } from "../listeners.js";
 import { placed, spell } from "../path.js";
+import type { Move } from "../moves.js";
 import { type AnyType, KINDS } from "../schema.js";
 import type { Splice } from "../splice.js";
 import { encodeValue, type Value } from "../values.js";
@@ -34,13 +35,15 @@ export abstract class Base<V> implements Field<V> {
   /** @internal */
   declare readonly up: Base<unknown> | undefined;
   /** @internal A field's name, or a key of a map. */
-  declare readonly name: string | number;
+  declare name: string | number;
   /** @internal The name or key in bytes. */
-  declare readonly key: Uint8Array;
+  declare key: Uint8Array;
   /** @internal */
   declare readonly type: AnyType;
   /** @internal */
   declare handle: number | undefined;
+  /** @internal How many moves of edits its name has followed. */
+  declare moves: number;
 
   /** @internal */
   constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array, type: AnyType, handle?: number) {
@@ -50,6 +53,7 @@ export abstract class Base<V> implements Field<V> {
     this.key = key;
     this.type = type;
     this.handle = handle;
+    this.moves = core.moves.length;
     if (handle !== undefined) core.nodes.set(handle, this as Base<unknown>);
   }
 
@@ -57,13 +61,27 @@ export abstract class Base<V> implements Field<V> {
     return (this.reading ??= new Reading());
   }
 
+  /** @internal An item of a list gets another id when its edits move. Its list does not know all objects for it, so each looks. */
+  followMoves(): void {
+    const { moves } = this.core;
+    while (this.moves < moves.length) {
+      const move = moves[this.moves++] as Move;
+      this.up?.rename(this as Base<unknown>, move);
+    }
+  }
+
+  /** @internal Gives a place below this one its name after a move. */
+  rename(_below: Base<unknown>, _move: Move): void {}
+
   /** @internal The id of an item of a list. */
   get id(): unknown {
+    this.followMoves();
     return this.name;
   }
 
   /** The path from the root. */
   get path(): Path {
+    this.followMoves();
     return this.up ? [...this.up.path, this.name] : [];
   }
 
@@ -113,6 +131,7 @@ export abstract class Base<V> implements Field<V> {
     this.core.remember();
     const { shadow } = this.core;
     if (!this.up || (this.handle !== undefined && !shadow)) return shadow ?? (this as Base<unknown>);
+    this.followMoves();
     return this.up.settled().settle(this as Base<unknown>);
   }
 
@@ -125,6 +144,7 @@ export abstract class Base<V> implements Field<V> {
   known(): Base<unknown> | undefined {
     const { shadow } = this.core;
     if (!this.up || (this.handle !== undefined && !shadow)) return shadow ?? (this as Base<unknown>);
+    this.followMoves();
     return this.up.known()?.below(this.up.type.kind === "struct" ? (this.type.key ?? this.name) : this.name);
   }
 
@@ -198,6 +218,9 @@ export abstract class Base<V> implements Field<V> {
     // The root of a draft.
     if (!this.up) return f(0);
     return this.up.reach((parent) => {
+      // A move may have arrived, and not be told yet.
+      core.machine.catchUp();
+      this.followMoves();
       if (!core.holds) return f(ok(seam.pass(core.doc, parent, this.key, KINDS[this.type.kind])));
       const handle = ok(seam.field(core.doc, parent, this.key, KINDS[this.type.kind]));
       try {

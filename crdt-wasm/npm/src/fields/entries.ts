@@ -66,6 +66,16 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
   /** @internal */
   override drop(): void {
     super.drop();
-    for (const held of this.#held.values()) held.deref()?.drop();
+    for (const [key, held] of this.#held) {
+      const entry = held.deref();
+      if (!entry) continue;
+      entry.followMoves();
+      if (entry.name !== key) {
+        this.kept.delete(key);
+        this.#held.delete(key);
+        this.#held.set(entry.name as K, held);
+      }
+      entry.drop();
+    }
   }
 }

@@ -1,10 +1,12 @@
+import type { Base } from "./base.js";
 import { Entries } from "./entries.js";
 import { counterOf, Order } from "./order.js";
 import { hex, type Reader, unhex, Writer } from "../bytes.js";
 import { attempt } from "../host.js";
+import { type Move, movedId } from "../moves.js";
 import { answerOf, seam } from "../wasm.js";
 
-/** An item of a list: a field with an id that never changes. Use the id as the `key` of a component. */
+/** An item of a list: a field with an id, which changes only with the notice `reissued`. Use the id as the `key` of a component. */
 export type Item<F> = F & { readonly id: string };
 
 /** The id of an item, from its bytes. */
@@ -54,6 +56,11 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   override drop(): void {
     super.drop();
     this.forgetOrder();
+  }
+
+  /** @internal */
+  override rename(item: Base<unknown>, move: Move): void {
+    item.key = this.bytesOf((item.name = movedId(item.name as string, move)));
   }
 
   /** @internal */

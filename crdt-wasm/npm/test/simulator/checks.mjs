@@ -22,7 +22,7 @@ export function checkBetween(tab) {
   world.expect("onSplice hears every edit in order", heard.text, snapshot.text);
   const unstored = lacking(letters, new Set(tab.written)).filter((letter) => world.homes.get(letter).disk?.letters.has(letter) === false);
   world.expect("only stored edits are sent", unstored, []);
-  world.expect("no id is used twice", heard.notices.filter((kind) => ["duplicateId", "diverged", "replicaChanged"].includes(kind)), []);
+  world.expect("no id is used twice", heard.notices.filter((kind) => ["duplicateId", "diverged", "replicaChanged", "contested"].includes(kind)), []);
   if (status.server === "refused") world.expect("trouble brings a notice", heard.notices.includes("refused"), true);
   if (status.storage === "failed") world.expect("trouble brings a notice", heard.notices.includes("storageFailed"), true);
 }
