@@ -73,6 +73,8 @@ pub(crate) struct Peer {
     pub(crate) is_repaired: bool,
     /// Unshown edits wait until it has said what it has, or so many more repairs have failed. On some links none succeeds.
     pub(crate) tries_left: u8,
+    /// The records that have waited for that.
+    pub(crate) held_back: DotSet,
     /// The dot whose record it was asked for as a proof, and until when the replica waits for that.
     pub(crate) proof: Option<(crdt_core::Dot, Steady)>,
     /// After so many more repairs it is told again of the earlier openings of its store.
@@ -134,6 +136,7 @@ impl Peer {
             is_too_narrow: false,
             is_repaired: false,
             tries_left: if kind == LinkKind::Hint { 0 } else { 3 },
+            held_back: DotSet::new(),
             proof: None,
             reminders_left: 0,
             retirements_told: 0,

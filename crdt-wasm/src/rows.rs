@@ -7,7 +7,7 @@
 //! 'm' · id                                      →  1 · time u64 · u32 n · n × (id · last u64)   no stamp above it; retired
 //! 'm' · run 8 · ticket u64 (big-endian)         →  the same: who was retired then
 //! 'm' · id · acked u64 (big-endian)             →  1 · acked u64 · u32 0   a local writer, and how far it is confirmed
-//! 'd' · id · first u64 · hash u64 · number u64  →  as 'd' above: unsent edits begin here, on these running totals
+//! 's' · id · first u64 · hash u64 · number u64  →  as 'd' above: unsent edits begin here, on these running totals
 //! 'm' · id · first u64 · hash u64               →  1 · 0 u64 · u32 0       those edits have left
 //! ```
 //! To versions that do not know the last three kinds, they are times long past and entries that the store has seen.
@@ -109,7 +109,7 @@ impl Stored {
             let blame = if value.starts_with(&[CHECKED]) { Code::of_checked } else { Code::of_unchecked };
             match key {
                 [DELTA, ..] if row.is_err() => return row.map(drop),
-                [DELTA, name @ ..] if name.len() == 40 => self.take_checkpoint(name, row?).map_err(blame)?,
+                [SNAPSHOT, name @ ..] if name.len() == 40 => self.take_checkpoint(name, row?).map_err(blame)?,
                 [META, name @ ..] if name.len() == 32 => {
                     self.checkpoints.mark_left(row.and(read_name(&mut In::new(name)))?)
                 }
@@ -336,7 +336,7 @@ impl<'o> Rows<'o> {
         match row {
             Row::Checkpoint(number, unsent) => {
                 self.put(
-                    &key(DELTA, name_of(unsent), &number.to_le_bytes()),
+                    &key(SNAPSHOT, name_of(unsent), &number.to_le_bytes()),
                     &delta_row(&DotSet::new(), &unsent.totals),
                 );
             }

@@ -313,6 +313,7 @@ impl<S: DotStore> Replica<S> {
         if let Some(member) = link.member() {
             self.roster.caught_up(member, now.steady);
         }
+        self.push_held_back(peer);
         self.peek_for_watch(peer, now);
         self.ask_for_former(peer, now);
         self.exchange_retirements(peer, now);

@@ -129,12 +129,21 @@ impl<S: DotStore> Replica<S> {
         if !records.iter().any(|record| self.unshown.covers(record.own)) {
             return records;
         }
-        if self.peers.get(&to).is_some_and(|peer| peer.tries_left > 0) {
-            records.retain(|record| !self.unshown.covers(record.own));
+        if let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.tries_left > 0) {
+            for record in records.extract_if(.., |record| self.unshown.covers(record.own)) {
+                peer.held_back.insert_run(record.own.replica, record.own.first, record.own.last);
+            }
         } else {
             self.show();
         }
         records
+    }
+
+    /// A repair has ended. It may have begun before the records that were held back.
+    pub(super) fn push_held_back(&mut self, to: PeerId) {
+        let Some(peer) = self.peers.get_mut(&to).filter(|peer| !peer.takes_nothing) else { return };
+        let lacking = core::mem::take(&mut peer.held_back).difference(&peer.acked).difference(&peer.sent);
+        self.push(to, self.log.find(&lacking).records);
     }
 
     /// Somebody has these dots. Call this before any of its data is merged.
