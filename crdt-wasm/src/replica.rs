@@ -111,8 +111,7 @@ impl Doc {
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
         let time_hi = stored.time_hi;
         let mut acks = core::mem::take(&mut stored.acks);
-        stored.checkpoints.drop_confirmed(&acks);
-        let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints));
+        let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints), &acks);
         let (state, loaded) = stored.into_loaded(scope, fresh);
         let replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
         acks.note(replica.id(), 0);

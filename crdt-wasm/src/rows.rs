@@ -135,6 +135,9 @@ impl Stored {
         let record =
             Record::<Document>::decode_within(row, &Limits { set_runs_max, copied_bytes_max, ..Limits::default() })?;
         self.received.insert_run(record.own.replica, record.own.first, record.own.last);
+        if let Some(first) = Dot::new(record.own.replica, record.own.first) {
+            self.checkpoints.note_record((first, record.hash64()));
+        }
         if let Payload::Retire { replica, last } = record.payload {
             self.retire(replica, last);
         }

@@ -23,6 +23,8 @@ pub(crate) struct Checkpoints {
     /// In the order of their numbers.
     all: Vec<(u64, Unsent<Document>)>,
     left: Vec<Name>,
+    /// The records that no fold has taken yet.
+    records: Vec<Name>,
 }
 
 impl Checkpoints {
@@ -30,6 +32,10 @@ impl Checkpoints {
         if self.all.iter().all(|(_, known)| name_of(known) != name_of(&unsent)) {
             self.all.insert(self.all.partition_point(|(other, _)| *other <= number), (number, unsent));
         }
+    }
+
+    pub(crate) fn note_record(&mut self, name: Name) {
+        self.records.push(name);
     }
 
     pub(crate) fn mark_left(&mut self, name: Name) {
@@ -68,6 +74,8 @@ impl Checkpoints {
 pub(crate) struct Ledger {
     /// What the store had at the opening, until the replica has its id.
     loaded: Checkpoints,
+    /// The first dot of each local writer that was not confirmed then.
+    unconfirmed: Vec<Dot>,
     /// The replica's checkpoints that the store has as unsent.
     own: Vec<Name>,
     /// What the next batch marks as left.
@@ -76,15 +84,20 @@ pub(crate) struct Ledger {
 }
 
 impl Ledger {
-    pub(crate) fn new(loaded: Checkpoints) -> Self {
+    pub(crate) fn new(mut loaded: Checkpoints, acks: &Acks) -> Self {
+        loaded.drop_confirmed(acks);
+        let unconfirmed = acks.iter().filter_map(|(id, acked)| Dot::new(id, acked.checked_add(1)?)).into_vec();
         let next = loaded.all.last().map_or(0, |(number, _)| number.saturating_add(1));
-        Self { loaded, own: Vec::new(), leaving: Vec::new(), next }
+        Self { loaded, unconfirmed, own: Vec::new(), leaving: Vec::new(), next }
     }
 
     /// Hands the replica its checkpoints. In a shared store, it owns only those of these ids.
     pub(crate) fn guard(&mut self, replica: &mut Replica<Document>, ids: &[ReplicaId], is_shared: bool) {
         let loaded = core::mem::take(&mut self.loaded);
-        loaded.all.iter().for_each(|(_, unsent)| replica.watch_edits(unsent.first, unsent.hash));
+        loaded.all.iter().for_each(|(_, unsent)| replica.watch_edits(unsent.first, Some(unsent.hash)));
+        for first in self.unconfirmed.drain(..).filter(|first| !is_shared || ids.contains(&first.replica())) {
+            replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
+        }
         let owns_all = !is_shared || loaded.unsent().all(|unsent| ids.contains(&unsent.first.replica()));
         let mut unsent = loaded.unsent().filter(|_| owns_all).cloned().into_vec();
         unsent.drain(..unsent.len().saturating_sub(CHECKPOINTS_MAX));

@@ -95,7 +95,7 @@ impl<S: DotStore> Replica<S> {
         let goes_on = self.writer.last() == 0 || unsent.last().is_some_and(|last| last.first.replica() == self.id());
         let mut checkpoints = Checkpoints::none();
         for Unsent { first, hash, totals } in unsent {
-            self.watch_edits(first, hash);
+            self.watch_edits(first, Some(hash));
             if goes_on && self.received.contains(first) {
                 self.guard.hashes.push((first, hash));
                 checkpoints.push(restore(first, totals));
@@ -106,12 +106,13 @@ impl<S: DotStore> Replica<S> {
         self.set_checkpoint_behind(checkpoints);
     }
 
-    /// Names stored edits that were [`Unsent`] once, and have left since, but that no permanent replica has confirmed. They never
-    /// move. If a peer has others under their dots, [`Event::Contested`](crate::Event::Contested) hands them back.
-    pub fn watch_edits(&mut self, first: Dot, hash: u64) {
+    /// Names the first stored edit of an id that no permanent replica has confirmed, with the hash of its record if that is known.
+    ///
+    /// Such edits may have left. If a peer has others under their dots, [`Event::Contested`](crate::Event::Contested) hands them back.
+    pub fn watch_edits(&mut self, first: Dot, hash: Option<u64>) {
         if self.received.contains(first) {
             let replica = first.replica();
-            self.watch.add(Own { replica, first: first.counter(), last: self.received.last(replica) }, Some(hash));
+            self.watch.add(Own { replica, first: first.counter(), last: self.received.last(replica) }, hash);
         }
     }
 

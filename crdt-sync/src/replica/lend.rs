@@ -48,7 +48,11 @@ impl<S: DotStore> Replica<S> {
     pub fn adopt_lent(&mut self, replica: ReplicaId, next: u64, now: Now) {
         self.commit(now);
         self.lent = [(replica, None)].into_iter().collect();
-        self.write_as(Writer::resume(replica, next.saturating_sub(1)));
+        if next <= 1 && self.state.seen().last(replica) == 0 {
+            self.write_as_fresh(replica);
+        } else {
+            self.write_as(Writer::resume(replica, next.saturating_sub(1)));
+        }
         self.disk.lease = (self.writer.last(), self.disk.last);
         self.disk.clean = false;
         self.frozen = false;

@@ -16,8 +16,8 @@ pub(super) struct Peek {
     /// The first dot in question.
     first: Dot,
     may_move: bool,
-    /// Whether the peer has that dot, once it has said so.
-    has_first: Option<bool>,
+    /// What the peer has received, once it has said so.
+    received: Option<DotSet>,
     /// The dots in question that have an entry there, and later ones with a running total, which may include the edits.
     live: DotSet,
     differs: Option<Dot>,
@@ -62,7 +62,7 @@ impl<S: DotStore> Replica<S> {
             Hello { repair, received_hash: !received_hash, state_hash: 0, summary: Some(summary), content_hash: None };
         self.send(link, Message::Hello(hello));
         self.suspicion.peek =
-            Some(Peek { link, repair, first, may_move, has_first: None, live: DotSet::new(), differs: None });
+            Some(Peek { link, repair, first, may_move, received: None, live: DotSet::new(), differs: None });
         true
     }
 
@@ -77,7 +77,7 @@ impl<S: DotStore> Replica<S> {
 
     /// The peer had opened a repair of its own, so it may have ignored the question.
     pub(super) fn peek_again(&mut self, link: PeerId, now: Now) {
-        if let Some(peek) = self.suspicion.peek.take_if(|peek| peek.link == link && peek.has_first.is_none()) {
+        if let Some(peek) = self.suspicion.peek.take_if(|peek| peek.link == link && peek.received.is_none()) {
             self.send(link, Message::Cancel { repair: peek.repair, reason: CancelReason::Busy });
             self.peek(link, peek.first, now);
         }
@@ -90,7 +90,7 @@ impl<S: DotStore> Replica<S> {
         let is_asked = |dot: &Dot| dot.replica() == first.replica() && *dot >= first;
         let is_whole = match message {
             Message::Summary(summary) if summary.repair == repair => {
-                peek.has_first = Some(summary.received.contains(first));
+                peek.received = Some(summary.received.clone());
                 return Some(Sight::Nothing);
             }
             Message::Entries { repair: of, entries, .. } if *of == repair => {
@@ -107,13 +107,16 @@ impl<S: DotStore> Replica<S> {
         if is_whole {
             self.send(from, Message::Cancel { repair, reason: CancelReason::Busy });
         }
+        let theirs = peek.received.filter(|_| is_whole).unwrap_or_default();
         if !peek.may_move {
-            self.watch.merged(&DotSet::new(), peek.differs.as_slice(), &mut self.events);
+            // After a sync, both have the same entries under the same dots.
+            let only_here = self.state.live_within(&theirs).difference(&peek.live).iter().find(is_asked);
+            self.watch.merged(&DotSet::new(), peek.differs.or(only_here).as_slice(), &mut self.events);
             return Some(Sight::Nothing);
         }
         Some(match peek.differs {
             Some(dot) => Sight::Differs(dot),
-            None if !is_whole || peek.has_first != Some(true) => Sight::Unclear,
+            None if !theirs.contains(first) => Sight::Unclear,
             None if peek.live.is_empty() => Sight::Empty(first),
             None if self.state.live_within(&peek.live).is_empty() => Sight::Unlike(first),
             None => Sight::Unclear,

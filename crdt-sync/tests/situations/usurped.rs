@@ -84,16 +84,23 @@ fn running_totals_from_before_each_lost_link_stay_with_the_old_id() {
 
 #[test]
 fn edits_still_move_after_the_id_was_refused() {
-    let mut net = synced(Durability::Strict);
-    net.cut(OWNER, SERVER);
-    put(&mut net, OWNER, "a");
-    usurp(&mut net, &["x".to_owned()], true);
-    let now = net.now();
-    net.replicas[OWNER].0.adopt_id(ReplicaId::from_u128(50), now);
-    put(&mut net, OWNER, "b");
-    net.link(OWNER, SERVER);
-    net.pass(1_000);
-    assert_eq!((net.replicas[SERVER].0.state().tags().len(), moves(&net)), (4, 1));
+    for is_page in [false, true] {
+        let mut net = synced(Durability::Strict);
+        net.cut(OWNER, SERVER);
+        put(&mut net, OWNER, "a");
+        usurp(&mut net, &["x".to_owned()], true);
+        let now = net.now();
+        let (owner, fresh) = (&mut net.replicas[OWNER].0, ReplicaId::from_u128(50));
+        if is_page {
+            owner.adopt_lent(fresh, 1, now)
+        } else {
+            owner.adopt_id(fresh, now)
+        }
+        put(&mut net, OWNER, "b");
+        net.link(OWNER, SERVER);
+        net.pass(1_000);
+        assert_eq!((net.replicas[SERVER].0.state().tags().len(), moves(&net)), (4, 1));
+    }
 }
 
 #[test]
