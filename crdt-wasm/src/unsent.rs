@@ -58,7 +58,7 @@ impl Checkpoints {
     /// The rows for a fold. Of edits that have left, only the beginning of each id is still of use.
     pub(crate) fn fold(&self, put: &mut dyn FnMut(Row<'_>)) {
         let mut ids = Vec::new();
-        for (number, unsent) in &self.all[self.all.len().saturating_sub(2 * CHECKPOINTS_MAX)..] {
+        for (number, unsent) in &self.all[self.all.len().saturating_sub(CHECKPOINTS_MAX)..] {
             if !self.left.contains(&name_of(unsent)) {
                 put(Row::Checkpoint(*number, unsent));
             } else if !ids.contains(&unsent.first.replica()) {
@@ -99,8 +99,7 @@ impl Ledger {
             replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
         }
         let owns_all = !is_shared || loaded.unsent().all(|unsent| ids.contains(&unsent.first.replica()));
-        let mut unsent = loaded.unsent().filter(|_| owns_all).cloned().into_vec();
-        unsent.drain(..unsent.len().saturating_sub(CHECKPOINTS_MAX));
+        let unsent = loaded.unsent().filter(|_| owns_all).cloned().into_vec();
         // The next batch marks those that the replica has not taken.
         self.own = loaded.unsent().map(name_of).into_vec();
         replica.guard_edits(unsent, is_shared);
@@ -138,5 +137,5 @@ pub(crate) fn name_of(unsent: &Unsent<Document>) -> Name {
     (unsent.first, unsent.hash)
 }
 
-/// A document that is never linked would otherwise keep one for each opening.
+/// A fold keeps so many. A document that is never linked would otherwise keep one for each opening.
 const CHECKPOINTS_MAX: usize = 64;

@@ -10,7 +10,7 @@ import { hex, until } from "./help.mjs";
 
 const schema = { body: t.text(), theirs: t.text(), sold: t.pnCounter(), todo: t.list(t.struct({ title: t.text() })) };
 const DOCUMENT = { schema, documentId: "d" };
-const WITHIN = { within: Number(process.env.W ?? 20_000) };
+const WITHIN = { within: 20_000 };
 const heard = new Map();
 
 afterEach(async () => {
@@ -99,7 +99,8 @@ for (const [kind, make] of Object.entries(STORES)) {
     for (const clash of CLASHES) {
       test(`unsent edits are kept with ${kind}: ${JSON.stringify({ reloads, ...clash })}`, async () => {
         const store = make();
-        let [owner, server] = await begin(store);
+        const [first, server] = await begin(store);
+        let owner = first;
         await work(owner);
         await usurp(server, owner.replicaId, clash);
         if (reloads) owner = await reload(owner, store);
@@ -212,7 +213,8 @@ for (const [way, leave] of Object.entries(WAYS)) {
     const after = reloads ? ", after a reload" : "";
     test(`edits that left by ${way} come back as the same ones${after}`, async () => {
       const store = memoryStore();
-      let [owner, server] = await begin(store);
+      const [first, server] = await begin(store);
+      let owner = first;
       server.merge(await (await leave(owner, store)).encode());
       if (reloads) owner = await reload(owner, store);
       await sync(owner, server);
@@ -223,7 +225,8 @@ for (const [way, leave] of Object.entries(WAYS)) {
     test(`edits that left by ${way} do not move, and are handed back in a clash${after}`, async () => {
       for (const clash of CLASHES) {
         const store = memoryStore();
-        let [owner, server] = await begin(store);
+        const [first, server] = await begin(store);
+        let owner = first;
         await leave(owner, store);
         await usurp(server, owner.replicaId, clash);
         if (reloads) owner = await reload(owner, store);
@@ -239,9 +242,10 @@ for (const [way, leave] of Object.entries(WAYS)) {
 test("edits that went into a dead link are handed back, and the later ones move", async () => {
   const [owner, server] = await begin();
   const [near, far] = portPair();
-  let lost;
-  const cut = await link(owner, server, [{ ...near, send: (frame) => (lost ? lost.push(frame) : near.send(frame)) }, far]);
-  lost = [];
+  const lost = [];
+  let isDead = false;
+  const cut = await link(owner, server, [{ ...near, send: (frame) => (isDead ? lost.push(frame) : near.send(frame)) }, far]);
+  isDead = true;
   await work(owner);
   owner.version();
   await until(() => lost.length > 0);
