@@ -34,9 +34,9 @@ const SLICE_MS = 8;
 /** No more is handed in at once, but for single rows that are longer. */
 const SLICE_BYTES = 16 << 10;
 
-/** Whether a fold made the row with this key: a part of the state, or how far a writer is confirmed. */
+/** Whether a fold makes rows with such a key: a part of the state, a mark of edits that have left, or how far a writer is confirmed. */
 function isOfFold(key: Uint8Array): boolean {
-  return key[0] === 0x73 || (key.length === 25 && key[17] === 0xff);
+  return key[0] === 0x73 || (key[0] === 0x6d && key.length === 33) || (key.length === 25 && key[17] === 0xff);
 }
 
 /** Nothing, to begin a new document with. */

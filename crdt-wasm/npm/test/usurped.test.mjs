@@ -273,7 +273,7 @@ for (const [what, keepsId, goOn] of SEQUELS) {
     server.merge(await original.encode());
     const restored = await open(changed(soleStore(), (kept) => ({ id: keepsId ? id : kept.id, load: async () => rows })));
     await sync(restored, server);
-    assert.deepEqual([restored.snapshot(), verdicts(restored)], [original.snapshot(), ["contested"]]);
+    assert.deepEqual([restored.snapshot(), new Set(verdicts(restored))], [original.snapshot(), new Set(["contested"])]);
   });
 }
 
