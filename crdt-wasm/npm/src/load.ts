@@ -34,9 +34,9 @@ const SLICE_MS = 8;
 /** No more is handed in at once, but for single rows that are longer. */
 const SLICE_BYTES = 16 << 10;
 
-/** Whether a fold made the row with this key: a part of the state, or how far a writer is confirmed. */
+/** Whether a fold makes rows with such a key: a part of the state, a mark of edits that have left, or how far a writer is confirmed. */
 function isOfFold(key: Uint8Array): boolean {
-  return key[0] === 0x73 || (key.length === 25 && key[17] === 0xff);
+  return key[0] === 0x73 || (key[0] === 0x6d && key.length === 33) || (key.length === 25 && key[17] === 0xff);
 }
 
 /** Nothing, to begin a new document with. */
@@ -119,6 +119,28 @@ export async function fold(pieces: readonly Uint8Array[], goOn: () => void, begu
     }
   } finally {
     dropLoaded(loaded);
+  }
+}
+
+/** Rows to add to a store, and what it has to forget before them. */
+export interface Step {
+  readonly rows: Uint8Array;
+  readonly withdrawal?: Uint8Array | undefined;
+}
+
+/** Folds the rows of all steps without a pause, so that it can run inside a transaction. */
+export function rewrite(steps: readonly Step[]): Bytes {
+  const [instance, number] = begin();
+  try {
+    for (const { rows, withdrawal } of steps) {
+      if (withdrawal) ok(seam.load_withdraw(number, withdrawal));
+      for (const slice of slices(rows, { rows: 0, bytes: 0 }, () => {})) ok(seam.load(number, slice));
+    }
+    const folded: Bytes[] = [];
+    for (let rows; countRows((rows = bytesOf(seam.fold(number)))) > 0; ) folded.push(rows);
+    return joinRows(folded);
+  } finally {
+    dropLoaded({ number, instance });
   }
 }
 
