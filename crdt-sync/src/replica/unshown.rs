@@ -107,7 +107,7 @@ impl<S: DotStore> Replica<S> {
     /// From now on others may have all edits. The store says so before any frame shows one.
     pub(super) fn show(&mut self) {
         self.report_named();
-        if !self.first_unshown().is_empty() {
+        if self.has_disk() && !self.first_unshown().is_empty() {
             (self.pending.meta, self.disk.is_awaited) = (true, true);
             self.disk.lease.1 = self.next_ticket();
         }

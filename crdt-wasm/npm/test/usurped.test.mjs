@@ -95,6 +95,14 @@ const CLASHES = [true, false].flatMap((hasRecord) =>
 ).filter((_, at) => !process.env.SHORT || at % 4 === 3);
 
 for (const [kind, make] of Object.entries(STORES)) {
+  test(`unsent edits keep their id with ${kind} if nobody else has used it`, async () => {
+    const [owner, server] = await begin(make());
+    await work(owner);
+    await sync(owner, server);
+    await assertWhole(owner, server, 0);
+    assert.deepEqual(heard.get(owner), []);
+  });
+
   for (const reloads of make() ? [false, true] : [false]) {
     for (const clash of CLASHES) {
       test(`unsent edits are kept with ${kind}: ${JSON.stringify({ reloads, ...clash })}`, async () => {
