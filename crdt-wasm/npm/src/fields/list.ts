@@ -181,7 +181,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** @internal */
   override lacks(id: string | number): boolean {
-    return !this.readIds().includes(id as string);
+    return this.indexOf(id as string) < 0;
   }
 
   #ownId(counter: number): string {
