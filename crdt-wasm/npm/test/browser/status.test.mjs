@@ -95,6 +95,30 @@ test("what the relay has confirmed stays confirmed over a reload without it", as
   });
 });
 
+test("unsent text survives in IndexedDB although another writer has used its id", async () => {
+  const page = await browser.tab(site.url);
+  pages.push(page);
+  const found = await page.evaluate(async (url) => {
+    const [options, within] = [{ schema: { body: crdt.t.text() }, documentId: "usurped" }, { within: 20_000 }];
+    const open = () => crdt.openDoc({ ...options, store: store.indexedDb() });
+    const sync = async (doc) => {
+      doc.connect(connect.webSocket(url));
+      await doc.until(() => doc.status.snapshot().server === "synced", within);
+      await doc.dispose();
+    };
+    const owner = await open();
+    await owner.edit(() => owner.root.body.insert(0, "my offline work")).stored;
+    const id = Uint8Array.from(owner.replicaId.match(/../g), (pair) => parseInt(pair, 16));
+    const other = await crdt.openDoc({ ...options, store: { open: async (name) => ({ ...(await store.memoryStore().open(name)), id, sole: true }) } });
+    other.root.body.insert(0, "x".repeat(100));
+    other.root.body.clear();
+    await sync(other);
+    await sync(owner);
+    return (await open()).snapshot();
+  }, relay.url);
+  assert.deepEqual(found, { body: "my offline work" });
+});
+
 test("a wrong token in links brings a notice, and reconnect tries again at once", async () => {
   const page = await tab("secret", "wrong");
   await page.evaluate(() => doc.onNotice(({ kind, cause }) => (window.notices ??= []).push(`${kind} ${cause.code}`)) && undefined);
