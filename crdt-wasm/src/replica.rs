@@ -197,6 +197,10 @@ impl Doc {
     }
 
     pub(crate) fn link_open(&mut self, kind: LinkKind) -> u32 {
+        self.acks
+            .iter()
+            .filter_map(|(id, acked)| Dot::new(id, acked))
+            .for_each(|last| self.replica.confirm_edits(last));
         let link = self.new_link();
         self.replica.peer_up(link, kind, self.now);
         self.settle();

@@ -58,7 +58,9 @@ impl Checkpoints {
     /// The rows for a fold. Of edits that have left, only the beginning of each id is still of use.
     pub(crate) fn fold(&self, put: &mut dyn FnMut(Row<'_>)) {
         let mut ids = Vec::new();
-        for (number, unsent) in &self.all[self.all.len().saturating_sub(CHECKPOINTS_MAX)..] {
+        let totals = self.all.iter().map(|(_, unsent)| unsent.totals.entry_count()).fold(1, usize::max);
+        let kept = (TOTALS_MAX / totals).clamp(1, CHECKPOINTS_MAX);
+        for (number, unsent) in &self.all[self.all.len().saturating_sub(kept)..] {
             if !self.left.contains(&name_of(unsent)) {
                 put(Row::Checkpoint(*number, unsent));
             } else if !ids.contains(&unsent.first.replica()) {
@@ -94,11 +96,14 @@ impl Ledger {
     /// Hands the replica its checkpoints. In a shared store, it owns only those of these ids.
     pub(crate) fn guard(&mut self, replica: &mut Replica<Document>, ids: &[ReplicaId], is_shared: bool) {
         let loaded = core::mem::take(&mut self.loaded);
-        loaded.all.iter().for_each(|(_, unsent)| replica.watch_edits(unsent.first, Some(unsent.hash)));
-        for first in self.unconfirmed.drain(..).filter(|first| !is_shared || ids.contains(&first.replica())) {
+        let is_own = |first: &Dot| !is_shared || ids.contains(&first.replica());
+        for (_, unsent) in loaded.all.iter().filter(|(_, unsent)| is_own(&unsent.first)) {
+            replica.watch_edits(unsent.first, Some(unsent.hash));
+        }
+        for first in self.unconfirmed.drain(..).filter(is_own) {
             replica.watch_edits(first, loaded.records.iter().find(|(dot, _)| *dot == first).map(|(_, hash)| *hash));
         }
-        let owns_all = !is_shared || loaded.unsent().all(|unsent| ids.contains(&unsent.first.replica()));
+        let owns_all = loaded.unsent().all(|unsent| is_own(&unsent.first));
         let unsent = loaded.unsent().filter(|_| owns_all).cloned().into_vec();
         // The next batch marks those that the replica has not taken.
         self.own = loaded.unsent().map(name_of).into_vec();
@@ -139,3 +144,5 @@ pub(crate) fn name_of(unsent: &Unsent<Document>) -> Name {
 
 /// A fold keeps so many. A document that is never linked would otherwise keep one for each opening.
 const CHECKPOINTS_MAX: usize = 64;
+/// It keeps fewer if they have more running totals than this together.
+const TOTALS_MAX: usize = 16_384;

@@ -52,6 +52,10 @@ impl Guard {
         self.is_on
     }
 
+    pub(super) fn is_shared(&self) -> bool {
+        self.is_shared
+    }
+
     pub(super) fn has_kept(&self, id: ReplicaId) -> bool {
         self.kept_id == Some(id)
     }
@@ -114,6 +118,11 @@ impl<S: DotStore> Replica<S> {
             let replica = first.replica();
             self.watch.add(Own { replica, first: first.counter(), last: self.received.last(replica) }, hash);
         }
+    }
+
+    /// Says that a permanent replica has the [watched](Self::watch_edits) edits of an id up to this one, as another tab has heard.
+    pub fn confirm_edits(&mut self, last: Dot) {
+        self.watch.forget(&Own { replica: last.replica(), first: 1, last: last.counter() }.to_dot_set());
     }
 
     /// Where the [guarded](Self::guard_edits) edits begin that can still move, oldest first.

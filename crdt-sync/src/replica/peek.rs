@@ -69,6 +69,7 @@ impl<S: DotStore> Replica<S> {
     /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`watch.rs`).
     pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
         if self.suspicion.peek.as_ref().is_none_or(|peek| peek.link != link)
+            && !self.repairs.is_open(link)
             && let Some(first) = self.watch.take_unproven(link)
         {
             self.peek(link, first, now);

@@ -169,6 +169,11 @@ impl<S: DotStore> Replica<S> {
             return false;
         }
         self.suspicion.all_wait_until = Some(now.steady);
+        // No store was put back, and the program may hand out its state without saying so.
+        if !self.has_disk() && !self.guard.is_on() && self.suspicion.other_run.is_none() {
+            self.suspicion.named = None;
+            self.show_edits(now);
+        }
         self.go_by_signs(now) || self.stop_waiting(now)
     }
 
@@ -178,6 +183,8 @@ impl<S: DotStore> Replica<S> {
         let made = match sight {
             Sight::Nothing => return,
             Sight::Differs(dot) => Some(dot),
+            // A tab of an earlier release may have sent them and left no mark. To move them would bring back what was deleted since.
+            Sight::Empty(_) if self.guard.is_shared() && self.suspicion.other_run.is_none() => None,
             // Nothing is left there that could count twice.
             Sight::Empty(first) => {
                 Some(first).filter(|first| is_vouched(*first) || self.guard.has_kept(first.replica()))

@@ -92,7 +92,8 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn note_unshown(&mut self, own: Own) {
         // A record names the edits that it was made on. So it waits with them, also if they have another id.
         let waits = !self.first_unshown().is_empty() || !self.peers.values().any(Peer::is_open);
-        let is_kept = self.has_disk() || self.may_reissue();
+        // Others may send what is in a shared store. If it cannot move anyway, `watch.rs` looks after it.
+        let is_kept = self.has_disk() && !self.guard.is_shared() || self.may_reissue();
         if self.unshown.is_on && is_kept && waits && self.unshown.firsts.last(own.replica) == 0 {
             self.unshown.firsts.extend(Dot::new(own.replica, own.first));
         }

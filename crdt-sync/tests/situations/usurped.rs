@@ -119,3 +119,17 @@ fn edits_that_a_copy_of_the_open_store_has_sent_do_not_move() {
     assert_eq!((moves(&net), count(&net, |event| matches!(event, Event::Contested { .. }))), (0, 1));
     net.assert_equal();
 }
+
+#[test]
+fn a_replica_without_a_store_does_not_doubt_the_state_that_it_has_handed_out() {
+    let mut net = synced(Durability::Memory);
+    net.cut(OWNER, SERVER);
+    put(&mut net, OWNER, "rendered");
+    net.pass(100);
+    let (seen, now) = (net.replicas[SERVER].0.received().clone(), net.now());
+    let delta = net.replicas[OWNER].0.state().delta_since(&seen);
+    assert!(net.replicas[SERVER].0.merge_outside(&delta, &seen, now).unwrap());
+    net.link(OWNER, SERVER);
+    net.pass(1_000);
+    assert_eq!(moves(&net) + count(&net, |event| matches!(event, Event::Contested { .. })), 0);
+}

@@ -113,6 +113,11 @@ for (const [kind, make] of Object.entries(STORES)) {
         await usurp(server, owner.replicaId, clash);
         if (reloads) owner = await reload(owner, store);
         await sync(owner, server);
+        if (make === memoryStore && !clash.hasRecord && clash.isErased && clash.letters < 5) {
+          // This looks as if another tab had sent them, and somebody had deleted them since.
+          assert.deepEqual([verdicts(owner), notices(owner, "contested")[0].data.body], [["contested"], "work"]);
+          return;
+        }
         const letters = clash.isErased ? 0 : clash.letters;
         await assertWhole(owner, server, letters);
         assert.deepEqual(verdicts(owner), ["reissued"]);
@@ -246,6 +251,31 @@ for (const [way, leave] of Object.entries(WAYS)) {
     });
   }
 }
+
+for (const leavesMark of [true, false]) {
+  test(`text stays deleted that a tab has sent ${leavesMark ? "with" : "without"} a mark in the store`, async () => {
+    const store = memoryStore();
+    const [owner, server] = await begin(store);
+    const id = owner.replicaId;
+    await owner.edit(() => owner.root.body.insert(4, "work")).stored;
+    const tab = await open(leavesMark ? store : changed(store, () => ({ append: async () => {} })));
+    server.merge(await tab.encode());
+    server.root.body.delete(4, 4);
+    await sync(owner, server);
+    assert.deepEqual([owner.snapshot().body, owner.replicaId], ["old ", id]);
+  });
+}
+
+test("edits after an export are not doubted if another tab sends them", async () => {
+  const store = memoryStore();
+  const [owner, server] = await begin(store);
+  owner.root.sold.increment(1);
+  await owner.encode();
+  await work(owner);
+  server.merge(await (await open(store)).encode());
+  await sync(owner, server);
+  assert.deepEqual(verdicts(owner), []);
+});
 
 test("edits that went into a dead link are handed back, and the later ones move", async () => {
   const [owner, server] = await begin();
