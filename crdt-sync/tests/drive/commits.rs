@@ -1,6 +1,5 @@
 //! Commits at nodes that run, over real sockets.
 
-use std::pin::pin;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
@@ -116,8 +115,12 @@ fn a_client_finds_its_commit_at_the_next_node() {
 #[test]
 fn a_commit_that_is_neither_awaited_nor_dropped_holds_others_up_for_its_time_only() {
     let (nodes, _services, _links) = voters();
-    let mut forgotten = pin!(nodes[0].commit(SOON, |names| Ok::<_, &str>(names.insert("forgotten"))));
-    assert!(forgotten.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+    let commit = || Box::pin(nodes[0].commit(SOON, |names| Ok::<_, &str>(names.insert("forgotten"))));
+    // A quick one is over within its first poll.
+    let mut forgotten = commit();
+    while forgotten.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
+        forgotten = commit();
+    }
     claim(&nodes[0], "ada", LONG).unwrap();
 }
 

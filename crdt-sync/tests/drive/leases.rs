@@ -1,6 +1,5 @@
 //! Leases: one node at a time does what only one may do.
 
-use std::pin::pin;
 use std::task::{Context, Waker};
 use std::time::{Duration, Instant};
 
@@ -88,11 +87,17 @@ fn who_asks_often_and_briefly_gets_the_lease_of_who_is_gone() {
 fn a_renewal_does_not_wait_for_other_commits() {
     let (nodes, _services, _links) = voters_of::<Office>();
     let held = lease(&nodes[0], "post", LONG).unwrap();
-    let mut forgotten = pin!(nodes[0].commit(LONG, |office| {
-        office.letters().add(1);
-        Ok::<_, &str>(())
-    }));
-    assert!(forgotten.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+    let commit = || {
+        Box::pin(nodes[0].commit(LONG, |office| {
+            office.letters().add(1);
+            Ok::<_, &str>(())
+        }))
+    };
+    // A quick one is over within its first poll.
+    let mut forgotten = commit();
+    while forgotten.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
+        forgotten = commit();
+    }
     std::thread::sleep(2 * LASTS);
     assert!(held.is_held());
 }

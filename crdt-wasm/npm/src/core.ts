@@ -357,7 +357,7 @@ export class Core {
     this.root.drop();
     const raws = readChanges(from);
     const places: Places = new Map([...this.watched].map((at) => [at, []]));
-    this.batches.push({ places, batch: Object.freeze({ changes: this.#telling?.tell(raws) ?? [], origin, local: false }) });
+    this.batches.push({ places, batch: Object.freeze({ changes: this.#telling?.tell(raws, false) ?? [], origin, local: false }) });
     // Their steps name the old dots, which belong to somebody else's edits now.
     for (const history of this.histories) history.clear();
     for (const listeners of this.histories.map((history) => history.ended())) listeners?.emit();

@@ -331,6 +331,8 @@ test("editors, items, undo, receipts and sessions follow a move", async () => {
 
   assert.deepEqual([splices, history.canUndo, history.undo()], [[], false, false]);
   assert.deepEqual(lists.map(({ added, removed }) => [added.toSorted(), removed.toSorted()]), [[owner.root.todo.ids().toSorted(), before.toSorted()]]);
+  const follow = (ids, step) => (step.action === "insert" ? ids.toSpliced(step.index, 0, step.id) : ids.toSpliced(step.index, 1));
+  assert.deepEqual(lists[0].steps.reduce(follow, before), owner.root.todo.ids());
   unread.title.insert(3, "!");
   assert.deepEqual([watched.id, unread.id], server.root.todo.ids());
   server.root.todo.at(0).title.insert(0, "oat ");
