@@ -1,8 +1,8 @@
-//! Compiles test programs with only the first few of LLVM's passes.
+//! Compiles the workspace for its tests with only the first few of LLVM's passes.
 //!
 //! A test program is mostly generic code that runs for a moment. Inlining and keeping values in registers give nearly all
-//! of the speed, in half the time to compile. Cargo has no flags for test programs alone, so xtask stands in as the wrapper
-//! of rustc. The libraries and the relay get all passes of the profile.
+//! of the speed, in half the time to compile. Cargo has no flags for members alone, so xtask stands in as the wrapper
+//! of rustc. Test programs also get the quick instruction selection of level 0, and the libraries that of the profile.
 
 use std::process::{Command, ExitCode};
 
@@ -28,12 +28,9 @@ pub(crate) fn wrap(arguments: &[String]) -> Option<ExitCode> {
     let (rustc, arguments) = std::env::var_os(AS_WRAPPER).and(arguments.split_first())?;
     let has = |wanted: &str| arguments.iter().any(|argument| argument == wanted);
     let mut command = Command::new(rustc);
-    if has("--test") && has("opt-level=z") {
-        command.args(FEW);
-    }
     command.args(arguments);
     if has("opt-level=z") {
-        command.args(OWN_ASSERTIONS);
+        command.args(FEW).args(OWN_ASSERTIONS).args(has("--test").then_some("-Copt-level=0"));
     }
     let status = command.status().inspect_err(|error| eprintln!("xtask: {rustc}: {error}"));
     Some(if status.is_ok_and(|status| status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })

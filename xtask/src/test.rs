@@ -10,15 +10,15 @@ use std::process::Command;
 
 /// How many cases the suites try here.
 const COUNTS: [(&str, &str); 5] = [
-    ("CODEC_STATES", "3000"),
+    ("CODEC_STATES", "1500"),
     ("CODEC_STRING_LENGTH", "5"),
-    ("LAWS_HISTORIES", "1000"),
+    ("LAWS_HISTORIES", "300"),
     ("LAWS_FRESH", "0"),
     ("LAWS_CONFIGURATIONS", "300"),
 ];
 
 /// Tests that repeat others at length. `soak` runs them.
-const LONG: [&str; 11] = [
+const LONG: [&str; 14] = [
     "--skip=the_history_of_a_project_with_many_branches",
     "--skip=the_history_of_this_repository",
     "--skip=made_up_histories_converge",
@@ -26,6 +26,9 @@ const LONG: [&str; 11] = [
     "--skip=the_same_history_gives_the_same_figures",
     "--skip=a_struct::every_short_history",
     "--skip=reclaim::model::each_rule_is_needed",
+    "--skip=history::sets_follow_what_was_received",
+    "--skip=two_replicas_with_a_set_of_live_dots",
+    "--skip=each_fault_of_a_voter_has",
     "--skip=control_is_a_small_part",
     "--skip=each_fault_turns_its_check_red",
     "--skip=no_edit_of_a_text_is_lost_or_comes_back",

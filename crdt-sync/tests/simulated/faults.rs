@@ -323,8 +323,8 @@ fn what_is_reserved_is_refused_as_unsupported() {
 }
 
 #[test]
-fn the_first_faults_turn_their_checks_red() {
-    turn_red(&rows()[..6]);
+fn some_faults_turn_their_checks_red() {
+    turn_red(&rows()[6..12]);
 }
 
 #[test]

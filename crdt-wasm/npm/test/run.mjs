@@ -9,8 +9,8 @@ const APART = ["firefox", "hosts", "install", "mixed"];
 const ONCE = /^(api|bundle|controls|cost|file|frameworks|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|watchdog)\./;
 /** In a short run, only these run on both builds. */
 const TWICE = /^(doc|golden|newer|releases|stack|trap|values)\./;
-/** A short run leaves these out. It has a bundler in `readme`, editors in `conformance`, and restores in `image`. */
-const LONG = /^(backup|bundlers|editors|examples)\./;
+/** A short run leaves these out. It has a bundler in `readme`, editors in `conformance`, and restores in `image`. `controls` tests other tests. */
+const LONG = /^(backup|bundlers|controls|editors|examples)\./;
 /** These measure time, so nothing runs beside them. */
 const TIMED = /^(cost|leaf|shapes|store|text)\./;
 
@@ -46,7 +46,7 @@ if (APART.includes(which)) {
 }
 if (which !== "browser") {
   if (!word) for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
-  runInNode(testsIn(""));
+  runInNode(testsIn("").filter((name) => !(short && LONG.test(name))));
   // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
   runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);
 }
