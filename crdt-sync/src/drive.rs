@@ -58,177 +58,39 @@ macro_rules! later_in_span {
         let future = $future;
         #[cfg(feature = "tracing")]
         let future = tracing::Instrument::instrument(future, tracing::debug_span!($name $(, ?$field)*));
-        $crate::drive::Later::new(future)
+        $crate::drive::core::later::Later::new(future)
     }};
 }
 
-mod acking;
 pub mod across;
-mod backoff;
-mod backup;
-pub mod blocking;
-mod calls;
-mod carry;
-mod commit;
 mod core;
-mod disk;
 #[cfg(feature = "engine")]
 pub mod engine;
-#[cfg(feature = "feed")]
-mod feed;
-pub mod hint;
-mod later;
-mod lease;
-mod link;
-#[cfg(feature = "metrics")]
-mod meter;
+mod net;
 mod node;
 #[cfg(feature = "policy")]
 pub mod policy;
-mod presence;
-mod reading;
 #[cfg(feature = "relay")]
 pub mod relay;
-mod rights;
 pub mod sequencer;
-mod session;
-mod spread;
-mod stream;
-#[cfg(feature = "foca")]
-mod swim;
-#[cfg(feature = "tcp")]
-pub mod tcp;
-#[cfg(feature = "tracing")]
-mod tell;
-#[cfg(any(feature = "tls", feature = "sequencer-postgres-tls"))]
-mod trust;
-mod until;
-mod voters;
-mod wall;
-mod watch;
-#[cfg(feature = "websocket")]
-pub mod websocket;
 
-use std::fmt;
-use std::path::PathBuf;
-use std::time::Duration;
-
-use crdt_core::{DotStore, ReplicaId};
-
-use crate::{EditError, OpenError, StorageError};
-
-pub use acking::AckError;
-pub use backup::Backup;
-pub use commit::CommitError;
-pub use later::Later;
-pub use lease::{Holder, Lease, LeaseError, Leases};
-pub use node::{Closing, Node, Pending, Subscription};
-pub use presence::{Presence, PresenceError};
-pub use reading::{Answer, ReadError};
-pub use rights::RightsError;
-pub use session::{Session, WriteError};
-pub use voters::ChangeError;
+pub use self::core::Data;
+pub use self::core::error::NodeError;
+pub use self::core::later::Later;
 #[cfg(feature = "sim")]
-pub use wall::skew_wall_clock;
-
-/// Data that a [`Node`] can share between threads. All data types of `crdt-core` implement it.
-pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
-
-impl<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static> Data for S {}
-
-/// The timeout for the first frame on a new connection.
-const GREETING_WITHIN: Duration = Duration::from_secs(10);
-
-/// How long to wait for a peer to read why its link is closed.
-const FAREWELL_WITHIN: Duration = Duration::from_secs(2);
-
-/// The timeout for sending one frame to a peer.
-const WRITE_WITHIN: Duration = Duration::from_secs(30);
-
-/// Why a [`Node`] could not do something.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum NodeError {
-    /// The edit was refused. The data did not change.
-    Refused(EditError),
-    /// The store could not be opened or read.
-    Store(StorageError),
-    /// No replica could be opened from what the store holds.
-    Open {
-        /// The file of the store, if it has one.
-        store: Option<PathBuf>,
-        /// The reason.
-        error: OpenError,
-    },
-    /// The store failed while the node ran. Close the node and open it again. Edits that were not durable yet may be
-    /// kept or lost.
-    StoreFailed(String),
-    /// The store has written nothing for [`store_stalled_after`](crate::Timing::store_stalled_after), so the call has stopped
-    /// waiting for it. If the call has made an edit, that edit stands: do not make it again. The node refuses further edits
-    /// as [`Busy`](EditError::Busy) until the store answers.
-    StoreStalled,
-    /// The node is closed.
-    Closed,
-}
-
-impl fmt::Display for NodeError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Refused(error) => write!(f, "the edit was refused: {error}"),
-            Self::Store(error) => error.fmt(f),
-            Self::Open { store: Some(store), error } => write!(f, "{}: {error}", store.display()),
-            Self::Open { store: None, error } => error.fmt(f),
-            Self::StoreFailed(reason) => write!(f, "the store failed and has to be opened again: {reason}"),
-            Self::StoreStalled => write!(f, "the store does not answer: its disk hangs or is overloaded"),
-            Self::Closed => write!(f, "the node is closed"),
-        }
-    }
-}
-
-impl std::error::Error for NodeError {}
-
-impl From<OpenError> for NodeError {
-    fn from(error: OpenError) -> Self {
-        Self::Open { store: None, error }
-    }
-}
-
-impl From<StorageError> for NodeError {
-    fn from(error: StorageError) -> Self {
-        Self::Store(error)
-    }
-}
-
-/// How many of its own edits the peer that lags most is not known to have.
-fn behind<S: DotStore>(replica: &crate::Replica<S>) -> u64 {
-    let own = replica.written();
-    let others = replica.active().filter(|(other, _)| *other != replica.id());
-    others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
-}
-
-/// Drawn from the system at this moment: a clone of this memory draws another one.
-fn fresh_id() -> ReplicaId {
-    ReplicaId::from_bytes(random())
-}
-
-fn fresh_seed() -> [u8; 32] {
-    random()
-}
-
-fn random<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    getrandom::fill(&mut bytes).expect("without the system's generator an id could be drawn twice");
-    bytes
-}
-
-/// Tells how a link ended, to whoever listens.
+pub use self::core::wall::skew_wall_clock;
 #[cfg(feature = "tcp")]
-fn trace_link(address: &impl fmt::Display, ended: &std::io::Result<()>) {
-    #[cfg(feature = "tracing")]
-    match ended {
-        Ok(()) => tracing::debug!(%address, "link ended"),
-        Err(error) => tracing::debug!(%address, %error, "link failed"),
-    }
-    #[cfg(not(feature = "tracing"))]
-    let _ = (address, ended);
-}
+pub use self::net::tcp;
+#[cfg(feature = "websocket")]
+pub use self::net::websocket;
+pub use self::net::{blocking, hint};
+pub use self::node::acking::AckError;
+pub use self::node::backup::Backup;
+pub use self::node::commit::CommitError;
+pub use self::node::lease::{Holder, Lease, LeaseError, Leases};
+pub use self::node::presence::{Presence, PresenceError};
+pub use self::node::reading::{Answer, ReadError};
+pub use self::node::rights::RightsError;
+pub use self::node::session::{Session, WriteError};
+pub use self::node::voters::ChangeError;
+pub use self::node::{Closing, Node, Pending, Subscription};

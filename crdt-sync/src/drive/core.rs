@@ -1,14 +1,30 @@
 //! The replica behind a lock, and what comes out of it handed on: batches to the disk, frames to links, events to
 //! whoever waits.
 
+#[cfg(feature = "relay")]
+pub(super) mod aside;
+pub(super) mod calls;
 mod clock;
+pub(super) mod disk;
+pub(super) mod error;
 mod events;
+pub(super) mod have;
+pub(super) mod later;
+pub(super) mod link;
 mod links;
 mod lock;
+#[cfg(feature = "metrics")]
+pub(super) mod meter;
 mod presence;
+pub(super) mod random;
+pub(super) mod refusal;
 mod store;
+#[cfg(feature = "tracing")]
+mod tell;
 #[cfg(test)]
 mod tests;
+pub(super) mod wall;
+pub(super) mod watch;
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -17,19 +33,24 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Instant;
 
-use crdt_core::{ReplicaId, Timestamp};
+use crdt_core::{DotStore, ReplicaId, Timestamp};
 
+use self::calls::Calls;
 use self::clock::Clock;
 pub(super) use self::clock::now_since;
+use self::disk::{Disk, Task};
+use self::error::NodeError;
 pub(super) use self::events::Events;
+use self::have::Have;
+use self::link::Outgoing;
 pub(super) use self::store::Durable;
-use super::calls::Calls;
-use super::disk::{Disk, Task};
-use super::link::Outgoing;
-use super::spread::Have;
-use super::watch::Watch;
-use super::{Data, NodeError};
+use self::watch::Watch;
 use crate::{Durability, EditError, Event, Limits, Now, ParcelError, PeerId, Replica, Steady, Ticket};
+
+/// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
+pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
+
+impl<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static> Data for S {}
 
 pub(super) struct Core<S: Data> {
     machine: Mutex<Machine<S>>,
@@ -43,15 +64,15 @@ pub(super) struct Core<S: Data> {
     /// How often the data has changed.
     pub(super) changes: Watch<u64>,
     /// Who commits, and who waits for that.
-    pub(super) turns: Watch<super::commit::Turns>,
+    pub(super) turns: Watch<crate::drive::node::commit::Turns>,
     /// Who holds leases, as far as somebody here waits for them.
-    pub(super) holders: Watch<super::lease::Seen>,
+    pub(super) holders: Watch<crate::drive::node::lease::Seen>,
     /// What callers want from the sequencer, if there is one.
-    pub(super) wishes: Watch<super::sequencer::Wishes>,
+    pub(super) wishes: Watch<crate::drive::node::wishes::Wishes>,
     /// When the machine wants to be called next.
     clock: Arc<Watch<Clock>>,
     #[cfg(feature = "metrics")]
-    pub(super) reads: super::meter::Reads,
+    pub(super) reads: meter::Reads,
 }
 
 struct Machine<S: Data> {
@@ -63,7 +84,7 @@ struct Machine<S: Data> {
     subscribers: Vec<Weak<Watch<Events>>>,
     calls: Calls,
     /// The application's presence, while it is open.
-    room: Option<Arc<super::presence::Shared>>,
+    room: Option<Arc<crate::drive::node::presence::Shared>>,
     /// Signs of a restored store, kept for the first subscriber.
     opening: Vec<Event>,
     /// The newest batch that the disk was given.
@@ -77,12 +98,12 @@ struct Machine<S: Data> {
     last_batch: Option<Ticket>,
     /// Where the membership hears of links.
     #[cfg(feature = "foca")]
-    members: Option<tokio::sync::mpsc::Sender<super::tcp::Note>>,
+    members: Option<tokio::sync::mpsc::Sender<crate::drive::net::tcp::Note>>,
     /// What a relay passes on between the links of a document.
     #[cfg(feature = "relay")]
-    presence: Option<super::relay::Presence>,
+    presence: Option<crate::drive::relay::Presence>,
     #[cfg(feature = "metrics")]
-    meter: super::meter::Meter,
+    meter: meter::Meter,
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
     told: crate::Stats,
@@ -115,7 +136,7 @@ impl<S: Data> Core<S> {
                 #[cfg(feature = "relay")]
                 presence: None,
                 #[cfg(feature = "metrics")]
-                meter: super::meter::Meter::new(),
+                meter: meter::Meter::new(),
                 #[cfg(feature = "tracing")]
                 told: crate::Stats::default(),
             }),
@@ -129,7 +150,7 @@ impl<S: Data> Core<S> {
             wishes: Watch::default(),
             clock: Arc::default(),
             #[cfg(feature = "metrics")]
-            reads: super::meter::Reads::default(),
+            reads: meter::Reads::default(),
         }
     }
 
@@ -173,7 +194,7 @@ impl<S: Data> Core<S> {
         #[cfg(feature = "tracing")]
         {
             let stats = machine.replica.stats();
-            super::tell::parked(machine.replica.id(), &machine.told, &stats);
+            tell::parked(machine.replica.id(), &machine.told, &stats);
             machine.told = stats;
         }
         #[cfg(feature = "metrics")]

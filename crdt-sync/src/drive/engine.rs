@@ -51,9 +51,10 @@ pub use self::nats::Nats;
 use self::rider::Rider;
 use self::status::Report;
 pub use self::status::Status;
-use super::hint::{self, HintError};
-use super::tcp::Service;
-use super::{Data, Node};
+use crate::drive::core::Data;
+use crate::drive::net::hint::{self, HintError};
+use crate::drive::net::tcp::Service;
+use crate::drive::node::Node;
 
 /// Connects a node to an engine, until the result is dropped or the node is closed.
 ///
@@ -69,7 +70,7 @@ pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<
     let report = Report::new(node.core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, Box::new(engine), ride, report.clone()).run();
     #[cfg(feature = "relay")]
-    let riding = super::relay::aside::task(riding);
+    let riding = crate::drive::core::aside::task(riding);
     let core = Arc::clone(&node.core);
     let received = Box::new(move || core.read(|replica| replica.received().clone()));
     Ok(Riding { report, received, _task: Service::spawn(riding) })

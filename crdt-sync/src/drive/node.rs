@@ -1,5 +1,21 @@
 //! The node: a replica with its store, clock and links.
 
+pub(super) mod acking;
+pub(super) mod backup;
+mod carry;
+pub(super) mod commit;
+#[cfg(feature = "feed")]
+mod feed;
+pub(super) mod lease;
+pub(super) mod presence;
+pub(super) mod reading;
+pub(super) mod rights;
+pub(super) mod session;
+mod spread;
+mod until;
+pub(super) mod voters;
+pub(super) mod wishes;
+
 use std::future::Future;
 use std::path::Path;
 use std::pin::Pin;
@@ -10,11 +26,13 @@ use std::time::{Duration, Instant};
 
 use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
 
-use super::acking::Home;
-use super::core::{Core, Durable, Events, now_since};
-use super::disk::Done;
-use super::watch::Watch;
-use super::{Data, NodeError, behind, fresh_id, fresh_seed};
+use self::acking::Home;
+use crate::drive::core::disk::Done;
+use crate::drive::core::error::NodeError;
+use crate::drive::core::have::behind;
+use crate::drive::core::random::{fresh_id, fresh_seed};
+use crate::drive::core::watch::Watch;
+use crate::drive::core::{Core, Data, Durable, Events, now_since};
 use crate::{Config, Event, Health, Replica, Stats, Storage, Ticket};
 
 /// A running replica: a [`Replica`] with its store, its clock and its links. This is the type that most applications

@@ -43,7 +43,6 @@
 
 mod access;
 mod allowance;
-pub(super) mod aside;
 mod claims;
 mod clients;
 mod config;
@@ -90,8 +89,10 @@ use self::documents::{Documents, Who};
 use self::rooms::Rooms;
 use self::shelf::Shelf;
 use self::voters::Electorate;
-use super::tcp::{Service, server_tls};
-use super::{Node, NodeError};
+use crate::drive::core::aside;
+use crate::drive::core::error::NodeError;
+use crate::drive::net::tcp::{Service, server_tls};
+use crate::drive::node::Node;
 use crate::{Limits, ScopeId};
 
 /// How often to look for documents that nobody is in.
@@ -304,7 +305,10 @@ impl Relay {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
-        let probe = self.shelf.folder().join(format!("ready-{:x}.probe", u64::from_le_bytes(super::random())));
+        let probe = self
+            .shelf
+            .folder()
+            .join(format!("ready-{:x}.probe", u64::from_le_bytes(crate::drive::core::random::random())));
         let written = spawn_blocking(move || {
             let written = std::fs::write(&probe, "The relay writes this file to see whether it can.\n");
             written.and(std::fs::remove_file(&probe))

@@ -19,7 +19,6 @@ mod error;
 mod etcd;
 #[cfg(feature = "sequencer-postgres")]
 mod postgres;
-mod wishes;
 mod worker;
 
 use std::sync::Arc;
@@ -31,9 +30,10 @@ pub use error::SequencerError;
 pub use etcd::Etcd;
 #[cfg(feature = "sequencer-postgres")]
 pub use postgres::Postgres;
-pub(super) use wishes::Wishes;
 
-use super::{Data, Node, NodeError};
+use crate::drive::core::Data;
+use crate::drive::core::error::NodeError;
+use crate::drive::node::Node;
 use crate::{Config, ScopeId, Storage};
 
 /// A log for each scope, with compare-and-append.

@@ -5,7 +5,7 @@ use crdt_core::{Element, MvRegister, OrMap, Value};
 
 use super::flow::Stage;
 use crate::ScopeId;
-use crate::drive::Data;
+use crate::drive::core::Data;
 
 /// Data that can take part in a [`Transaction`](super::Transaction).
 ///

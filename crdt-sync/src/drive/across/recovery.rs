@@ -8,7 +8,9 @@ use super::Participant;
 use super::flow::Flow;
 use super::scope::{self, Label, Scope};
 use crate::ScopeId;
-use crate::drive::{CommitError, Later, Node};
+use crate::drive::core::later::Later;
+use crate::drive::node::Node;
+use crate::drive::node::commit::CommitError;
 
 /// Finishes transactions that their coordinators abandoned. It completes the committed ones, and aborts all others.
 ///

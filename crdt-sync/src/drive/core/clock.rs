@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::Core;
-use crate::drive::Data;
+use super::{Core, Data};
 use crate::{Now, Steady, Wall};
 
 #[derive(Debug, Default)]
@@ -51,6 +50,6 @@ impl<S: Data> Core<S> {
 pub(in crate::drive) fn now_since(started: Instant) -> Now {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     // A wall clock before 1970 is as good as any that is wrong.
-    let wall = crate::drive::wall::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let wall = super::wall::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Now { steady: Steady(millis(started.elapsed())), wall: Wall(millis(wall)) }
 }

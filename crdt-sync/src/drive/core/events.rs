@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use super::{Core, Machine};
-use crate::drive::backoff::Refusal;
-use crate::drive::watch::Watch;
-use crate::drive::{Data, fresh_id};
+use super::random::fresh_id;
+use super::refusal::Refusal;
+use super::watch::Watch;
+use super::{Core, Data, Machine};
 use crate::{Event, FrameError};
 
 /// Events that wait for one subscriber; the oldest make room for new ones.
@@ -37,13 +37,13 @@ impl<S: Data> Core<S> {
             return machine.calls.answered(call, outcome);
         }
         #[cfg(feature = "tracing")]
-        crate::drive::tell::event(machine.replica.id(), &event);
+        super::tell::event(machine.replica.id(), &event);
         #[cfg(feature = "foca")]
         match &event {
-            Event::PeerOpened { peer, .. } => machine.note(crate::drive::tcp::Note::Opened(*peer)),
+            Event::PeerOpened { peer, .. } => machine.note(crate::drive::net::tcp::Note::Opened(*peer)),
             // A frame may hold far more than a message of the membership, and many of them may wait.
-            Event::Gossip { peer, bytes } if bytes.len() <= crate::drive::swim::BYTES_MAX => {
-                machine.note(crate::drive::tcp::Note::Heard(*peer, bytes.clone()));
+            Event::Gossip { peer, bytes } if bytes.len() <= crate::drive::net::swim::BYTES_MAX => {
+                machine.note(crate::drive::net::tcp::Note::Heard(*peer, bytes.clone()));
             }
             _ => {}
         }
@@ -106,7 +106,7 @@ impl<S: Data> Core<S> {
             Event::IdentityLost { .. } => {
                 let fresh = fresh_id();
                 #[cfg(feature = "tracing")]
-                crate::drive::tell::adopted(machine.replica.id(), fresh);
+                super::tell::adopted(machine.replica.id(), fresh);
                 machine.replica.adopt_id(fresh, self.now());
                 let own = machine.replica.written();
                 self.have.update(|have| have.keep(&own));

@@ -1,10 +1,9 @@
 //! Links that come and go, and the frames on them.
 
-use super::Core;
 #[cfg(any(feature = "foca", feature = "relay"))]
 use super::Machine;
-use crate::drive::Data;
-use crate::drive::link::Outgoing;
+use super::link::Outgoing;
+use super::{Core, Data};
 use crate::{FrameError, LinkKind, PeerId};
 
 impl<S: Data> Core<S> {
@@ -50,7 +49,7 @@ impl<S: Data> Core<S> {
                     presence.link_down(peer);
                 }
                 #[cfg(feature = "foca")]
-                machine.note(crate::drive::tcp::Note::Closed(peer));
+                machine.note(crate::drive::net::tcp::Note::Closed(peer));
             }
         });
     }
@@ -66,7 +65,7 @@ impl<S: Data> Core<S> {
             })
         };
         #[cfg(feature = "relay")]
-        let take = || crate::drive::relay::aside::run(take);
+        let take = || super::aside::run(take);
         take()
     }
 
@@ -97,7 +96,7 @@ impl<S: Data> Core<S> {
 
     /// The membership hears of links from now on.
     #[cfg(feature = "foca")]
-    pub(in crate::drive) fn note_members(&self, notes: tokio::sync::mpsc::Sender<crate::drive::tcp::Note>) {
+    pub(in crate::drive) fn note_members(&self, notes: tokio::sync::mpsc::Sender<crate::drive::net::tcp::Note>) {
         self.lock().members = Some(notes);
     }
 
@@ -117,7 +116,7 @@ impl<S: Data> Core<S> {
 #[cfg(feature = "foca")]
 impl<S: Data> Machine<S> {
     /// Tells the membership, if there is one. Too much at once is left out: it is a protocol for messages that are lost.
-    pub(super) fn note(&self, note: crate::drive::tcp::Note) {
+    pub(super) fn note(&self, note: crate::drive::net::tcp::Note) {
         if let Some(members) = &self.members {
             let _ = members.try_send(note);
         }

@@ -4,9 +4,8 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{MutexGuard, PoisonError};
 
-use super::{Core, Machine};
+use super::{Core, Data, Machine};
 use crate::Replica;
-use crate::drive::Data;
 
 /// The machine, for as long as this thread holds its lock.
 pub(super) struct Locked<'c, S: Data> {
@@ -65,7 +64,7 @@ impl<S: Data> Core<S> {
             "a closure that a node runs (of `edit`, `try_edit` or `read`) has called the same node: call it before or after"
         );
         #[cfg(feature = "relay")]
-        let locked = crate::drive::relay::aside::lock(&self.machine);
+        let locked = super::aside::lock(&self.machine);
         #[cfg(not(feature = "relay"))]
         let locked = self.machine.lock();
         let machine = locked.unwrap_or_else(PoisonError::into_inner);

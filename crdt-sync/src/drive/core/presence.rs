@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{Core, Machine};
-use crate::drive::presence::{Room, Shared};
-use crate::drive::{Data, PresenceError};
+use super::{Core, Data, Machine};
+use crate::drive::node::presence::{PresenceError, Room, Shared};
 use crate::{PeerId, Steady};
 
 /// Above this many waiting bytes a link gets no presence: edits go first.

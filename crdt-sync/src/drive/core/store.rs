@@ -2,11 +2,11 @@
 
 use std::sync::Weak;
 
-use super::{Core, Machine};
+use super::disk::{Done, Task};
+use super::error::NodeError;
+use super::link::Outgoing;
+use super::{Core, Data, Machine};
 use crate::Ticket;
-use crate::drive::disk::{Done, Task};
-use crate::drive::link::Outgoing;
-use crate::drive::{Data, NodeError};
 
 /// How far the disk is.
 #[derive(Debug, Default)]
@@ -75,7 +75,7 @@ impl<S: Data> Core<S> {
         self.durable.update(|durable| durable.failed.get_or_insert(reason).len());
         machine.replica.persist_failed(machine.given);
         #[cfg(feature = "foca")]
-        machine.note(crate::drive::tcp::Note::Stopped);
+        machine.note(crate::drive::net::tcp::Note::Stopped);
         machine.links.values().for_each(Outgoing::cut);
         // Nobody will say any more that they have something.
         self.have.update(|have| have.closed = true);
@@ -102,7 +102,7 @@ impl<S: Data> Core<S> {
             if !machine.closed {
                 machine.closed = true;
                 #[cfg(feature = "foca")]
-                machine.note(crate::drive::tcp::Note::Stopped);
+                machine.note(crate::drive::net::tcp::Note::Stopped);
                 machine.replica.close(now);
                 machine.calls.end();
                 while let Some(persist) = machine.replica.poll_persist() {
@@ -119,7 +119,7 @@ impl<S: Data> Core<S> {
         let mut machine = self.lock();
         machine.closed = true;
         #[cfg(feature = "foca")]
-        machine.note(crate::drive::tcp::Note::Stopped);
+        machine.note(crate::drive::net::tcp::Note::Stopped);
         machine.links.values().for_each(Outgoing::cut);
         machine.calls.end();
         for subscriber in machine.subscribers.iter().filter_map(Weak::upgrade) {

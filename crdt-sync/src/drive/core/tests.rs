@@ -5,7 +5,7 @@ use std::time::Duration;
 use crdt_core::{DotSet, DotStore, OrSet};
 
 use super::*;
-use crate::drive::Node;
+use crate::drive::node::Node;
 use crate::{Config, FrameWriter, LinkKind, MemoryStorage, Message, Open, ScopeId};
 
 type Set = OrSet<u64>;

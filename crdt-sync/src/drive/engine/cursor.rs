@@ -5,8 +5,7 @@ use std::sync::Arc;
 use crdt_core::{Canonical as _, DotSet};
 
 use super::wire::Reader;
-use crate::drive::Data;
-use crate::drive::core::Core;
+use crate::drive::core::{Core, Data};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cursor {
@@ -40,7 +39,7 @@ impl Cursor {
             if core.durable.read(|durable| durable.failed.is_none())
                 && let Err(error) = store.set_engine_cursor(&bytes)
             {
-                core.done(crate::drive::disk::Done::Failed(error));
+                core.done(crate::drive::core::disk::Done::Failed(error));
             }
         }));
     }

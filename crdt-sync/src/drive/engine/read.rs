@@ -9,7 +9,7 @@ use super::pieces::Joined;
 use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
-use crate::drive::Data;
+use crate::drive::core::Data;
 use crate::{FrameError, Now, ParcelError, Replica};
 
 impl<S: Data> Rider<S> {

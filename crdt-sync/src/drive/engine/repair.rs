@@ -11,7 +11,7 @@ use super::ledger::Ledger;
 use super::rider::{Progress, Rider, aside, in_time};
 use super::status::Count;
 use super::wire::{self, Note};
-use crate::drive::Data;
+use crate::drive::core::Data;
 
 pub(super) struct Repair {
     /// Dots that the node has and the log lacks.

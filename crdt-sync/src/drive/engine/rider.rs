@@ -11,9 +11,10 @@ use super::ledger::Ledger;
 use super::repair::Repair;
 use super::status::{Count, Report};
 use super::{Engine, EngineError, Reply, Ride, wire};
-use crate::drive::backoff::Backoff;
-use crate::drive::hint::Hint;
-use crate::drive::{Data, random};
+use crate::drive::core::Data;
+use crate::drive::core::random::random;
+use crate::drive::net::backoff::Backoff;
+use crate::drive::net::hint::Hint;
 use crate::{Config, Durability};
 
 pub(super) struct Rider<S: Data> {
@@ -167,7 +168,7 @@ fn silent() -> EngineError {
 /// Runs what may take long. In a relay, the other documents go on meanwhile.
 pub(super) fn aside<R>(work: impl FnOnce() -> R) -> R {
     #[cfg(feature = "relay")]
-    let work = || crate::drive::relay::aside::run(work);
+    let work = || crate::drive::core::aside::run(work);
     work()
 }
 

@@ -7,7 +7,7 @@ use crdt_core::DotSet;
 
 use super::EngineError;
 use crate::ScopeId;
-use crate::drive::watch::Watch;
+use crate::drive::core::watch::Watch;
 
 /// How a ride is doing, and what it has done since it began.
 #[derive(Clone, Debug, Default)]

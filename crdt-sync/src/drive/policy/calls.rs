@@ -6,9 +6,12 @@ use std::time::{Duration, Instant};
 use super::pattern::Operation;
 use super::terms::asks_others;
 use super::{Choice, CutOff, Policy, Write};
-use crate::drive::acking::{Home as _, receipt};
-use crate::drive::reading::read;
-use crate::drive::{AckError, Answer, CommitError, Data, Later, ReadError, Session, WriteError};
+use crate::drive::core::Data;
+use crate::drive::core::later::Later;
+use crate::drive::node::acking::{AckError, Home as _, receipt};
+use crate::drive::node::commit::CommitError;
+use crate::drive::node::reading::{Answer, ReadError, read};
+use crate::drive::node::session::{Session, WriteError};
 use crate::{Ack, Level};
 
 impl<S: Data> Session<S> {

@@ -5,7 +5,8 @@
 use super::pattern::Operation;
 use super::{Flaw, Pattern, Policies, Policy, PolicyError, Write, on};
 use crate::Level;
-use crate::drive::{Data, Node};
+use crate::drive::core::Data;
+use crate::drive::node::Node;
 
 /// Rules that are not checked yet. The first one that matches a call decides.
 #[derive(Clone, PartialEq, Debug)]

@@ -97,8 +97,8 @@ impl Counts {
 
 #[cfg(test)]
 mod tests {
+    use super::on;
     use super::*;
-    use crate::drive::policy::on;
     use crate::sim::Chance;
 
     #[test]

@@ -1,7 +1,8 @@
 //! What one policy says, and whether a node can keep that.
 
 use super::{Adapt, Flaw, Sla};
-use crate::drive::{Data, Node};
+use crate::drive::core::Data;
+use crate::drive::node::Node;
 use crate::{Ack, Level};
 
 /// How some data is read and written.

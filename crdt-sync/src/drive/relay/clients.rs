@@ -18,7 +18,7 @@ use super::allowance::{Allowance, Rate};
 use super::config::{ClientLimits, RelayLimits};
 use super::farewell::Farewell;
 use crate::ScopeId;
-use crate::drive::watch::Watch;
+use crate::drive::core::watch::Watch;
 
 /// Refused connections of one address that may wait at a time to be told why. Others are closed without a word.
 const REFUSALS_MAX: usize = 16;

@@ -13,8 +13,9 @@ use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::shelf::Shelf;
 use super::voters::Electorate;
-use crate::drive::tcp::Service;
-use crate::drive::{Node, NodeError};
+use crate::drive::core::error::NodeError;
+use crate::drive::net::tcp::Service;
+use crate::drive::node::Node;
 use crate::{Replica, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
@@ -206,7 +207,7 @@ impl Documents {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
-        tokio::spawn(super::aside::task(async move { table.enter(scope, who).await }))
+        tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }))
             .await
             .expect("opening a store does not panic")
     }

@@ -12,7 +12,7 @@ use super::documents::Who;
 use super::peers::{FOR_VOTE, FROM_RELAY, NAME, Peers};
 use super::{RelayConfig, count_refused};
 use crate::ScopeId;
-use crate::drive::websocket::echo_protocol;
+use crate::drive::net::websocket::echo_protocol;
 
 /// A request with one of these has come through a proxy.
 const OF_PROXIES: [&str; 6] =

@@ -4,7 +4,7 @@ use std::fmt;
 
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 
-use crate::drive::websocket::NOT_LET_IN;
+use crate::drive::net::websocket::NOT_LET_IN;
 
 /// Clients tell three kinds apart by the code: 4001 says that coming again changes nothing, 4002 that a new token is
 /// needed, and all others that a later attempt may succeed.

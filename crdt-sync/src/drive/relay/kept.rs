@@ -7,7 +7,8 @@ use crdt_core::Document;
 
 use super::shelf::stores;
 use super::{RelayConfig, claims};
-use crate::drive::{NodeError, fresh_id, fresh_seed};
+use crate::drive::core::error::NodeError;
+use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::{Config, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but operations on a document that the

@@ -13,8 +13,8 @@ use super::RelayNode;
 use super::config::RelayPeer;
 use super::rooms::Rooms;
 use crate::ScopeId;
-use crate::drive::tcp::Service;
-use crate::drive::websocket::{self, Greeting};
+use crate::drive::net::tcp::Service;
+use crate::drive::net::websocket::{self, Greeting};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.
@@ -47,7 +47,7 @@ pub(super) struct Peers {
 impl Peers {
     pub(super) fn new(list: Vec<RelayPeer>, rooms: Arc<Rooms>) -> Arc<Self> {
         Arc::new(Self {
-            mark: u64::from_le_bytes(crate::drive::random()).into(),
+            mark: u64::from_le_bytes(crate::drive::core::random::random()).into(),
             list: Mutex::new(list),
             warned: Mutex::default(),
             rooms,

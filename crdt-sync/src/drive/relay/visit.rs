@@ -29,8 +29,8 @@ use super::hook::Question;
 use super::rooms::Place;
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
-use crate::drive::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
-use crate::drive::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
+use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
+use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
 use crate::frame::{outdated, scope_opened};
 use crate::{PeerId, ScopeId};
 
@@ -161,7 +161,7 @@ impl Relay {
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
         let (names, places) = (name.iter().chain(&pass.name), settings.config.document_sockets_max);
-        let place = Arc::new(super::aside::run(|| self.rooms.enter(document, names, &pass, places))?);
+        let place = Arc::new(crate::drive::core::aside::run(|| self.rooms.enter(document, names, &pass, places))?);
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         match self.documents.enter(document, who).await {

@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 
 use crdt_core::DotSet;
 
-use super::{Entry, Sequencer, SequencerError, Wishes};
-use crate::drive::core::Core;
-use crate::drive::{Data, Later, NodeError};
+use super::{Entry, Sequencer, SequencerError};
+use crate::drive::core::error::NodeError;
+use crate::drive::core::later::Later;
+use crate::drive::core::{Core, Data};
+use crate::drive::node::wishes::Wishes;
 use crate::{Now, Replica, ScopeId};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);

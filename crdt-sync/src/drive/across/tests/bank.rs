@@ -6,8 +6,8 @@ use std::time::Duration;
 use crdt_core::types::RedCursor;
 use crdt_core::{Counter, DotSet, Red};
 
-use crate::drive::Node;
 use crate::drive::across::{Participant, Transactions};
+use crate::drive::node::Node;
 use crate::{Batch, Config, Loaded, LogRecord, MemoryStorage, ScopeId, Storage, StorageError, Voters};
 
 pub(super) const OPENING: i64 = 100;

@@ -9,7 +9,7 @@ use tokio_rustls::rustls::RootCertStore;
 
 use super::{Denials, Nats};
 use crate::drive::engine::EngineError;
-use crate::drive::trust;
+use crate::drive::net::trust;
 
 impl Nats {
     /// Logs in with a `.creds` file, or with a file that holds only the seed of an nkey. The file is read now.

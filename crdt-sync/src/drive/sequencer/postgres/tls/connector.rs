@@ -11,7 +11,7 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
 use super::{Mode, Tls};
-use crate::drive::trust::{self, invalid};
+use crate::drive::net::trust::{self, invalid};
 
 impl Tls {
     pub(in crate::drive::sequencer::postgres) fn connector(&self) -> io::Result<MakeRustlsConnect> {

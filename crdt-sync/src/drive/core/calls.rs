@@ -1,0 +1,88 @@
+//! Calls of this process that have no answer yet.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+
+use super::watch::Watch;
+use crate::{Call, Outcome};
+
+/// Where the answer to one call appears. Whoever drops it waits no longer, and the call ends.
+pub(in crate::drive) struct Answering {
+    call: Call,
+    answer: Arc<Watch<Option<Outcome>>>,
+    dropped: Sender<Call>,
+    #[cfg(feature = "metrics")]
+    asked: std::time::Instant,
+}
+
+impl Answering {
+    /// Waits for the answer.
+    pub(in crate::drive) async fn outcome(&self) -> Outcome {
+        let outcome = self.when(Option::take).await;
+        #[cfg(feature = "metrics")]
+        super::meter::time_answer(self.asked.elapsed());
+        outcome
+    }
+}
+
+impl Deref for Answering {
+    type Target = Watch<Option<Outcome>>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.answer
+    }
+}
+
+impl Drop for Answering {
+    /// The replica hears of it with its next input: it may be locked at the moment, by this very thread.
+    fn drop(&mut self) {
+        let _ = self.dropped.send(self.call);
+    }
+}
+
+/// Whoever waits for an answer, by its call.
+pub(in crate::drive) struct Calls {
+    waiting: BTreeMap<Call, Arc<Watch<Option<Outcome>>>>,
+    dropped: (Sender<Call>, Receiver<Call>),
+}
+
+impl Default for Calls {
+    fn default() -> Self {
+        Self { waiting: BTreeMap::new(), dropped: channel() }
+    }
+}
+
+impl Calls {
+    /// Somebody waits for this answer.
+    pub(in crate::drive) fn expect(&mut self, call: Call) -> Answering {
+        let answer = Arc::default();
+        self.waiting.insert(call, Arc::clone(&answer));
+        Answering {
+            call,
+            answer,
+            dropped: self.dropped.0.clone(),
+            #[cfg(feature = "metrics")]
+            asked: std::time::Instant::now(),
+        }
+    }
+
+    /// A call that has no answer, and for which nobody waits any more.
+    pub(super) fn next_dropped(&mut self) -> Option<Call> {
+        let waiting = &mut self.waiting;
+        self.dropped.1.try_iter().find(|call| waiting.remove(call).is_some())
+    }
+
+    pub(in crate::drive) fn answered(&mut self, call: Call, outcome: Outcome) {
+        if let Some(answer) = self.waiting.remove(&call) {
+            answer.update(|answer| *answer = Some(outcome));
+        }
+    }
+
+    /// The machine stops: nothing else will be said.
+    pub(in crate::drive) fn end(&mut self) {
+        let calls = std::mem::take(&mut self.waiting);
+        calls.into_values().for_each(|answer| answer.update(|answer| *answer = Some(Outcome::Closed)));
+    }
+}

@@ -1,0 +1,313 @@
+//! What a node does, as numbers for a recorder of `metrics` (feature `metrics`).
+//!
+//! They are fed from the machine's [`Stats`] after each input. Several nodes in one process add up.
+
+use core::time::Duration;
+use std::sync::OnceLock;
+
+use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
+
+use crdt_core::DotStore;
+
+use crate::drive::node::commit::CommitError;
+use crate::drive::node::reading::{Answer, ReadError};
+use crate::{Achieved, Guarantees, Now, Outcome, Own, RepairTier, Replica, Stats, Steady, Tier, Violations};
+
+/// The lag and the health cost a look at every active replica, so they are looked at no oftener.
+const LAG_EVERY: Duration = Duration::from_millis(250);
+
+fn tier_name(tier: Tier) -> &'static str {
+    match tier {
+        Tier::Push => "push",
+        Tier::Repair => "repair",
+        Tier::Control => "control",
+    }
+}
+
+fn outcome_name(tier: RepairTier) -> &'static str {
+    match tier {
+        RepairTier::Same => "same",
+        RepairTier::Log => "log",
+        RepairTier::Sketch => "sketch",
+        RepairTier::LiveSet => "live_set",
+        RepairTier::Whole => "whole",
+    }
+}
+
+fn by_kind(violations: Violations) -> [(&'static str, u64); 4] {
+    let Violations { diverged, equivocation, identity_lost, rolled_back } = violations;
+    [
+        ("diverged", diverged),
+        ("equivocation", equivocation),
+        ("identity_lost", identity_lost),
+        ("rolled_back", rolled_back),
+    ]
+}
+
+/// A gauge to which this node contributes.
+struct Level {
+    gauge: Gauge,
+    told: f64,
+}
+
+impl Level {
+    fn new(gauge: Gauge) -> Self {
+        Self { gauge, told: 0.0 }
+    }
+
+    fn set(&mut self, value: u64) {
+        let value = value as f64;
+        if value != self.told {
+            self.gauge.increment(value - self.told);
+            self.told = value;
+        }
+    }
+}
+
+impl Drop for Level {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
+/// Bytes and messages of one direction.
+struct Ways {
+    bytes: [Counter; 3],
+    messages: [Counter; 3],
+}
+
+/// All that one node tells a recorder, and what it told last.
+pub(in crate::drive) struct Meter {
+    told: Stats,
+    sent: Ways,
+    received: Ways,
+    repairs: [Counter; 5],
+    repairs_failed: Counter,
+    records: [Counter; 3],
+    dropped: [Counter; 2],
+    frames_refused: Counter,
+    violations: [Counter; 4],
+    parked: [Level; 2],
+    log_bytes: Level,
+    held_bytes: Level,
+    links: Level,
+    /// Whether the node is well, and whether it is not.
+    health: [Level; 2],
+    lag: Level,
+    lag_due: Steady,
+    /// Something happened since the lag was looked at.
+    lag_stale: bool,
+}
+
+impl Meter {
+    /// Registers the metrics with whichever recorder is installed now.
+    pub(in crate::drive) fn new() -> Self {
+        describe();
+        let ways = |direction: &'static str| Ways {
+            bytes: Tier::ALL
+                .map(|tier| counter!("crdt_sync_traffic_bytes", "direction" => direction, "tier" => tier_name(tier))),
+            messages: Tier::ALL.map(
+                |tier| counter!("crdt_sync_traffic_messages", "direction" => direction, "tier" => tier_name(tier)),
+            ),
+        };
+        Self {
+            told: Stats::default(),
+            sent: ways("sent"),
+            received: ways("received"),
+            repairs: RepairTier::ALL.map(|tier| counter!("crdt_sync_repairs", "outcome" => outcome_name(tier))),
+            repairs_failed: counter!("crdt_sync_repairs", "outcome" => "failed"),
+            records: ["pushed", "fresh", "repeated"].map(|what| counter!("crdt_sync_records", "what" => what)),
+            dropped: ["push", "parked"].map(|what| counter!("crdt_sync_records_dropped", "what" => what)),
+            frames_refused: counter!("crdt_sync_frames_refused"),
+            violations: by_kind(Violations::default())
+                .map(|(kind, _)| counter!("crdt_sync_violations", "kind" => kind)),
+            parked: [Level::new(gauge!("crdt_sync_parked_records")), Level::new(gauge!("crdt_sync_parked_bytes"))],
+            log_bytes: Level::new(gauge!("crdt_sync_log_bytes")),
+            held_bytes: Level::new(gauge!("crdt_sync_held_bytes")),
+            links: Level::new(gauge!("crdt_sync_links")),
+            health: ["well", "unwell"].map(|state| Level::new(gauge!("crdt_sync_health", "state" => state))),
+            lag: Level::new(gauge!("crdt_sync_lag_dots")),
+            lag_due: Steady(0),
+            lag_stale: false,
+        }
+    }
+
+    /// Tells what has changed since the last time.
+    pub(in crate::drive) fn tell<S: DotStore>(&mut self, replica: &Replica<S>, links: usize, now: Now) {
+        let stats = replica.stats();
+        let told = &self.told;
+        let ways = [(&self.sent, &stats.sent, &told.sent), (&self.received, &stats.received, &told.received)];
+        for (ways, new, old) in ways {
+            for tier in Tier::ALL.map(|tier| tier as usize) {
+                add(&ways.bytes[tier], new[tier].bytes, old[tier].bytes);
+                add(&ways.messages[tier], new[tier].messages, old[tier].messages);
+            }
+        }
+        for (counter, (new, old)) in self.repairs.iter().zip(stats.repairs.iter().zip(told.repairs)) {
+            add(counter, *new, old);
+        }
+        add(&self.repairs_failed, stats.repairs_failed, told.repairs_failed);
+        let [pushed, fresh, repeated] = &self.records;
+        add(pushed, stats.records_pushed, told.records_pushed);
+        add(fresh, stats.records_fresh, told.records_fresh);
+        add(repeated, stats.records_repeated, told.records_repeated);
+        let [push, parked] = &self.dropped;
+        add(push, stats.pushes_dropped, told.pushes_dropped);
+        add(parked, stats.parked_dropped, told.parked_dropped);
+        add(&self.frames_refused, stats.frames_refused, told.frames_refused);
+        let violations = by_kind(stats.violations).into_iter().zip(by_kind(told.violations));
+        for (counter, ((_, new), (_, old))) in self.violations.iter().zip(violations) {
+            add(counter, new, old);
+        }
+        let [records, bytes] = &mut self.parked;
+        records.set(stats.parked_records as u64);
+        bytes.set(stats.parked_bytes as u64);
+        self.log_bytes.set(stats.log_bytes as u64);
+        self.held_bytes.set(stats.held_bytes as u64);
+        self.links.set(links as u64);
+        self.lag_stale = now.steady < self.lag_due;
+        if !self.lag_stale {
+            self.lag_due = now.steady + LAG_EVERY;
+            self.lag.set(super::have::behind(replica));
+            let health = replica.health(now);
+            let is_well = health.is_well();
+            // Where nobody asks the voters, the age only says how long ago somebody did.
+            if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
+                histogram!("crdt_sync_lag_seconds").record(age);
+            }
+            let [well, unwell] = &mut self.health;
+            well.set(u64::from(is_well));
+            unwell.set(u64::from(!is_well));
+        }
+        self.told = stats;
+    }
+
+    /// When to look at the lag again, while there is some.
+    pub(in crate::drive) fn due(&self) -> Option<Steady> {
+        (self.lag_stale || self.lag.told > 0.0).then_some(self.lag_due)
+    }
+}
+
+/// The parts of a level, the most costly first.
+const PARTS: [&str; 6] = ["stable", "committed", "quorum", "bounded", "session", "eventual"];
+
+/// Counts reads that asked for a level, by what they asked for and by what they got.
+#[derive(Default)]
+pub(in crate::drive) struct Reads {
+    /// Finding a counter by its labels costs more than the rest of a local read, so these are kept.
+    met: [[OnceLock<Counter>; PARTS.len()]; PARTS.len()],
+}
+
+impl Reads {
+    pub(in crate::drive) fn count<R>(&self, level: &crate::Level, read: &Result<Answer<R>, ReadError<R>>) {
+        let missed = match read {
+            Ok(answer) => return self.count_met(level, &answer.achieved),
+            Err(missed) => missed,
+        };
+        let outcome = match missed {
+            ReadError::NotYet { .. } => "not_yet",
+            ReadError::TooOld { .. } => "too_old",
+            ReadError::NoMajority { .. } => "no_majority",
+            ReadError::Unconfirmed { .. } => "unconfirmed",
+            _ => "refused",
+        };
+        let got = missed.best().map(|best| &best.achieved).inspect(|got| record_age(level, got));
+        reads(level, got.map_or("nothing", |got| PARTS[part_achieved(got)]), outcome).increment(1);
+    }
+
+    #[inline]
+    pub(in crate::drive) fn count_met(&self, level: &crate::Level, got: &Achieved) {
+        let part = part_achieved(got);
+        self.met[part_asked(level)][part].get_or_init(|| reads(level, PARTS[part], "met")).increment(1);
+        record_age(level, got);
+    }
+}
+
+fn reads(level: &crate::Level, achieved: &'static str, outcome: &'static str) -> Counter {
+    counter!("crdt_sync_reads", "level" => PARTS[part_asked(level)], "achieved" => achieved, "outcome" => outcome)
+}
+
+fn record_age(level: &crate::Level, got: &Achieved) {
+    if let Some(age) = level.age().and(got.age) {
+        histogram!("crdt_sync_read_age_seconds").record(age);
+    }
+}
+
+#[inline]
+fn part_asked(level: &crate::Level) -> usize {
+    let session = level.guarantees() != Guarantees::NONE;
+    most_costly([level.is_stable(), level.is_committed(), level.asks_quorum(), level.age().is_some(), session])
+}
+
+#[inline]
+fn part_achieved(got: &Achieved) -> usize {
+    let session = got.guarantees != Guarantees::NONE;
+    most_costly([got.stable, got.committed, !got.quorum.is_empty(), got.age.is_some(), session])
+}
+
+#[inline]
+fn most_costly(parts: [bool; 5]) -> usize {
+    parts.iter().position(|is_part| *is_part).unwrap_or(parts.len())
+}
+
+/// Notes how long somebody waited for edits, or for an answer of others.
+pub(super) fn time_answer(waited: Duration) {
+    histogram!("crdt_sync_ask_seconds").record(waited);
+}
+
+/// Counts an edit that others were to confirm.
+pub(in crate::drive) fn count_ack(outcome: &Outcome) {
+    let outcome = match outcome {
+        Outcome::Acked(_) => "acked",
+        Outcome::Unknown(_) => "unknown",
+        _ => "refused",
+    };
+    counter!("crdt_sync_acks", "outcome" => outcome).increment(1);
+}
+
+/// Counts a commit, by what its caller was told.
+pub(in crate::drive) fn count_commit<R, E>(committed: &Result<(R, Option<Own>), CommitError<E>>) {
+    let outcome = match committed {
+        Ok((_, Some(_))) => "committed",
+        Ok((_, None)) => "unchanged",
+        Err(CommitError::Refused(_)) => "refused",
+        Err(CommitError::Unknown { .. }) => "unknown",
+        Err(CommitError::NoMajority) => "no_majority",
+        Err(CommitError::Contended { .. }) => "contended",
+        Err(_) => "failed",
+    };
+    counter!("crdt_sync_commits", "outcome" => outcome).increment(1);
+}
+
+fn add(counter: &Counter, new: u64, old: u64) {
+    if new > old {
+        counter.increment(new - old);
+    }
+}
+
+fn describe() {
+    describe_counter!("crdt_sync_traffic_bytes", Unit::Bytes, "Bytes of frames, by direction and by what they serve.");
+    describe_counter!("crdt_sync_traffic_messages", Unit::Count, "Frames, by direction and by what they serve.");
+    describe_counter!("crdt_sync_repairs", Unit::Count, "Repairs that ended, by what they used, or failed.");
+    describe_counter!("crdt_sync_records", Unit::Count, "Records pushed to peers, received, and received again.");
+    describe_counter!("crdt_sync_records_dropped", Unit::Count, "Records left out; a repair brings them.");
+    describe_counter!("crdt_sync_frames_refused", Unit::Count, "Frames that broke a rule.");
+    describe_counter!("crdt_sync_reads", Unit::Count, "Reads that asked for a level, by outcome.");
+    describe_counter!("crdt_sync_commits", Unit::Count, "Commits, by what their callers were told.");
+    describe_counter!("crdt_sync_acks", Unit::Count, "Edits that others were to confirm, by outcome.");
+    describe_histogram!(
+        "crdt_sync_read_age_seconds",
+        Unit::Seconds,
+        "How old the data of reads with a bounded age may be."
+    );
+    describe_histogram!("crdt_sync_ask_seconds", Unit::Seconds, "How long reads and edits waited for others.");
+    describe_histogram!("crdt_sync_lag_seconds", Unit::Seconds, "How far the data may be behind that of the voters.");
+    describe_counter!("crdt_sync_violations", Unit::Count, "Events that report a broken promise, by kind.");
+    describe_gauge!("crdt_sync_health", Unit::Count, "Nodes that are well, and nodes that are not.");
+    describe_gauge!("crdt_sync_parked_records", Unit::Count, "Records that wait for their causes.");
+    describe_gauge!("crdt_sync_parked_bytes", Unit::Bytes, "Bytes of those.");
+    describe_gauge!("crdt_sync_log_bytes", Unit::Bytes, "Bytes of records that can be sent again.");
+    describe_gauge!("crdt_sync_held_bytes", Unit::Bytes, "Bytes of messages that wait for the disk.");
+    describe_gauge!("crdt_sync_links", Unit::Count, "Links that are up.");
+    describe_gauge!("crdt_sync_lag_dots", Unit::Count, "Own edits that the peer lagging most is not known to have.");
+}

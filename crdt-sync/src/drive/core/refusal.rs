@@ -1,0 +1,51 @@
+//! Why a link was refused.
+
+use std::{fmt, io};
+
+use crate::RefuseReason;
+
+/// Why one end refused the other, as far as it says when to try again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(in crate::drive) enum Refusal {
+    /// The two do not fit, or one may not have what the other has.
+    Incompatible,
+    /// The server wants another token.
+    #[cfg_attr(not(feature = "websocket"), allow(dead_code))]
+    NotLetIn,
+    /// Too many bad frames.
+    Struck,
+    /// Two instances under one id: one of them has taken a fresh one by now.
+    IdInUse,
+    /// A frame was damaged on its way.
+    Damaged,
+}
+
+impl Refusal {
+    pub(in crate::drive) fn of(reason: RefuseReason) -> Self {
+        if reason == RefuseReason::IdInUse { Self::IdInUse } else { Self::Incompatible }
+    }
+
+    /// Whether the peer is told before the link ends. Of damage it finds out by the end of the link.
+    pub(in crate::drive) fn is_told(self) -> bool {
+        self != Self::Damaged
+    }
+
+    /// What this makes of the end of a link.
+    pub(in crate::drive) fn ended(refusal: Option<Self>, ended: io::Result<()>) -> io::Result<()> {
+        refusal.map_or(ended, |refusal| Err(io::Error::other(refusal)))
+    }
+}
+
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Incompatible => "the peers are incompatible",
+            Self::NotLetIn => "the server wants another token",
+            Self::Struck => "too many bad frames",
+            Self::IdInUse => "another running replica uses this id",
+            Self::Damaged => "a frame was damaged on its way",
+        })
+    }
+}
+
+impl std::error::Error for Refusal {}

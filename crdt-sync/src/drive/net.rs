@@ -1,0 +1,37 @@
+//! Links between nodes.
+
+pub(super) mod backoff;
+pub mod blocking;
+pub mod hint;
+mod stream;
+#[cfg(feature = "foca")]
+pub(super) mod swim;
+#[cfg(feature = "tcp")]
+pub mod tcp;
+#[cfg(any(feature = "tls", feature = "sequencer-postgres-tls"))]
+pub(super) mod trust;
+#[cfg(feature = "websocket")]
+pub mod websocket;
+
+use std::time::Duration;
+
+/// The timeout for the first frame on a new connection.
+pub(super) const GREETING_WITHIN: Duration = Duration::from_secs(10);
+
+/// How long to wait for a peer to read why its link is closed.
+pub(super) const FAREWELL_WITHIN: Duration = Duration::from_secs(2);
+
+/// The timeout for sending one frame to a peer.
+pub(super) const WRITE_WITHIN: Duration = Duration::from_secs(30);
+
+/// Tells how a link ended, to whoever listens.
+#[cfg(feature = "tcp")]
+fn trace_link(address: &impl std::fmt::Display, ended: &std::io::Result<()>) {
+    #[cfg(feature = "tracing")]
+    match ended {
+        Ok(()) => tracing::debug!(%address, "link ended"),
+        Err(error) => tracing::debug!(%address, %error, "link failed"),
+    }
+    #[cfg(not(feature = "tracing"))]
+    let _ = (address, ended);
+}

@@ -1,0 +1,140 @@
+//! Sends edits over any channel that you have: a topic of a broker, a multicast group, a radio.
+//!
+//! A [`Hint`] gives you frames to broadcast, and takes the frames of other nodes. The channel may lose, repeat and reorder
+//! them. It only makes edits spread sooner: it acknowledges nothing and repairs nothing. So the nodes also need links or
+//! [parcels](Node::export) now and then. The module `engine` does all of that for a channel that keeps a log.
+//!
+//! [`Config::authorise`](crate::Config::authorise) does not apply. Whoever can write to the channel can edit the data.
+//!
+//! ```
+//! use crdt_core::OrSet;
+//! use crdt_sync::drive::{Node, hint};
+//! use crdt_sync::{Config, MemoryStorage, ScopeId};
+//!
+//! let open = || Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("list")));
+//! let (here, there) = (open()?, open()?);
+//! let (from_here, to_there) = (hint::open(&here, 64_000)?, hint::open(&there, 64_000)?);
+//!
+//! here.edit(|list| list.insert("milk")).wait()?;
+//! let frame = from_here.wait(std::time::Duration::from_secs(10)).expect("an edit makes a frame");
+//! to_there.receive(&frame).wait()?;
+//! assert!(there.read(|list| list.contains("milk")));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use crate::drive::core::later::Later;
+use crate::drive::core::link::Outgoing;
+use crate::drive::core::{Core, Data};
+use crate::drive::node::Node;
+use crate::frame::PUSH;
+use crate::{FrameError, LinkKind, Now, PeerId, Replica};
+
+/// Opens a hint link. A frame has at most `frame_bytes_max` bytes, unless a single record is longer.
+///
+/// # Errors
+/// If the node is closed, or has as many links as it may have.
+pub fn open<S: Data>(node: &Node<S>, frame_bytes_max: usize) -> Result<Hint<S>, HintError> {
+    open_by(node, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
+}
+
+pub(in crate::drive) fn open_by<S: Data>(
+    node: &Node<S>,
+    frame_bytes_max: usize,
+    up: fn(&mut Replica<S>, PeerId, Now),
+) -> Result<Hint<S>, HintError> {
+    let core = Arc::clone(&node.core);
+    let Some((peer, outgoing)) = core.link_up_by(up) else {
+        return Err(if core.is_closed() { HintError::Closed } else { HintError::TooManyLinks });
+    };
+    core.limit_frames(peer, frame_bytes_max);
+    Ok(Hint { core, peer, outgoing })
+}
+
+/// A node's end of a shared channel. The link ends when this is dropped.
+///
+/// Its frames hold the node's own records, and those that came over its other links. About
+/// [`link_bytes_max`](crate::Limits::link_bytes_max) bytes of them can wait. The node drops further ones.
+pub struct Hint<S: Data> {
+    pub(in crate::drive) core: Arc<Core<S>>,
+    pub(in crate::drive) peer: PeerId,
+    pub(in crate::drive) outgoing: Outgoing,
+}
+
+impl<S: Data> Hint<S> {
+    /// Waits for the next frame to broadcast. Returns `None` once the node is closed.
+    pub async fn next(&self) -> Option<Vec<u8>> {
+        loop {
+            if let Some(frame) = self.pass(self.outgoing.next().await?) {
+                return Some(frame);
+            }
+        }
+    }
+
+    /// Blocks the thread until the next frame to broadcast. Returns `None` after this time, or once the node is closed.
+    #[must_use]
+    pub fn wait(&self, for_at_most: Duration) -> Option<Vec<u8>> {
+        let deadline = Instant::now().checked_add(for_at_most);
+        std::iter::from_fn(|| self.outgoing.wait_until(deadline)).find_map(|frame| self.pass(frame))
+    }
+
+    /// Only records go out. Presence, for example, is for links with one peer.
+    fn pass(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
+        self.core.sent(self.peer);
+        (frame.get(1) == Some(&PUSH)).then_some(frame)
+    }
+
+    /// Applies a frame from the channel. While the disk is far behind, this waits for it first.
+    ///
+    /// # Errors
+    /// If the frame is invalid, or the node is closed. Nothing has changed, and a bad frame does not end the link.
+    pub fn receive<'a>(&'a self, frame: &'a [u8]) -> Later<'a, Result<(), FrameError>> {
+        Later::new(async move {
+            self.room().await;
+            let taken = self
+                .core
+                .ask(|replica, _, now| replica.take_hint(self.peer, frame, now).map(|_| replica.end_hints(now)));
+            taken.unwrap_or(Err(FrameError::Closed))
+        })
+    }
+
+    pub(in crate::drive) async fn room(&self) {
+        self.core.disk.room(self.core.limits.held_bytes_max).await;
+    }
+}
+
+impl<S: Data> Drop for Hint<S> {
+    fn drop(&mut self) {
+        self.core.link_down(self.peer);
+    }
+}
+
+impl<S: Data> fmt::Debug for Hint<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Hint").field(&self.peer).finish()
+    }
+}
+
+/// Why a node could not open a hint link.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum HintError {
+    /// The node is closed, or its store has failed.
+    Closed,
+    /// The node has [`links_max`](crate::Limits::links_max) links.
+    TooManyLinks,
+}
+
+impl fmt::Display for HintError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Closed => "the node is closed",
+            Self::TooManyLinks => "the node has as many links as its limits allow",
+        })
+    }
+}
+
+impl std::error::Error for HintError {}

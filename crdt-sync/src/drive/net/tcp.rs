@@ -1,0 +1,279 @@
+//! TCP links on tokio, with TLS if the feature `tls` is on.
+//!
+//! [`listen`] and [`connect`] link peers with known addresses. With the feature `foca`, `join` lets peers find each
+//! other.
+
+#[cfg(feature = "foca")]
+mod members;
+#[cfg(feature = "tls")]
+mod tls;
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::{JoinHandle, JoinSet, yield_now};
+use tokio::time::{sleep, timeout};
+use tokio_util::bytes::{Bytes, BytesMut};
+use tokio_util::codec::{Decoder, Encoder, Framed};
+
+#[cfg(feature = "foca")]
+pub(in crate::drive) use members::Note;
+#[cfg(feature = "foca")]
+pub use members::{Members, Membership, join};
+#[cfg(feature = "tls")]
+pub use tls::Tls;
+#[cfg(feature = "relay")]
+pub(in crate::drive) use tls::server as server_tls;
+
+use super::backoff::Backoff;
+use super::stream::{HEAD_BYTES, head, place};
+use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
+use crate::drive::core::refusal::Refusal;
+use crate::drive::core::{Core, Data};
+use crate::drive::node::Node;
+use crate::{Limits, LinkKind, PeerId};
+
+/// How a link is encrypted and authenticated.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub enum Security {
+    /// Not at all: anybody who can reach the port can connect. Use it on one computer or in a trusted network.
+    #[default]
+    Plain,
+    /// Mutual TLS: both ends need a certificate of the same authority.
+    #[cfg(feature = "tls")]
+    Tls(Tls),
+}
+
+/// A listener or a connection that runs in the background. When this is dropped, it ends and its links are closed.
+#[derive(Debug)]
+#[must_use = "the service ends when this is dropped"]
+pub struct Service {
+    task: JoinHandle<()>,
+}
+
+impl Service {
+    pub(in crate::drive) fn spawn(task: impl Future<Output = ()> + Send + 'static) -> Self {
+        Self { task: tokio::spawn(task) }
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+/// Accepts connections from peers until the returned service is dropped.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security) -> Service {
+    let core = Arc::clone(&node.core);
+    Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
+        let (core, security) = (Arc::clone(&core), security.clone());
+        async move { serve(&core, stream, &security, Side::Server, &|_| ()).await }
+    }))
+}
+
+/// Connects to a peer, and reconnects with exponential backoff whenever the link ends, until the returned service is
+/// dropped.
+///
+/// The waits grow from 0.1 to 30 seconds. After a refusal by either side, they are longer: up to 15 minutes.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>, security: Security) -> Service {
+    let (core, address) = (Arc::clone(&node.core), address.into());
+    Service::spawn(async move {
+        let mut backoff = Backoff::new();
+        while !core.is_closed() {
+            backoff.begin();
+            let ended = match TcpStream::connect(&address).await {
+                Ok(stream) => serve(&core, stream, &security, Side::Client, &|_| ()).await,
+                Err(error) => Err(error),
+            };
+            super::trace_link(&address, &ended);
+            pause(&core, backoff.ended(&ended)).await;
+        }
+    })
+}
+
+/// Waits before the next attempt, unless nothing more comes of the node.
+pub(in crate::drive) async fn pause<S: Data>(core: &Core<S>, wait: Duration) {
+    let _ = timeout(wait, core.have.when(|have| have.closed.then_some(()))).await;
+}
+
+/// As many sockets as may be links, and as many again that have not said who they are: strangers that say nothing take
+/// the place of nobody who has a link.
+pub(in crate::drive) fn sockets_max(limits: &Limits) -> usize {
+    limits.links_max.saturating_mul(2)
+}
+
+/// Hands each connection to a task of its own. One above `most` is closed before anything is read of it.
+pub(in crate::drive) async fn accept<F>(listener: TcpListener, most: usize, serve: impl Fn(TcpStream) -> F)
+where
+    F: Future<Output = io::Result<()>> + Send + 'static,
+{
+    let mut links = JoinSet::new();
+    loop {
+        let accepted = listener.accept().await;
+        while links.try_join_next().is_some() {}
+        match accepted {
+            Ok((stream, from)) if links.len() < most => {
+                let link = serve(stream);
+                links.spawn(async move { super::trace_link(&from, &link.await) });
+            }
+            Ok((stream, _)) => drop(stream),
+            // Out of sockets, mostly. Those that are open go on, and some will end.
+            Err(_) => sleep(Duration::from_millis(100)).await,
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Side {
+    Server,
+    Client,
+}
+
+async fn serve<S: Data>(
+    core: &Arc<Core<S>>,
+    stream: TcpStream,
+    security: &Security,
+    #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "only TLS tells the sides apart"))] side: Side,
+    up: &(dyn Fn(PeerId) + Sync),
+) -> io::Result<()> {
+    stream.set_nodelay(true)?;
+    match security {
+        Security::Plain => frames(core, stream, None, up).await,
+        #[cfg(feature = "tls")]
+        Security::Tls(tls) => match side {
+            Side::Server => {
+                let stream = timeout(GREETING_WITHIN, tls.accept(stream)).await??;
+                let certificate = tls::certificate_of(stream.get_ref().1.peer_certificates());
+                frames(core, stream, certificate, up).await
+            }
+            Side::Client => {
+                let stream = timeout(GREETING_WITHIN, tls.connect(stream)).await??;
+                let certificate = tls::certificate_of(stream.get_ref().1.peer_certificates());
+                frames(core, stream, certificate, up).await
+            }
+        },
+    }
+}
+
+async fn frames<S: Data>(
+    core: &Arc<Core<S>>,
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send,
+    certificate: Option<Vec<u8>>,
+    up: &(dyn Fn(PeerId) + Sync),
+) -> io::Result<()> {
+    let (outgoing, incoming) = Framed::new(stream, Frames { bytes_max: core.limits.frame_bytes_max }).split();
+    run(core, incoming, outgoing, certificate, up).await
+}
+
+/// Cuts a byte stream into frames.
+struct Frames {
+    bytes_max: usize,
+}
+
+impl Decoder for Frames {
+    type Item = Bytes;
+    type Error = io::Error;
+
+    fn decode(&mut self, from: &mut BytesMut) -> io::Result<Option<Bytes>> {
+        let Some(head) = from.first_chunk::<HEAD_BYTES>() else { return Ok(None) };
+        // Checked before the frame is buffered.
+        let Some(place) = place(*head, self.bytes_max) else {
+            from.clear();
+            return Ok(Some(Bytes::new()));
+        };
+        let whole = place.end;
+        if from.len() < whole {
+            from.reserve(whole - from.len());
+            return Ok(None);
+        }
+        Ok(Some(from.split_to(whole).freeze().slice(place)))
+    }
+}
+
+impl Encoder<Vec<u8>> for Frames {
+    type Error = io::Error;
+
+    fn encode(&mut self, frame: Vec<u8>, to: &mut BytesMut) -> io::Result<()> {
+        to.reserve(HEAD_BYTES + frame.len());
+        to.extend_from_slice(&head(frame.len()));
+        to.extend_from_slice(&frame);
+        Ok(())
+    }
+}
+
+/// A link that is up, for as long as this lives.
+struct Up<'c, S: Data> {
+    core: &'c Arc<Core<S>>,
+    peer: PeerId,
+}
+
+impl<S: Data> Drop for Up<'_, S> {
+    fn drop(&mut self) {
+        self.core.link_down(self.peer);
+    }
+}
+
+/// Runs one link until it ends, over anything that carries frames, with the certificate that its greeting proved, if
+/// any; its name is told once it is up.
+pub(in crate::drive) async fn run<S, F>(
+    core: &Arc<Core<S>>,
+    mut incoming: impl Stream<Item = io::Result<F>> + Unpin,
+    mut outgoing: impl Sink<Vec<u8>, Error = io::Error> + Unpin,
+    certificate: Option<Vec<u8>>,
+    told: &(dyn Fn(PeerId) + Sync),
+) -> io::Result<()>
+where
+    S: Data,
+    F: AsRef<[u8]>,
+{
+    let Some((peer, link)) = core.link_up(LinkKind::Stream, certificate) else { return Ok(()) };
+    let up = Up { core, peer };
+    told(peer);
+    let read = async {
+        let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
+        while let Some(frame) = next {
+            // A refused frame is a strike against the peer; the machine closes the link when there are too many.
+            let _ = core.receive(peer, frame?.as_ref());
+            // A peer that floods is one task among others.
+            yield_now().await;
+            core.disk.room(core.limits.held_bytes_max).await;
+            next = incoming.next().await;
+        }
+        Ok(())
+    };
+    let write = async {
+        while let Some(frame) = link.next().await {
+            timeout(WRITE_WITHIN, outgoing.feed(frame)).await??;
+            core.sent(peer);
+            if link.bytes() == 0 {
+                timeout(WRITE_WITHIN, outgoing.flush()).await??;
+            }
+        }
+        timeout(WRITE_WITHIN, outgoing.close()).await?
+    };
+    let ended = tokio::select! {
+        ended = read => ended,
+        ended = write => ended,
+        () = link.gone() => Ok(()),
+    };
+    drop(up);
+    let refusal = link.refusal();
+    if refusal.is_some_and(Refusal::is_told) {
+        // A peer that finds the socket closed under what it writes may not have read why, or may never: some systems
+        // drop what a reset connection had still to be read. Not knowing, it would come again at once.
+        let _ = timeout(FAREWELL_WITHIN, async { while let Some(Ok(_)) = incoming.next().await {} }).await;
+    }
+    Refusal::ended(refusal, ended)
+}

@@ -1,0 +1,248 @@
+//! WebSocket links, for browsers. Each binary message is one frame of the same protocol as on TCP.
+//!
+//! [`listen`] has no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
+//! TLS. Clients reach `wss://` with the feature `tls`.
+
+mod alive;
+mod endpoint;
+mod route;
+
+use std::io;
+use std::sync::Arc;
+
+use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+use tokio_tungstenite::accept_hdr_async_with_config;
+use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
+
+pub(in crate::drive) use alive::{Alive, Ear, PACE};
+pub use endpoint::Endpoint;
+
+use self::endpoint::GetToken;
+use self::route::Route;
+use super::GREETING_WITHIN;
+use super::backoff::Backoff;
+use super::tcp::{Service, accept, pause, run, sockets_max};
+use crate::drive::core::refusal::Refusal;
+use crate::drive::core::{Core, Data};
+use crate::drive::node::Node;
+use crate::{Limits, PeerId};
+
+/// The subprotocol of version 1 of the frames.
+const PROTOCOL: &str = "crdt.v1";
+
+/// A server closes with this code when whoever came may not have what it asked for. Only another token changes that.
+pub(in crate::drive) const NOT_LET_IN: u16 = 4001;
+
+/// A page hears of a frame only when all of it is there, and gives up a link that is silent for long. So frames are
+/// short enough that the slowest line, with 1 KiB a second, brings one within that time.
+pub(in crate::drive) const FRAME_BYTES: usize = 32 << 10;
+
+/// Accepts WebSocket connections until the returned service is dropped. The origin of a page is not checked: any web
+/// page can connect.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
+    let core = Arc::clone(&node.core);
+    Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
+        let core = Arc::clone(&core);
+        async move {
+            stream.set_nodelay(true)?;
+            let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
+            let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
+            frames(&core, Alive::new(socket, PACE), |_| {}).await
+        }
+    }))
+}
+
+/// A browser that has offered a subprotocol gives up unless the server names it.
+#[allow(clippy::result_large_err, reason = "the handshake's own type of refusal")]
+pub(in crate::drive) fn echo_protocol(request: &Request, mut response: Response) -> Result<Response, ErrorResponse> {
+    let offered = request.headers().get_all(header::SEC_WEBSOCKET_PROTOCOL).iter();
+    let mut offered = offered.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
+    if offered.any(|protocol| protocol.trim() == PROTOCOL) {
+        response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
+    }
+    Ok(response)
+}
+
+/// Connects to `HOST:PORT` or to a URL, and reconnects with exponential backoff whenever the link ends, until the returned
+/// service is dropped.
+///
+/// The server also asks [voters](crate::Config::voters) for this node, as far as they are linked there and not here; see
+/// [`Replica::set_home`](crate::Replica::set_home).
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>) -> Service {
+    dial(node, address.into(), Client(None))
+}
+
+/// Like [`connect`], to a server that requires a token, such as `crdt-relay`.
+pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, token: impl Into<String>) -> Service {
+    dial(node, address.into(), Client(Some(token.into())))
+}
+
+/// Like [`connect`], with tokens that expire, a private authority, or a listener for errors.
+///
+/// # Panics
+/// If it is called outside a tokio runtime.
+pub fn connect_to<S: Data>(node: &Node<S>, endpoint: Endpoint) -> Service {
+    dial(node, endpoint.route.clone(), endpoint)
+}
+
+/// How a node introduces itself to a server.
+pub(in crate::drive) trait Greeting: Send + Sync + 'static {
+    /// Whether the server asks voters for this node.
+    const TO_HOME: bool;
+
+    /// The token is looked up for each attempt, as it may have been replaced.
+    fn token(&self) -> Option<String> {
+        None
+    }
+
+    /// What issues a new token for each attempt, in place of that.
+    fn token_source(&self) -> Option<&GetToken> {
+        None
+    }
+
+    fn add_headers(&self, _: &mut HeaderMap) {}
+
+    fn failed(&self, _: &io::Error) {}
+
+    /// Whether no attempt follows one that has ended like this.
+    fn gives_up(&self, _: &Error) -> bool {
+        false
+    }
+}
+
+/// A client, with its token.
+struct Client(Option<String>);
+
+impl Greeting for Client {
+    const TO_HOME: bool = true;
+
+    fn token(&self) -> Option<String> {
+        self.0.clone()
+    }
+}
+
+pub(in crate::drive) fn dial<S: Data, G: Greeting>(node: &Node<S>, route: impl Into<Route>, greeting: G) -> Service {
+    let (core, route) = (Arc::clone(&node.core), route.into());
+    let address = route.address().unwrap_or_default();
+    let link = async move {
+        let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
+        while !core.is_closed() {
+            backoff.begin();
+            let ended = connect_once(&core, &route, &greeting).await;
+            let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
+            if error.is_some_and(|error| greeting.gives_up(error)) {
+                return;
+            }
+            if let Err(error) = &ended {
+                greeting.failed(error);
+            }
+            super::trace_link(&address, &ended);
+            pause(&core, backoff.ended(&ended)).await;
+        }
+    };
+    #[cfg(feature = "relay")]
+    if !G::TO_HOME {
+        return Service::spawn(crate::drive::core::aside::task(link));
+    }
+    Service::spawn(link)
+}
+
+async fn connect_once<S: Data, G: Greeting>(core: &Arc<Core<S>>, route: &Route, greeting: &G) -> io::Result<()> {
+    let mut headers = HeaderMap::new();
+    greeting.add_headers(&mut headers);
+    let mut socket = route.open(headers, bounds(&core.limits)).await?;
+    let token = match greeting.token_source() {
+        Some(get) => Some(timeout(GREETING_WITHIN, get()).await??),
+        None => greeting.token(),
+    };
+    if let Some(token) = token {
+        socket.send(Message::Text(token.into())).await.map_err(io_error)?;
+    }
+    // Between relays it says nothing of who else can be reached there.
+    frames(core, socket, |peer| {
+        if G::TO_HOME {
+            core.set_home(peer)
+        }
+    })
+    .await
+}
+
+/// Every socket keeps a buffer of this size, and clears it for each read. The usual 128 KiB are half a gigabyte for
+/// 4,000 sockets that say nothing.
+const READ_BYTES: usize = 16 << 10;
+
+/// A message is a frame, so what bounds frames bounds messages, before they are buffered.
+pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
+    let most = limits.frame_bytes_max;
+    WebSocketConfig::default()
+        .read_buffer_size(READ_BYTES)
+        .max_message_size(Some(most))
+        .max_frame_size(Some(most))
+        .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
+}
+
+async fn frames<S: Data>(
+    core: &Arc<Core<S>>,
+    socket: impl Messages,
+    prepare: impl Fn(PeerId) + Sync,
+) -> io::Result<()> {
+    let (outgoing, incoming) = socket.split();
+    let up = |peer| {
+        core.limit_frames(peer, FRAME_BYTES);
+        prepare(peer);
+    };
+    run(core, frames_in(incoming), frames_out(outgoing), None, &up).await
+}
+
+/// A socket, which pings or does not.
+trait Messages: Stream<Item = Result<Message, Error>> + Sink<Message, Error = Error> + Unpin {}
+
+impl<T: Stream<Item = Result<Message, Error>> + Sink<Message, Error = Error> + Unpin> Messages for T {}
+
+/// Frames to send, each as one message.
+pub(in crate::drive) fn frames_out(
+    messages: impl Sink<Message, Error = Error> + Unpin,
+) -> impl Sink<Vec<u8>, Error = io::Error> + Unpin {
+    let frame = |frame: Vec<u8>| std::future::ready(io::Result::Ok(Message::Binary(frame.into())));
+    messages.sink_map_err(io_error).with(frame)
+}
+
+/// The frames that come.
+pub(in crate::drive) fn frames_in(
+    messages: impl Stream<Item = Result<Message, Error>> + Unpin,
+) -> impl Stream<Item = io::Result<Bytes>> + Unpin {
+    messages.filter_map(|message| {
+        std::future::ready(match message {
+            Ok(Message::Binary(frame)) => Some(Ok(frame)),
+            // Pings are answered underneath, and answers have told that somebody is there.
+            Ok(Message::Ping(_) | Message::Pong(_)) => None,
+            Ok(Message::Close(Some(why))) if u16::from(why.code) == NOT_LET_IN => {
+                Some(Err(io::Error::other(Refusal::NotLetIn)))
+            }
+            Ok(Message::Close(Some(why))) => {
+                let why = format!("closed with {} {:?}", why.code, why.reason.as_str());
+                Some(Err(io::Error::new(io::ErrorKind::InvalidData, why)))
+            }
+            Ok(_) => Some(Err(io::ErrorKind::InvalidData.into())),
+            Err(error) => Some(Err(io_error(error))),
+        })
+    })
+}
+
+pub(in crate::drive) fn io_error(error: Error) -> io::Error {
+    match error {
+        Error::Io(error) => error,
+        other => io::Error::other(other),
+    }
+}

@@ -1,0 +1,91 @@
+//! A server as its clients describe it.
+
+use std::sync::Arc;
+use std::{fmt, io};
+
+use futures_util::future::BoxFuture;
+
+use super::Greeting;
+use super::route::Route;
+
+/// Where a server is, and how to get in: for [`connect_to`](super::connect_to).
+///
+/// ```no_run
+/// use crdt_sync::drive::websocket::Endpoint;
+///
+/// # async fn ask_my_server() -> std::io::Result<String> { Ok(String::new()) }
+/// let relay = Endpoint::new("wss://relay.example/board-1")?
+///     .token(|| ask_my_server())
+///     .on_error(|error| eprintln!("no link with the relay: {error}"));
+/// # Ok::<(), std::io::Error>(())
+/// ```
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct Endpoint {
+    pub(super) route: Route,
+    token: Option<Arc<GetToken>>,
+    on_error: Arc<dyn Fn(&io::Error) + Send + Sync>,
+}
+
+pub(super) type GetToken = dyn Fn() -> BoxFuture<'static, io::Result<String>> + Send + Sync;
+
+impl Endpoint {
+    /// The server at a `ws://` URL or, with the feature `tls`, at a `wss://` URL. End the path with the percent-encoded name
+    /// of the document, so that a relay knows that name.
+    ///
+    /// # Errors
+    /// If this is no such URL, or it names a user.
+    pub fn new(url: &str) -> io::Result<Self> {
+        let route = Route::from(url.to_owned());
+        route.address()?;
+        Ok(Self { route, token: None, on_error: Arc::new(|_| ()) })
+    }
+
+    /// Trusts these certificates, in PEM form, instead of the authorities of the system.
+    ///
+    /// # Errors
+    /// If the text has no certificate, or the URL does not begin with `wss://`.
+    #[cfg(feature = "tls")]
+    pub fn trust(mut self, pem: &[u8]) -> io::Result<Self> {
+        use crate::drive::net::trust;
+        if !self.route.is_secure() {
+            return Err(trust::invalid("only a wss:// URL is checked against certificates"));
+        }
+        self.route.roots = Some(trust::roots(pem)?);
+        Ok(self)
+    }
+
+    /// Gets a token for each new connection, so the link outlasts a token that expires. If the function fails or takes ten
+    /// seconds, so does the attempt. If the server refuses the token, the pause grows from a second to a minute.
+    #[must_use]
+    pub fn token<F>(self, get: impl Fn() -> F + Send + Sync + 'static) -> Self
+    where
+        F: Future<Output = io::Result<String>> + Send + 'static,
+    {
+        Self { token: Some(Arc::new(move || Box::pin(get()))), ..self }
+    }
+
+    /// Hears why an attempt has failed or a link has broken. Another attempt follows. The function must not block.
+    #[must_use]
+    pub fn on_error(self, hear: impl Fn(&io::Error) + Send + Sync + 'static) -> Self {
+        Self { on_error: Arc::new(hear), ..self }
+    }
+}
+
+impl Greeting for Endpoint {
+    const TO_HOME: bool = true;
+
+    fn token_source(&self) -> Option<&GetToken> {
+        self.token.as_deref()
+    }
+
+    fn failed(&self, error: &io::Error) {
+        (self.on_error)(error);
+    }
+}
+
+impl fmt::Debug for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Endpoint").field("address", &self.route.address().unwrap_or_default()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,94 @@
+//! From a URL to an open WebSocket.
+
+use std::io;
+#[cfg(feature = "tls")]
+use std::sync::Arc;
+
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+#[cfg(feature = "tls")]
+use tokio_rustls::rustls::{RootCertStore, pki_types::ServerName};
+use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
+use tokio_tungstenite::tungstenite::http::{HeaderMap, Uri};
+use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
+use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+
+use super::io_error;
+#[cfg(feature = "tls")]
+use crate::drive::net::trust;
+
+#[derive(Clone)]
+pub(in crate::drive) struct Route {
+    url: String,
+    /// In place of the authorities of the system.
+    #[cfg(feature = "tls")]
+    pub(super) roots: Option<Arc<RootCertStore>>,
+}
+
+/// A connection, with or without TLS.
+pub(super) trait Line: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Line for T {}
+
+/// From a URL, or from `HOST:PORT`.
+impl From<String> for Route {
+    fn from(address: String) -> Self {
+        Self {
+            url: if address.contains("://") { address } else { format!("ws://{address}/") },
+            #[cfg(feature = "tls")]
+            roots: None,
+        }
+    }
+}
+
+impl Route {
+    /// `HOST:PORT`. Unlike the whole URL, it holds no secret.
+    pub(super) fn address(&self) -> io::Result<String> {
+        let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidInput, why);
+        let form = || invalid("the URL must look like wss://HOST[:PORT]/PATH or ws://…, with a percent-encoded path");
+        let url: Uri = self.url.parse().map_err(|_| form())?;
+        let usual_port = match url.scheme_str() {
+            Some("ws") => 80,
+            Some("wss") if cfg!(feature = "tls") => 443,
+            Some("wss") => return Err(invalid("wss:// needs the feature `tls` of crdt-sync")),
+            _ => return Err(form()),
+        };
+        match url.authority().filter(|it| !it.host().is_empty() && !it.as_str().contains('@')) {
+            Some(authority) if authority.port().is_some() => Ok(authority.to_string()),
+            Some(authority) if authority.as_str() == authority.host() => Ok(format!("{authority}:{usual_port}")),
+            _ => Err(form()),
+        }
+    }
+
+    #[cfg(feature = "tls")]
+    pub(super) fn is_secure(&self) -> bool {
+        !self.url.starts_with("ws://")
+    }
+
+    pub(super) async fn open(
+        &self,
+        headers: HeaderMap,
+        bounds: WebSocketConfig,
+    ) -> io::Result<WebSocketStream<Box<dyn Line>>> {
+        let address = self.address()?;
+        let mut request = self.url.as_str().into_client_request().map_err(io_error)?;
+        request.headers_mut().extend(headers);
+        let stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(true)?;
+        let handshakes = async {
+            let line: Box<dyn Line> = Box::new(stream);
+            #[cfg(feature = "tls")]
+            let line = if self.is_secure() { self.secure(line, request.uri()).await? } else { line };
+            Ok(client_async_with_config(request, line, Some(bounds)).await.map_err(io_error)?.0)
+        };
+        tokio::time::timeout(crate::drive::net::GREETING_WITHIN, handshakes).await?
+    }
+
+    #[cfg(feature = "tls")]
+    async fn secure(&self, line: Box<dyn Line>, url: &Uri) -> io::Result<Box<dyn Line>> {
+        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned()).map_err(trust::invalid)?;
+        let config = trust::client(self.roots.clone().map_or_else(trust::system_roots, Ok)?, None)?;
+        Ok(Box::new(tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, line).await?))
+    }
+}

@@ -1,0 +1,66 @@
+//! Parcels: replicas that exchange what they lack without a link.
+
+use crdt_core::DotSet;
+
+use super::{Node, Pending};
+use crate::ParcelError;
+use crate::drive::core::Data;
+
+/// # Without a link
+///
+/// Two nodes can synchronise without a connection, for example through files or an HTTP endpoint. One exports a request
+/// that says what it has. The other answers with a parcel that holds what is missing. The first imports the parcel. The
+/// bytes may take any path and any time.
+///
+/// ```
+/// # use crdt_core::OrSet;
+/// # use crdt_sync::drive::Node;
+/// # use crdt_sync::{Config, MemoryStorage, ScopeId};
+/// # let open = || Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::from_bytes([1; 16])));
+/// # let (laptop, server) = (open()?, open()?);
+/// server.edit(|set| set.insert("milk")).wait()?;
+///
+/// let request = laptop.export_request()?.wait()?;        // the body of a POST request, or a file on a USB stick
+/// let parcel = server.export(&request)?.wait()?;         // the response
+/// let fresh = laptop.import(&parcel)?.wait()?;           // or `.await?`; the edits are on disk afterwards
+///
+/// assert!(!fresh.is_empty() && laptop.read(|set| set.contains("milk")));
+/// assert!(laptop.import(&parcel)?.wait()?.is_empty());   // importing it again changes nothing
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+impl<S: Data> Node<S> {
+    /// Exports a request that says what this node has. A peer answers it with [`export`](Self::export). See
+    /// [`Replica::export_request`](crate::Replica::export_request).
+    ///
+    /// # Errors
+    /// If the store has failed, or the request would not fit a frame.
+    pub fn export_request(&self) -> Result<Pending<Vec<u8>>, ParcelError> {
+        self.core.carry(|replica, now| replica.export_request(now)).map(|done| self.pending(done))
+    }
+
+    /// Exports everything that the sender of this request lacks, including removals. Resolves to the parcel once all
+    /// edits in it are on disk here. See [`Replica::export`](crate::Replica::export).
+    ///
+    /// # Errors
+    /// If the bytes are not a valid request for this node's data, or the parcel would be too large.
+    pub fn export(&self, request: &[u8]) -> Result<Pending<Vec<u8>>, ParcelError> {
+        self.core.carry(|replica, now| replica.export(request, now)).map(|done| self.pending(done))
+    }
+
+    /// Exports all data of this node as a parcel that any peer can import, without a request.
+    ///
+    /// # Errors
+    /// As [`export`](Self::export).
+    pub fn export_all(&self) -> Result<Pending<Vec<u8>>, ParcelError> {
+        self.core.carry(|replica, now| replica.export_all(now)).map(|done| self.pending(done))
+    }
+
+    /// Imports a parcel in one atomic step. Resolves to the dots that were new here once they are on disk. See
+    /// [`Replica::import`](crate::Replica::import).
+    ///
+    /// # Errors
+    /// If the bytes are not a valid parcel for this node. Nothing has changed.
+    pub fn import(&self, parcel: &[u8]) -> Result<Pending<DotSet>, ParcelError> {
+        self.core.carry(|replica, now| replica.import(parcel, now)).map(|done| self.pending(done))
+    }
+}

@@ -1,0 +1,376 @@
+//! Commits: edits that take effect only if no other one came first.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fmt;
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use super::Node;
+use super::session::Session;
+use crate::drive::core::calls::Answering;
+use crate::drive::core::error::NodeError;
+use crate::drive::core::later::Later;
+use crate::drive::core::{Core, Data};
+use crate::{Call, EditError, Level, Outcome, Own, Steady};
+
+/// A commit has not taken effect, or it is not known whether it has.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum CommitError<E> {
+    /// The closure returned this error. It had seen every commit that completed earlier. Nothing has changed.
+    Refused(E),
+    /// The call timed out, and the commit may still take effect. Do not retry the commit: ask for its
+    /// [`outcome`](Node::outcome).
+    Unknown {
+        /// The name of the commit at this node, for as long as the node is open.
+        call: Call,
+    },
+    /// Too few voters could be reached in time, or the [sequencer](crate::drive::sequencer) could not be used.
+    /// Nothing has changed, and nothing will. Other edits go on.
+    NoMajority,
+    /// The commit kept losing to other commits until the call timed out. Nothing has changed, and nothing will.
+    Contended {
+        /// The number of attempts that lost to another commit.
+        times: u32,
+    },
+    /// Edits that the client of a [`Session`] has seen have not arrived in time. The closure was not called.
+    NotYet,
+    /// Too many commits wait: [`calls_max`](crate::Limits::calls_max). Nothing has changed.
+    Busy,
+    /// The node refuses the edit ([`NodeError::Refused`]): nothing has changed. Or it was closed, or its store has failed: then
+    /// the commit may have taken effect, or may still do so. Look into the data at another node before you commit again.
+    Node(NodeError),
+}
+
+impl<E: fmt::Display> fmt::Display for CommitError<E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused(error) => error.fmt(f),
+            Self::Unknown { .. } => write!(f, "the commit is not decided yet, and may still take effect"),
+            Self::NoMajority => {
+                write!(f, "most voters or the sequencer could not be reached, so nothing was committed")
+            }
+            Self::Contended { times } => write!(f, "other commits came first, {times} times"),
+            Self::NotYet => write!(f, "edits that the client has seen have not arrived"),
+            Self::Busy => write!(f, "too many commits wait"),
+            Self::Node(error) => error.fmt(f),
+        }
+    }
+}
+
+impl<E: fmt::Debug + fmt::Display> std::error::Error for CommitError<E> {}
+
+/// Who goes first of those that wait to commit.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Rank {
+    /// What comes too late is lost, like the renewal of a lease.
+    Urgent,
+    Usual,
+}
+
+/// Who commits at a node, by rank and then in the order in which they came, each with the end of its time. Two at once would
+/// only be in each other's way.
+#[derive(Debug, Default)]
+pub(in crate::drive) struct Turns {
+    count: u64,
+    waiting: BTreeMap<(Rank, u64), Steady>,
+}
+
+impl Turns {
+    /// Who is next before this one, and until when at the latest. A future that nobody polls any more, and nobody drops, keeps
+    /// its turn only for its time.
+    fn before(&self, place: (Rank, u64), now: Steady) -> Option<((Rank, u64), Steady)> {
+        let before = self.waiting.range(..place).rev().find(|(_, by)| **by > now);
+        before.map(|(other, by)| (*other, *by))
+    }
+}
+
+/// A place in that order. The next one's turn comes when it is dropped.
+struct Turn<S: Data> {
+    core: Arc<Core<S>>,
+    place: (Rank, u64),
+}
+
+impl<S: Data> Turn<S> {
+    fn take(core: &Arc<Core<S>>, by: Steady, rank: Rank) -> Self {
+        let place = core.turns.update(|turns| {
+            turns.count += 1;
+            turns.waiting.insert((rank, turns.count), by);
+            (rank, turns.count)
+        });
+        Self { core: Arc::clone(core), place }
+    }
+
+    /// Waits until it has come. False if the time is over before.
+    async fn comes(&self, by: Steady) -> Result<bool, NodeError> {
+        loop {
+            let now = self.core.now().steady;
+            let Some((other, lapses)) = self.core.turns.read(|turns| turns.before(self.place, now)) else {
+                return Ok(true);
+            };
+            if by <= now {
+                return Ok(false);
+            }
+            let is_gone = |turns: &mut Turns| (!turns.waiting.contains_key(&other)).then_some(());
+            let time = self.core.ask(|replica, calls, now| calls.expect(replica.wake_at(by.min(lapses), now)))?;
+            poll_fn(|context| match self.core.turns.poll(context, is_gone) {
+                Poll::Ready(()) => Poll::Ready(Ok(())),
+                Poll::Pending => time.poll(context, Option::take).map(|outcome| match outcome {
+                    Outcome::Closed => Err(self.core.end()),
+                    _ => Ok(()),
+                }),
+            })
+            .await?;
+        }
+    }
+}
+
+impl<S: Data> Drop for Turn<S> {
+    fn drop(&mut self) {
+        self.core.turns.update(|turns| turns.waiting.remove(&self.place));
+    }
+}
+
+impl<S: Data> Node<S> {
+    /// Edits the data only if no other commit comes first. So whatever the closure has checked still holds when its edit
+    /// takes effect, at all replicas: a name has one owner, and a balance never goes below zero.
+    ///
+    /// The closure sees the data with every commit that was answered before. It may run several times, so it must have no
+    /// other effect. If it returns an error, nothing changes. The result is there when the commit is on the disks of most
+    /// [voters](crate::Config::voters), and on that of this node unless it is [stalled](NodeError::StoreStalled).
+    ///
+    /// This protects data that is written by commits alone. An [`edit`](Self::edit) waits for nobody, so what edits write may
+    /// change at the same time. Declare the data as [`Red`](crdt_core::Red), and such edits are refused.
+    ///
+    /// **Cost.** One round trip between voters and two flushes; another round trip if this node is not the voter that leads.
+    /// A scope has one commit at a time. For thousands of them a second, take a database.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use crdt_core::OrSet;
+    /// use crdt_sync::drive::{CommitError, Node};
+    /// use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
+    ///
+    /// let mut config = Config::new(ScopeId::named("names"));
+    /// # let servers = [1, 2, 3].map(crdt_core::ReplicaId::from_u128);
+    /// config.voters = Some(Voters::new(servers)?);             // their ids, the same at all replicas
+    /// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), config)?;
+    ///
+    /// let claimed = node.commit(Duration::from_millis(50), |names| match names.insert("ada") {
+    ///     true => Ok(()),
+    ///     false => Err("this name is taken"),
+    /// });
+    /// match claimed.wait() {
+    ///     Ok(()) => println!("the name is yours"),
+    ///     Err(CommitError::NoMajority) => println!("try again later: most servers can't be reached"),
+    ///     Err(error) => println!("{error}"),
+    /// }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// As [`edit`](Self::edit).
+    pub fn commit<'a, R: Send + 'a, E: Send + 'a>(
+        &self,
+        within: Duration,
+        f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
+    ) -> Later<'a, Result<R, CommitError<E>>> {
+        let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
+        later_in_span!("commit", [], async move { commit(&core, by, Rank::Usual, f).await.map(|(value, _)| value) })
+    }
+
+    /// Returns whether a commit has taken effect, after it ended with [`Unknown`](CommitError::Unknown). If it has not,
+    /// it never will. For the commit of a session, call [`Session::outcome`].
+    ///
+    /// # Errors
+    /// [`Unknown`](CommitError::Unknown) again, if the outcome is not decided within this time. If that happens while
+    /// the voters are reachable, no replica remembers the outcome. Check the data instead.
+    pub fn outcome(&self, commit: Call, within: Duration) -> Later<'static, Result<bool, CommitError<Infallible>>> {
+        let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
+        Later::new(async move {
+            let followed = core.ask(|replica, calls, now| {
+                let call = replica.follow(commit, by, now);
+                calls.expect(call)
+            });
+            match followed.map_err(CommitError::Node)?.outcome().await {
+                Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
+                Outcome::Passed | Outcome::NoMajority { .. } => Ok(false),
+                Outcome::Closed => Err(CommitError::Node(core.end())),
+                _ => Err(CommitError::Unknown { call: commit }),
+            }
+        })
+    }
+}
+
+impl<S: Data> Session<S> {
+    /// Commits after everything that this client has written and read. [`Node::commit`] has the details.
+    ///
+    /// # Panics
+    /// As [`Node::edit`].
+    pub fn commit<'a, R: Send + 'a, E: Send + 'a>(
+        &'a mut self,
+        within: Duration,
+        f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
+    ) -> Later<'a, Result<R, CommitError<E>>> {
+        let by = self.node.core.now().steady + within;
+        later_in_span!("commit", [], async move {
+            let (core, inner) = (&self.node.core, &mut self.inner);
+            let arrived = core.ask(|replica, calls, now| {
+                let mut need = inner.needs_to_read();
+                need.union_with(&inner.needs_to_edit());
+                calls.expect(replica.wait_for(&need, by, now))
+            });
+            match arrived.map_err(CommitError::Node)?.outcome().await {
+                Outcome::Here(_) => {}
+                Outcome::Busy => return Err(CommitError::Busy),
+                Outcome::Closed => return Err(CommitError::Node(core.end())),
+                _ => return Err(CommitError::NotYet),
+            }
+            let committed = commit(core, by, Rank::Usual, f).await;
+            // Whatever came of it, the closure has read what is here.
+            core.ask(|replica, _, _| {
+                inner.read_anyway(replica, |_| ());
+                match &committed {
+                    Ok((_, Some(own))) => inner.note_commit(replica, *own),
+                    Ok((_, None)) => inner.note_all_written(replica),
+                    Err(_) => {}
+                }
+            })
+            .map_err(CommitError::Node)?;
+            committed.map(|(value, _)| value)
+        })
+    }
+
+    /// What became of a commit of this client that was [`Unknown`](CommitError::Unknown). If it has taken effect, the client's
+    /// later reads show it. [`Node::outcome`] has the details.
+    ///
+    /// # Errors
+    /// As [`Node::outcome`].
+    pub fn outcome(&mut self, commit: Call, within: Duration) -> Later<'_, Result<bool, CommitError<Infallible>>> {
+        let outcome = self.node.outcome(commit, within);
+        Later::new(async move {
+            let is_made = outcome.await?;
+            if is_made {
+                let (core, inner) = (&self.node.core, &mut self.inner);
+                core.ask(|replica, _, _| inner.note_all_written(replica)).map_err(CommitError::Node)?;
+            }
+            Ok(is_made)
+        })
+    }
+}
+
+impl<S: Data> Core<S> {
+    /// Waits until a crash can't take back what is here.
+    async fn show(&self) -> Result<(), NodeError> {
+        let ticket = self.ask(|replica, _, _| replica.shown_with())?;
+        self.reach(ticket).await
+    }
+
+    /// The same after a commit. Most voters have it on disk, so it stands although this disk hangs. An error would make
+    /// its caller commit once more.
+    async fn show_commit(&self) -> Result<(), NodeError> {
+        match self.show().await {
+            Err(NodeError::StoreStalled) => Ok(()),
+            shown => shown,
+        }
+    }
+
+    /// Whether those who decide commits can be reached: the sequencer, or most voters.
+    pub(in crate::drive) fn reaches_majority(&self) -> bool {
+        let now = self.now();
+        self.read(|replica| match replica.sequencer() {
+            Some(went) => went.is_ok(),
+            None => replica.health(now).voters.is_some_and(|voters| voters.reached >= voters.majority),
+        })
+    }
+}
+
+pub(in crate::drive) async fn commit<S: Data, R, E>(
+    core: &Arc<Core<S>>,
+    by: Steady,
+    rank: Rank,
+    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
+) -> Result<(R, Option<Own>), CommitError<E>> {
+    let committed = decide(core, by, rank, f).await;
+    #[cfg(feature = "metrics")]
+    crate::drive::core::meter::count_commit(&committed);
+    committed
+}
+
+async fn decide<S: Data, R, E>(
+    core: &Arc<Core<S>>,
+    by: Steady,
+    rank: Rank,
+    mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
+) -> Result<(R, Option<Own>), CommitError<E>> {
+    let turn = Turn::take(core, by, rank);
+    if !turn.comes(by).await.map_err(CommitError::Node)? {
+        return Err(if core.reaches_majority() {
+            CommitError::Contended { times: 0 }
+        } else {
+            CommitError::NoMajority
+        });
+    }
+    let (mut times, mut is_up_to_date) = (0, false);
+    loop {
+        let proposed = core.ask(|replica, calls, now| {
+            let proposed = replica.propose(now, by, &mut f)?;
+            Ok(proposed.map(|(value, call)| (value, call.map(|call| (call, calls.expect(call))))))
+        });
+        let refused = |error: EditError| CommitError::Node(NodeError::Refused(error));
+        let (value, call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
+            Ok((value, Some((call, answering)))) => (value, call, answering),
+            // An answer without an edit is that of a read.
+            unchanged if is_up_to_date => {
+                core.show().await.map_err(CommitError::Node)?;
+                return unchanged.map(|(value, _)| (value, None)).map_err(CommitError::Refused);
+            }
+            _ => {
+                catch_up(core, by).await?;
+                is_up_to_date = true;
+                continue;
+            }
+        };
+        match answering.outcome().await {
+            Outcome::Committed(own) => {
+                core.show_commit().await.map_err(CommitError::Node)?;
+                return Ok((value, Some(own)));
+            }
+            Outcome::Passed => {
+                (times, is_up_to_date) = (times + 1, false);
+                // A proposal can't be sent before the disk has its causes. Until then it could only lose, without getting a turn.
+                core.show().await.map_err(CommitError::Node)?;
+            }
+            Outcome::NoMajority { .. } => return Err(CommitError::NoMajority),
+            Outcome::Busy => return Err(CommitError::Busy),
+            Outcome::Closed => return Err(CommitError::Node(core.end())),
+            _ => return Err(CommitError::Unknown { call }),
+        }
+        if core.now().steady >= by {
+            return Err(CommitError::Contended { times });
+        }
+    }
+}
+
+/// Has every commit here that was answered before.
+async fn catch_up<S: Data, E>(core: &Core<S>, by: Steady) -> Result<(), CommitError<E>> {
+    let outcome = if core.read(crate::Replica::is_sequenced) {
+        core.follow_sequencer(by).await.map_err(CommitError::Node)?
+    } else {
+        let asked: Result<Result<Answering, _>, _> = core.ask(|replica, calls, now| {
+            let call = replica.ask(&Level::linearizable(), None, by, now)?;
+            Ok::<_, crate::LevelError>(calls.expect(call))
+        });
+        let no_order = |_| CommitError::Node(NodeError::Refused(EditError::NoOrder));
+        asked.map_err(CommitError::Node)?.map_err(no_order)?.outcome().await
+    };
+    match outcome {
+        Outcome::Here(_) => Ok(()),
+        Outcome::Busy => Err(CommitError::Busy),
+        Outcome::Closed => Err(CommitError::Node(core.end())),
+        _ => Err(CommitError::NoMajority),
+    }
+}

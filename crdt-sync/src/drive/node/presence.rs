@@ -1,0 +1,196 @@
+//! Who else is here, and what they show.
+
+mod note;
+mod room;
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crdt_core::codec::DEPTH_MAX;
+use crdt_core::{Canonical as _, Element, ReplicaId};
+
+pub(in crate::drive) use self::room::Room;
+use super::Node;
+use super::reading::ReadError;
+use super::until::look_until;
+use crate::Steady;
+use crate::drive::core::error::NodeError;
+use crate::drive::core::later::Later;
+use crate::drive::core::random::random;
+use crate::drive::core::watch::Watch;
+use crate::drive::core::{Core, Data};
+
+/// The most that somebody may show.
+const STATE_BYTES_MAX: usize = 4_096;
+
+/// Shows a small state, such as a name and a cursor, to all who are linked at the moment. Get it from
+/// [`Node::presence`]. Dropping it tells the others that this node has left, so do not drop it inside a closure that
+/// its node runs.
+///
+/// **Promise.** This is weak consistency: nothing is stored, and a state may be skipped. Everybody repeats their state, so
+/// the newest one arrives. Somebody is gone when they leave, when their link to this node ends, or after a silence.
+/// Relays pass states on, and so do nodes whose presence is open. Nobody checks who a sender claims to be.
+///
+/// The bytes are those of `openPresence(doc)` in the npm package. The node forwards states that do not decode as `P`,
+/// but does not list them.
+///
+/// **Cost.** Each change and each repetition sends the state and some 55 bytes on every link. A node keeps at most 1,024 others, and
+/// ignores further ones. Somebody who has left takes one of these places until the timeout.
+///
+/// ```
+/// use std::{net::TcpListener, time::Duration};
+/// use crdt_core::OrSet;
+/// use crdt_sync::drive::{Node, blocking};
+/// use crdt_sync::{Config, MemoryStorage, ScopeId};
+///
+/// let open = || Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("notes")));
+/// let (a, b, listener) = (open()?, open()?, TcpListener::bind("127.0.0.1:0")?);
+/// let _link = (blocking::connect(&b, listener.local_addr()?)?, blocking::listen(&a, listener)?);
+///
+/// let timeout = Duration::from_secs(30);
+/// let (ada, ben) = (a.presence::<String>(timeout)?, b.presence::<String>(timeout)?);
+/// ada.set("typing")?;
+/// let seen = ben.until(timeout, |others| others.first().cloned()).wait()?;
+/// assert_eq!(seen, Some((a.id(), "typing".to_owned())));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub struct Presence<P> {
+    host: Arc<dyn Host>,
+    shared: Arc<Shared>,
+    state: PhantomData<fn(P) -> P>,
+}
+
+/// What a node and its presence both hold.
+pub(in crate::drive) struct Shared {
+    pub(in crate::drive) room: Watch<Room>,
+    /// How often the list of others has changed.
+    pub(in crate::drive) changes: Watch<u64>,
+}
+
+impl<S: Data> Node<S> {
+    /// Opens the [`Presence`] of this node. Others count as gone after a silence of `timeout`, and the own state is repeated
+    /// three times in it. Give everybody the same time: pages take 30 seconds by default.
+    ///
+    /// # Errors
+    /// [`PresenceError::InUse`] or [`PresenceError::Node`].
+    pub fn presence<P: Element>(&self, timeout: Duration) -> Result<Presence<P>, PresenceError> {
+        let room = Room::new(u64::from_be_bytes(random()), timeout);
+        let shared = Arc::new(Shared { room: Watch::new(room), changes: Watch::default() });
+        self.core.enter(&shared)?;
+        Ok(Presence { host: Arc::clone(&self.core) as _, shared, state: PhantomData })
+    }
+}
+
+impl<P: Element> Presence<P> {
+    /// Shows this state to others.
+    ///
+    /// # Errors
+    /// [`PresenceError::TooLarge`]. The former state stays.
+    pub fn set(&self, state: impl Into<P>) -> Result<(), PresenceError> {
+        let state = state.into().to_value();
+        if state.weigh(DEPTH_MAX / 2).is_none() || state.encode().len() > STATE_BYTES_MAX {
+            return Err(PresenceError::TooLarge);
+        }
+        self.shared.room.update(|room| room.show(Some(state)));
+        self.host.speak();
+        Ok(())
+    }
+
+    /// Shows nothing any more. Others are still listed here.
+    pub fn hide(&self) {
+        self.shared.room.update(|room| room.show(None));
+        self.host.speak();
+    }
+
+    /// All others who show a state, ordered by their ids.
+    #[must_use]
+    pub fn others(&self) -> Vec<(ReplicaId, P)> {
+        let others = self.shared.room.read(Room::others).into_iter();
+        others.filter_map(|(replica, state)| Some((replica, P::from_value(state)?))).collect()
+    }
+
+    /// Waits until the closure returns something for the [`others`](Self::others). It resolves to that, or to `None` when
+    /// the time is over.
+    pub fn until<'a, R: Send + 'a>(
+        &'a self,
+        within: Duration,
+        mut f: impl FnMut(&[(ReplicaId, P)]) -> Option<R> + Send + 'a,
+    ) -> Later<'a, Result<Option<R>, ReadError<()>>> {
+        let (by, changes) = (self.host.steady() + within, &self.shared.changes);
+        Later::new(async move {
+            loop {
+                let seen = changes.read(|count| *count);
+                let found = f(&self.others());
+                if found.is_some() || self.host.steady() >= by {
+                    return Ok(found);
+                }
+                self.host.changed(changes, seen, by).await?;
+            }
+        })
+    }
+}
+
+impl<P> Drop for Presence<P> {
+    fn drop(&mut self) {
+        self.host.leave();
+    }
+}
+
+impl<P> fmt::Debug for Presence<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Presence").finish_non_exhaustive()
+    }
+}
+
+/// A node, without the type of its data.
+trait Host: Send + Sync {
+    fn steady(&self) -> Steady;
+    fn speak(&self);
+    fn leave(&self);
+    fn changed<'a>(&'a self, changes: &'a Watch<u64>, seen: u64, by: Steady) -> Later<'a, Result<(), ReadError<()>>>;
+}
+
+impl<S: Data> Host for Core<S> {
+    fn steady(&self) -> Steady {
+        self.now().steady
+    }
+
+    fn speak(&self) {
+        self.speak_in_room();
+    }
+
+    fn leave(&self) {
+        self.leave_room();
+    }
+
+    fn changed<'a>(&'a self, changes: &'a Watch<u64>, seen: u64, by: Steady) -> Later<'a, Result<(), ReadError<()>>> {
+        let changed = look_until(self, changes, by, move |_| changes.read(|count| (*count != seen).then_some(())));
+        Later::new(async move { changed.await.map(drop) })
+    }
+}
+
+/// Why a [`Presence`] could not be opened or set.
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum PresenceError {
+    /// The presence of this node is open already. Share that one, or drop it first.
+    InUse,
+    /// The state takes more than 4 KiB, or is nested deeper than 32 levels.
+    TooLarge,
+    /// The node is closed, or its store has failed.
+    Node(NodeError),
+}
+
+impl fmt::Display for PresenceError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::InUse => write!(f, "the presence of this node is open already"),
+            Self::TooLarge => write!(f, "the state takes more than {STATE_BYTES_MAX} bytes, or is nested too deeply"),
+            Self::Node(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for PresenceError {}

@@ -1,0 +1,385 @@
+//! Reads that say how much they rely on, and what they got.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crdt_core::{DotSet, ReplicaId};
+
+use super::Node;
+use crate::drive::core::calls::{Answering, Calls};
+use crate::drive::core::error::NodeError;
+use crate::drive::core::later::Later;
+use crate::drive::core::{Core, Data};
+use crate::{Achieved, Ack, Level, LevelError, Now, Outcome, Replica, Session, Steady, Ticket};
+
+/// What a read returned, and what it may rely on.
+///
+/// For a token, read in a session and ask for [its token](crate::drive::Session::token) once per request.
+// A token in each answer would cost every read 59 to 168 ns to copy it, or 127 to 450 ns to make it (1 to 8 dots, AMD EPYC).
+// With many writers it would also cost an edit, which folds their dots.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Answer<R> {
+    /// What the closure returned.
+    pub value: R,
+    /// The guarantees that the read achieved: at least the requested level, or whatever held when the read timed out.
+    pub achieved: Achieved,
+}
+
+/// A read did not get its [`Level`] in time, or never can. If the node could read any data, `best` holds the last
+/// available answer, with what it [`achieved`](Answer::achieved).
+#[derive(Debug)]
+#[non_exhaustive]
+pub enum ReadError<R> {
+    /// Edits have not arrived that the client has seen, or that a majority of the voters has.
+    NotYet {
+        /// The dots that are missing.
+        missing: DotSet,
+        /// Whether a retired replica made one of the missing edits after its supposed last edit. If no replica has that
+        /// edit, it is lost; see [`Token::forget`](crate::Token::forget).
+        retired: bool,
+        /// The best available answer.
+        best: Box<Answer<R>>,
+    },
+    /// The data may be older than the level allows.
+    TooOld {
+        /// The voter that was silent for the longest time.
+        by: ReplicaId,
+        /// The best available answer. `achieved.age` is its maximum age, or `None` if a voter has never answered.
+        best: Box<Answer<R>>,
+    },
+    /// Too few voters have answered, or the [sequencer](crate::drive::sequencer) has not.
+    NoMajority {
+        /// The voters that answered.
+        heard: Vec<ReplicaId>,
+        /// How many were needed; 0 if the read has waited for the sequencer.
+        of: usize,
+        /// The best available answer.
+        best: Box<Answer<R>>,
+    },
+    /// Others have not confirmed in time that they have what was read.
+    Unconfirmed {
+        /// The replicas that confirmed.
+        by: Vec<ReplicaId>,
+        /// What was read.
+        best: Box<Answer<R>>,
+    },
+    /// A policy refuses reads while most voters can't be reached. Nothing was asked.
+    CutOff,
+    /// The node can't answer at this level, as it is configured. Nothing was asked.
+    Level(LevelError),
+    /// Too many reads wait: [`calls_max`](crate::Limits::calls_max). Nothing was asked.
+    Busy,
+    /// The node is closed, or its store has failed.
+    Node(NodeError),
+}
+
+impl<R> ReadError<R> {
+    /// Returns the best answer that was available when the read timed out.
+    pub fn best(&self) -> Option<&Answer<R>> {
+        match self {
+            Self::NotYet { best, .. }
+            | Self::TooOld { best, .. }
+            | Self::NoMajority { best, .. }
+            | Self::Unconfirmed { best, .. } => Some(best),
+            Self::CutOff | Self::Level(_) | Self::Busy | Self::Node(_) => None,
+        }
+    }
+
+    /// Returns the best available answer if it meets this weaker level.
+    ///
+    /// ```
+    /// # use std::time::Duration;
+    /// # use crdt_core::OrSet;
+    /// # use crdt_sync::drive::Node;
+    /// # use crdt_sync::{Config, Level, MemoryStorage, ScopeId, Voters};
+    /// # let mut config = Config::new(ScopeId::named("likes"));
+    /// # config.voters = Some(Voters::new((1..4).map(crdt_core::ReplicaId::from_u128))?);
+    /// # let node = Node::<OrSet<String>>::open(MemoryStorage::new(), config)?;
+    /// let within = Duration::from_millis(50);
+    /// let likes = node
+    ///     .read_at(Level::quorum(), within, |likes| likes.len())
+    ///     .wait()
+    ///     .or_else(|missed| missed.accept(&Level::bounded(Duration::from_secs(5))))
+    ///     .or_else(|missed| missed.accept(&Level::eventual()))?;
+    /// assert_eq!((likes.value, likes.achieved.quorum), (0, vec![]));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Returns this error unchanged if there is no such answer.
+    pub fn accept(self, level: &Level) -> Result<Answer<R>, Self> {
+        match self {
+            Self::NotYet { best, .. }
+            | Self::TooOld { best, .. }
+            | Self::NoMajority { best, .. }
+            | Self::Unconfirmed { best, .. }
+                if best.achieved.meets(level) =>
+            {
+                Ok(*best)
+            }
+            other => Err(other),
+        }
+    }
+}
+
+impl<R> fmt::Display for ReadError<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotYet { missing, .. } => write!(f, "edits have not arrived in time: {missing:?}"),
+            Self::TooOld { by, best } => match best.achieved.age {
+                Some(age) => write!(f, "the data may be {age:?} old: voter {by} does not answer"),
+                None => write!(f, "the age of the data is unknown: voter {by} has never answered"),
+            },
+            Self::NoMajority { of: 0, .. } => write!(f, "the sequencer could not be used in time"),
+            Self::NoMajority { heard, of, .. } => {
+                write!(f, "{} voters have answered in time, and {of} are needed", heard.len())
+            }
+            Self::Unconfirmed { by, .. } => {
+                write!(f, "only {} replicas have confirmed in time that they have what was read", by.len())
+            }
+            Self::CutOff => write!(f, "the policy refuses reads while most voters can't be reached"),
+            Self::Level(error) => error.fmt(f),
+            Self::Busy => write!(f, "too many calls wait for an answer"),
+            Self::Node(error) => error.fmt(f),
+        }
+    }
+}
+
+impl<R: fmt::Debug> std::error::Error for ReadError<R> {}
+
+impl<S: Data> Node<S> {
+    /// Waits until the data meets this level, then reads it. The [`Answer`] says which guarantees the read achieved. A
+    /// crash of this node cannot undo anything that the answer shows.
+    ///
+    /// The closure is called once: within this call if there is nothing to wait for, else later. If the level can't be
+    /// reached within this time, the error has the [`best`](ReadError::best) answer that there was.
+    /// After that time, the read waits only for this node's own disk, unless that is [stalled](NodeError::StoreStalled).
+    ///
+    /// [`Level`] has the cost of each level. For a client that reads and edits more than once, use a
+    /// [`session`](Self::session).
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use crdt_core::OrSet;
+    /// use crdt_sync::drive::Node;
+    /// use crdt_sync::{Config, Level, MemoryStorage, ScopeId, Voters};
+    ///
+    /// let mut config = Config::new(ScopeId::named("likes"));
+    /// # let servers = [1, 2, 3].map(crdt_core::ReplicaId::from_u128);
+    /// config.voters = Some(Voters::new(servers)?);             // their ids, the same at all replicas
+    /// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), config)?;
+    ///
+    /// let (fresh, soon) = (Level::bounded(Duration::from_secs(5)), Duration::from_millis(50));
+    /// match node.read_at(fresh, soon, |likes| likes.len()).wait() {
+    ///     Ok(likes) => println!("{} likes; the answer is {}", likes.value, likes.achieved),
+    ///     Err(missed) => println!("{missed}; it was {:?}", missed.best()),
+    /// }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// As [`read`](Self::read).
+    pub fn read_at<'a, R: Send + 'a>(
+        &self,
+        level: Level,
+        within: Duration,
+        f: impl FnOnce(&S) -> R + Send + 'a,
+    ) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
+        read(&self.core, level, within, None, f)
+    }
+
+    /// Reads twice: at once what is here, and then, as [`read_at`](Self::read_at), at this level. Show the first answer
+    /// while the second one is on its way (Guerraoui et al. 2016).
+    ///
+    /// The first answer is that of [`read`](Self::read), labelled with what it [`achieved`](Answer::achieved). The second one
+    /// shows everything that the first one did, and costs nothing more if the first one met the level.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use crdt_core::OrSet;
+    /// use crdt_sync::drive::Node;
+    /// use crdt_sync::{Config, Level, MemoryStorage, ScopeId};
+    ///
+    /// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("likes")))?;
+    /// let (soon, level) = (Duration::from_millis(50), Level::stable());
+    /// let (at_once, sure) = node.read_twice(level, soon, |likes| likes.len());
+    /// println!("{} likes", at_once.value);
+    /// match sure.wait() {
+    ///     Ok(likes) => println!("{} likes, and every server knows them", likes.value),
+    ///     Err(missed) => println!("still {} likes: {missed}", at_once.value),
+    /// }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// As [`read`](Self::read).
+    #[expect(clippy::type_complexity, reason = "the two answers, as their own methods return them")]
+    pub fn read_twice<'a, R: Send + 'a>(
+        &self,
+        level: Level,
+        within: Duration,
+        f: impl Fn(&S) -> R + Send + 'a,
+    ) -> (Answer<R>, Later<'a, Result<Answer<R>, ReadError<R>>>) {
+        let now = self.core.now();
+        let at_once =
+            self.core.read(|replica| Answer { value: f(replica.state()), achieved: replica.achieved(None, now) });
+        (at_once, self.read_at(level, within, f))
+    }
+}
+
+/// Reads for a client, or for anybody.
+#[inline(always)]
+pub(in crate::drive) fn read<'a, S: Data, R: Send + 'a>(
+    core: &Arc<Core<S>>,
+    level: Level,
+    within: Duration,
+    mut session: Option<&'a mut Session>,
+    f: impl FnOnce(&S) -> R + Send + 'a,
+) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
+    // Most reads have nothing to wait for. They need no future, no deadline and no turn of the machine.
+    if let Some(replica) = core.while_open()
+        && let Some(newest) = replica.newest_if_durable()
+        && replica.check_level(&level).is_ok()
+    {
+        // Only the age depends on the time, and there is none without voters.
+        let now = if replica.config().voters.is_some() { core.now() } else { Now::default() };
+        let achieved = replica.achieved(session.as_ref().map(|session| session.seen()), now);
+        if achieved.meets(&level) {
+            if let Some(session) = &mut session {
+                session.note_read(newest, replica.received());
+            }
+            let value = f(replica.state());
+            drop(replica);
+            #[cfg(feature = "metrics")]
+            core.reads.count_met(&level, &achieved);
+            return Later::ready(Ok(Answer { value, achieved }));
+        }
+    }
+    read_later(core, level, within, session, f)
+}
+
+/// Apart, so that [`read`] is small enough to be built into its callers.
+#[inline(never)]
+fn read_later<'a, S: Data, R: Send + 'a>(
+    core: &Arc<Core<S>>,
+    level: Level,
+    within: Duration,
+    session: Option<&'a mut Session>,
+    f: impl FnOnce(&S) -> R + Send + 'a,
+) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
+    let (core, by) = (Arc::clone(core), core.now().steady + within);
+    let reader = Reader { level, rest: level, by, session, heard: Vec::new(), missed: None };
+    later_in_span!("read", [level], async move {
+        let read = reader.read(&core, f).await;
+        #[cfg(feature = "metrics")]
+        core.reads.count(&level, &read);
+        read
+    })
+}
+
+struct Reader<'s> {
+    level: Level,
+    /// The level without what a sequencer has answered.
+    rest: Level,
+    by: Steady,
+    session: Option<&'s mut Session>,
+    /// The majority that was heard.
+    heard: Vec<ReplicaId>,
+    /// Why the level is not reached; then what there is will do.
+    missed: Option<Outcome>,
+}
+
+/// What a look at the replica came to.
+enum Look<R> {
+    /// All is there.
+    Read { answer: Answer<R>, ticket: Ticket, confirming: Vec<Answering> },
+    /// It is there once this has an answer.
+    Wait(Answering),
+}
+
+impl Reader<'_> {
+    async fn read<S: Data, R>(mut self, core: &Core<S>, f: impl FnOnce(&S) -> R) -> Result<Answer<R>, ReadError<R>> {
+        let is_sequenced = |replica: &Replica<S>| replica.is_sequenced() && replica.check_level(&self.level).is_ok();
+        if self.level.is_linearizable() && core.read(is_sequenced) {
+            match core.follow_sequencer(self.by).await.map_err(ReadError::Node)? {
+                Outcome::Here(_) => {
+                    self.rest = self.level.beside_order(core.read(|replica| replica.config().voters.is_some()))
+                }
+                missed => self.missed = Some(missed),
+            }
+        }
+        let mut f = Some(f);
+        let (mut answer, ticket, confirming) = loop {
+            let look = core.ask(|replica, calls, now| self.look(replica, calls, now, &mut f));
+            match look.map_err(ReadError::Node)?.map_err(ReadError::Level)? {
+                Look::Read { answer, ticket, confirming } => break (answer, ticket, confirming),
+                Look::Wait(answering) => match answering.outcome().await {
+                    Outcome::Here(achieved) => self.heard = achieved.quorum,
+                    Outcome::Busy => return Err(ReadError::Busy),
+                    Outcome::Closed => return Err(ReadError::Node(core.end())),
+                    missed => self.missed = Some(missed),
+                },
+            }
+        };
+        // A crash must not take back what somebody was shown.
+        core.reach(ticket).await.map_err(ReadError::Node)?;
+        for answering in confirming {
+            match answering.outcome().await {
+                Outcome::Acked(receipt) => {
+                    answer.achieved.committed |= receipt.ack == Ack::Majority;
+                    answer.achieved.stable |= receipt.ack == Ack::Active;
+                }
+                Outcome::Unknown(receipt) => {
+                    return Err(ReadError::Unconfirmed { by: receipt.by, best: Box::new(answer) });
+                }
+                Outcome::Busy => return Err(ReadError::Busy),
+                _ => return Err(ReadError::Node(core.end())),
+            }
+        }
+        let Some(missed) = self.missed else { return Ok(answer) };
+        let best = Box::new(answer);
+        Err(match missed {
+            Outcome::NotYet { missing, retired, .. } => ReadError::NotYet { missing, retired, best },
+            Outcome::NoMajority { heard, of, .. } => ReadError::NoMajority { heard, of, best },
+            Outcome::TooOld { by, .. } => ReadError::TooOld { by, best },
+            _ => ReadError::Busy,
+        })
+    }
+
+    /// Reads if the level is met at this moment, or never will be; else asks for it.
+    fn look<S: Data, R>(
+        &mut self,
+        replica: &mut Replica<S>,
+        calls: &mut Calls,
+        now: Now,
+        f: &mut Option<impl FnOnce(&S) -> R>,
+    ) -> Result<Look<R>, LevelError> {
+        replica.check_level(&self.level)?;
+        let token = self.session.as_ref().map(|session| session.seen());
+        let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
+        let achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
+        let is_met = achieved.meets(&self.level.before_reading());
+        // The rest may have come a moment too late, and still before the read.
+        self.missed.take_if(|_| is_met);
+        let Some(f) = f.take_if(|_| is_met || self.missed.is_some()) else {
+            let call = replica.ask(&self.rest, token, self.by, now)?;
+            return Ok(Look::Wait(calls.expect(call)));
+        };
+        let (value, ticket) = match &mut self.session {
+            Some(session) => session.read_anyway(replica, |data| f(data)),
+            None => (f(replica.state()), replica.shown_with()),
+        };
+        let mut confirming = Vec::new();
+        let parts = [
+            (self.level.is_committed() && !achieved.committed, Ack::Majority),
+            (self.level.is_stable() && !achieved.stable, Ack::Active),
+        ];
+        for (_, ack) in parts.into_iter().filter(|(wanted, _)| *wanted && self.missed.is_none()) {
+            let newest = replica.newest();
+            confirming.push(calls.expect(replica.acknowledge(&newest, ack, self.by, now)?));
+        }
+        Ok(Look::Read { answer: Answer { value, achieved }, ticket, confirming })
+    }
+}

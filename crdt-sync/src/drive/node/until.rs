@@ -1,0 +1,77 @@
+//! Waiting for something to become true.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use super::Node;
+use super::reading::ReadError;
+use crate::drive::core::later::Later;
+use crate::drive::core::watch::Watch;
+use crate::drive::core::{Core, Data};
+use crate::{Outcome, Replica, Steady};
+
+impl<S: Data> Node<S> {
+    /// Waits until the closure returns `Some` for the data. Resolves to that value, or to `None` on timeout. A crash of
+    /// this node can't take back what it returns.
+    ///
+    /// The closure runs at once, and again after each change, made here or elsewhere. So keep it short.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    /// use crdt_core::OrSet;
+    /// use crdt_sync::drive::Node;
+    /// use crdt_sync::{Config, MemoryStorage, ScopeId};
+    ///
+    /// let node = Node::<OrSet<String>>::open(MemoryStorage::new(), Config::new(ScopeId::named("votes")))?;
+    /// let enough = node.until(Duration::from_secs(5), |votes| (votes.len() >= 2).then(|| votes.len()));
+    /// node.edit(|votes| votes.insert("ada")).wait()?;
+    /// node.edit(|votes| votes.insert("ben")).wait()?;
+    /// assert_eq!(enough.wait()?, Some(2));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// As [`read`](Self::read).
+    pub fn until<'a, R: Send + 'a>(
+        &self,
+        within: Duration,
+        mut f: impl FnMut(&S) -> Option<R> + Send + 'a,
+    ) -> Later<'a, Result<Option<R>, ReadError<()>>> {
+        let core = Arc::clone(&self.core);
+        let by = core.now().steady + within;
+        later_in_span!("until", [], async move {
+            let look = |replica: &Replica<S>| f(replica.state()).map(|found| (found, replica.shown_with()));
+            let Some((found, ticket)) = look_until(&core, &core.changes, by, look).await? else { return Ok(None) };
+            core.reach(ticket).await.map_err(ReadError::Node)?;
+            Ok(Some(found))
+        })
+    }
+}
+
+/// Looks at the replica now and whenever `changes` has counted on, until the closure finds something or the time is over.
+pub(super) async fn look_until<S: Data, R>(
+    core: &Core<S>,
+    changes: &Watch<u64>,
+    by: Steady,
+    mut f: impl FnMut(&Replica<S>) -> Option<R>,
+) -> Result<Option<R>, ReadError<()>> {
+    let time = core.ask(|replica, calls, now| calls.expect(replica.wake_at(by, now))).map_err(ReadError::Node)?;
+    loop {
+        let seen = changes.read(|count| *count);
+        if let Some(found) = core.ask(|replica, _, _| f(replica)).map_err(ReadError::Node)? {
+            return Ok(Some(found));
+        }
+        let ended = poll_fn(|context| match time.poll(context, Option::take) {
+            Poll::Ready(ended) => Poll::Ready(Some(ended)),
+            Poll::Pending => changes.poll(context, |count| (*count != seen).then_some(None)),
+        });
+        match ended.await {
+            None => {}
+            Some(Outcome::Busy) => return Err(ReadError::Busy),
+            Some(Outcome::Closed) => return Err(ReadError::Node(core.end())),
+            Some(_) => return Ok(None),
+        }
+    }
+}
