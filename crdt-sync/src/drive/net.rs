@@ -5,7 +5,7 @@ pub mod blocking;
 pub mod hint;
 mod stream;
 #[cfg(feature = "foca")]
-pub(super) mod swim;
+mod swim;
 #[cfg(feature = "tcp")]
 pub mod tcp;
 #[cfg(any(feature = "tls", feature = "sequencer-postgres-tls"))]

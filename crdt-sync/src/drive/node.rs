@@ -7,16 +7,20 @@ pub(super) mod commit;
 #[cfg(feature = "feed")]
 mod feed;
 pub(super) mod lease;
+#[cfg(feature = "metrics")]
+mod meter;
 pub(super) mod presence;
 pub(super) mod reading;
 pub(super) mod rights;
 pub(super) mod session;
+pub(super) mod shared;
 mod spread;
 mod until;
 pub(super) mod voters;
 pub(super) mod wishes;
 
 use std::future::Future;
+use std::marker::PhantomData;
 use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -27,12 +31,12 @@ use std::time::{Duration, Instant};
 use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
 
 use self::acking::Home;
+use self::shared::Shared;
 use crate::drive::core::disk::Done;
 use crate::drive::core::error::NodeError;
-use crate::drive::core::have::behind;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data, Durable, Events, now_since};
+use crate::drive::core::{Core, Data, Driver, Durable, Events, now_since};
 use crate::{Config, Event, Health, Replica, Stats, Storage, Ticket};
 
 /// A running replica: a [`Replica`] with its store, its clock and its links. This is the type that most applications
@@ -56,8 +60,8 @@ use crate::{Config, Event, Health, Replica, Stats, Storage, Ticket};
 /// # Ok::<(), crdt_sync::drive::NodeError>(())
 /// ```
 pub struct Node<S: Data> {
-    pub(super) core: Arc<Core<S>>,
-    threads: Arc<Threads<S>>,
+    pub(super) core: Arc<Shared<S>>,
+    threads: Arc<Threads>,
 }
 
 // An edit whose closure panics is undone, so a panic leaves a node as it was.
@@ -77,12 +81,24 @@ impl<S: Data> std::fmt::Debug for Node<S> {
 }
 
 /// Ends the threads when the last handle goes.
-struct Threads<S: Data> {
-    core: Arc<Core<S>>,
+struct Threads {
+    core: Arc<Driver>,
     running: Mutex<Vec<JoinHandle<()>>>,
 }
 
-impl<S: Data> Threads<S> {
+impl Threads {
+    fn start(core: Arc<Driver>, storage: Box<dyn Storage + Send>) -> std::io::Result<Arc<Self>> {
+        let answered = Arc::downgrade(&core);
+        let report = move |done: Done| {
+            if let Some(core) = answered.upgrade() {
+                core.done(done);
+            }
+        };
+        let running = vec![core.disk.start(storage, report)?, core.start_clock()?];
+        core.urge();
+        Ok(Arc::new(Self { core, running: Mutex::new(running) }))
+    }
+
     /// Waits for both threads, so that the store is free for the next one who opens it.
     fn end(&self) {
         self.core.urge();
@@ -96,7 +112,7 @@ impl<S: Data> Threads<S> {
     }
 }
 
-impl<S: Data> Drop for Threads<S> {
+impl Drop for Threads {
     fn drop(&mut self) {
         self.end();
     }
@@ -115,17 +131,9 @@ impl<S: Data> Node<S> {
             opened.map_err(|error| NodeError::Open { store: storage.path().map(Path::to_owned), error })?;
         let lendable = replica.config().limits.lent_ids_max;
         replica.offer_ids(std::iter::repeat_with(fresh_id).take(lendable));
-        let core = Arc::new(Core::new(replica, started));
-        let answered = Arc::downgrade(&core);
-        let report = move |done: Done| {
-            if let Some(core) = answered.upgrade() {
-                core.done(done);
-            }
-        };
-        let store = core.disk.start(storage, report).map_err(|error| NodeError::Store(error.into()))?;
-        let clock = core.start_clock().map_err(|error| NodeError::Store(error.into()))?;
-        let threads = Arc::new(Threads { core: Arc::clone(&core), running: Mutex::new(vec![store, clock]) });
-        core.urge();
+        let core = Arc::new(Shared::new(Arc::new(Core::new(replica, started))));
+        let threads =
+            Threads::start(core.driver(), Box::new(storage)).map_err(|error| NodeError::Store(error.into()))?;
         Ok(Self { core, threads })
     }
 
@@ -260,7 +268,7 @@ impl<S: Data> Node<S> {
     /// Statistics since the node was opened, and its current memory use.
     #[must_use]
     pub fn stats(&self) -> Stats {
-        self.core.read(Replica::stats)
+        self.core.look(|replica| replica.stats())
     }
 
     /// Returns the node's health: whether it accepts edits, which peers are linked, and which voters are reachable.
@@ -268,13 +276,13 @@ impl<S: Data> Node<S> {
     #[must_use]
     pub fn health(&self) -> Health {
         let now = self.core.now();
-        self.core.read(|replica| replica.health(now))
+        self.core.look(|replica| replica.health(now))
     }
 
     /// The number of edits made here that the slowest active peer has not acknowledged yet; 0 without peers.
     #[must_use]
     pub fn behind(&self) -> u64 {
-        self.core.read(behind)
+        self.core.look(|replica| replica.behind())
     }
 
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
@@ -293,7 +301,7 @@ impl<S: Data> Node<S> {
     #[must_use = "the node is closed once this was awaited or waited for"]
     pub fn close(self) -> Closing<S> {
         let ticket = self.core.close();
-        Closing { ticket, threads: self.threads }
+        Closing { ticket, threads: self.threads, data: PhantomData }
     }
 
     /// Runs a closure on the store's thread, after all edits made so far have been written. Meanwhile edits and links
@@ -386,7 +394,8 @@ impl<R: Unpin> Future for Pending<R> {
 #[must_use = "the node is closed once this was awaited or waited for"]
 pub struct Closing<S: Data> {
     ticket: Ticket,
-    threads: Arc<Threads<S>>,
+    threads: Arc<Threads>,
+    data: PhantomData<fn() -> S>,
 }
 
 impl<S: Data> std::fmt::Debug for Closing<S> {

@@ -81,7 +81,6 @@ pub use config::{
 pub use documents::Guest;
 pub use engine::RelayEngine;
 pub use kept::KeptDocument;
-pub(super) use presence::Presence;
 
 use self::access::Rules;
 use self::clients::Clients;

@@ -33,7 +33,7 @@ pub(in crate::drive) fn run<R>(work: impl FnOnce() -> R) -> R {
 }
 
 /// Takes a lock that may be held for long.
-pub(in crate::drive) fn lock<T>(mutex: &Mutex<T>) -> LockResult<MutexGuard<'_, T>> {
+pub(in crate::drive) fn lock<T: ?Sized>(mutex: &Mutex<T>) -> LockResult<MutexGuard<'_, T>> {
     let mut since = None;
     loop {
         if let Ok(guard) = mutex.try_lock() {

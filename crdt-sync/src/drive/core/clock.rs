@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::{Core, Data};
+use super::Driver;
 use crate::{Now, Steady, Wall};
 
 #[derive(Debug, Default)]
@@ -13,7 +13,7 @@ pub(super) struct Clock {
     pub(super) stopped: bool,
 }
 
-impl<S: Data> Core<S> {
+impl Driver {
     /// Runs the machine's timers until [`stop`](Self::stop).
     pub(in crate::drive) fn start_clock(self: &Arc<Self>) -> std::io::Result<thread::JoinHandle<()>> {
         let (core, clock, started) = (Arc::downgrade(self), Arc::clone(&self.clock), self.started);
@@ -38,7 +38,7 @@ impl<S: Data> Core<S> {
                 self.durable.update(|durable| durable.is_stalled = true);
             }
             machine.replica.handle_timeout(now);
-            machine.beat(now.steady);
+            machine.speak(now.steady);
         });
     }
 

@@ -79,15 +79,15 @@ impl Disk {
 
     /// Starts the thread. Whatever was waiting while a flush ran shares the next one: under load the disk sets the
     /// pace, and without load nothing waits for company.
-    pub(in crate::drive) fn start<S: Storage + Send + 'static>(
+    pub(in crate::drive) fn start(
         &self,
-        mut storage: S,
+        mut storage: Box<dyn Storage + Send>,
         report: impl Fn(Done) + Send + 'static,
     ) -> std::io::Result<JoinHandle<()>> {
         let disk = self.clone();
         thread::Builder::new().name("crdt-sync store".to_owned()).spawn(move || {
             while let Some(tasks) = disk.take() {
-                work(&mut storage, tasks, &report);
+                work(&mut *storage, tasks, &report);
             }
         })
     }
@@ -108,7 +108,7 @@ impl Disk {
     }
 }
 
-fn work(storage: &mut impl Storage, tasks: VecDeque<Task>, report: &impl Fn(Done)) {
+fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &impl Fn(Done)) {
     let mut batches: Vec<Batch> = Vec::new();
     let mut newest = None;
     for task in tasks {
@@ -135,7 +135,7 @@ fn work(storage: &mut impl Storage, tasks: VecDeque<Task>, report: &impl Fn(Done
     flush(storage, &mut batches, newest, report);
 }
 
-fn flush(storage: &mut impl Storage, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &impl Fn(Done)) {
+fn flush(storage: &mut dyn Storage, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &impl Fn(Done)) {
     let Some(ticket) = newest else { return };
     match storage.commit(batches) {
         Ok(()) => report(Done::Durable(ticket)),

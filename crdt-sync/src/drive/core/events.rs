@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::random::fresh_id;
 use super::refusal::Refusal;
 use super::watch::Watch;
-use super::{Core, Data, Machine};
+use super::{Driver, Machine};
 use crate::{Event, FrameError};
 
 /// Events that wait for one subscriber; the oldest make room for new ones.
@@ -30,30 +30,17 @@ impl Events {
     }
 }
 
-impl<S: Data> Core<S> {
-    pub(super) fn hear(&self, machine: &mut Machine<S>, event: Event) {
+impl Driver {
+    pub(super) fn hear(&self, machine: &mut Machine, event: Event) {
         // Nobody but the one who asked knows the call.
         if let Event::Answered { call, outcome } = event {
             return machine.calls.answered(call, outcome);
         }
         #[cfg(feature = "tracing")]
         super::tell::event(machine.replica.id(), &event);
-        #[cfg(feature = "foca")]
-        match &event {
-            Event::PeerOpened { peer, .. } => machine.note(crate::drive::net::tcp::Note::Opened(*peer)),
-            // A frame may hold far more than a message of the membership, and many of them may wait.
-            Event::Gossip { peer, bytes } if bytes.len() <= crate::drive::net::swim::BYTES_MAX => {
-                machine.note(crate::drive::net::tcp::Note::Heard(*peer, bytes.clone()));
-            }
-            _ => {}
-        }
-        #[cfg(feature = "relay")]
-        if let Event::Gossip { peer, bytes } = &event {
-            machine.pass_on(*peer, bytes, self.now());
-        }
         match &event {
             Event::Changed { .. } => self.changes.update(|count| *count += 1),
-            Event::Gossip { peer, bytes } => machine.hear_presence(*peer, bytes, self.now().steady),
+            Event::Gossip { peer, bytes } => machine.hear_gossip(*peer, bytes, self.now().steady),
             Event::Durable(ticket) => {
                 self.durable.update(|durable| {
                     durable.ticket = durable.ticket.max(*ticket);
@@ -69,7 +56,7 @@ impl<S: Data> Core<S> {
                 }
             }
             Event::PeerOpened { peer, replica } => {
-                machine.in_room(|room| room.link_up(self.now().steady));
+                machine.observers.iter_mut().for_each(|observer| observer.link_opened(*peer, self.now().steady));
                 // It goes on under a fresh id, and is one peer as before.
                 let before = machine.ends.insert(*peer, *replica).filter(|before| before != replica);
                 if let Some(before) = before {

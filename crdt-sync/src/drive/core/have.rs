@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crdt_core::{DotRun, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotRun, DotSet, ReplicaId};
 
 /// What other replicas durably have of what was written here, as far as heard: of each replica in the roster, which is
 /// bounded, one run for the present id and for each of the few before it. Whatever a peer says of others' dots is not kept.
@@ -44,11 +44,4 @@ impl Have {
         let holders = self.by.values().filter(|has| dots.is_subset(has)).count();
         if holders >= peers { Some(true) } else { self.closed.then_some(false) }
     }
-}
-
-/// How many of its own edits the peer that lags most is not known to have.
-pub(in crate::drive) fn behind<S: DotStore>(replica: &crate::Replica<S>) -> u64 {
-    let own = replica.written();
-    let others = replica.active().filter(|(other, _)| *other != replica.id());
-    others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
 }

@@ -4,36 +4,36 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{MutexGuard, PoisonError};
 
-use super::{Core, Data, Machine};
+use super::{Core, Data, Driver, Machine};
 use crate::Replica;
 
 /// The machine, for as long as this thread holds its lock.
-pub(super) struct Locked<'c, S: Data> {
-    machine: MutexGuard<'c, Machine<S>>,
+pub(super) struct Locked<'c, R: ?Sized> {
+    machine: MutexGuard<'c, Machine<R>>,
     holder: &'c AtomicUsize,
 }
 
-impl<S: Data> Deref for Locked<'_, S> {
-    type Target = Machine<S>;
+impl<R: ?Sized> Deref for Locked<'_, R> {
+    type Target = Machine<R>;
 
-    fn deref(&self) -> &Machine<S> {
+    fn deref(&self) -> &Machine<R> {
         &self.machine
     }
 }
 
-impl<S: Data> DerefMut for Locked<'_, S> {
-    fn deref_mut(&mut self) -> &mut Machine<S> {
+impl<R: ?Sized> DerefMut for Locked<'_, R> {
+    fn deref_mut(&mut self) -> &mut Machine<R> {
         &mut self.machine
     }
 }
 
-impl<S: Data> Drop for Locked<'_, S> {
+impl<R: ?Sized> Drop for Locked<'_, R> {
     fn drop(&mut self) {
         self.holder.store(0, Ordering::Relaxed);
     }
 }
 
-struct LockedReplica<'c, S: Data>(Locked<'c, S>);
+struct LockedReplica<'c, S: Data>(Locked<'c, Replica<S>>);
 
 impl<S: Data> Deref for LockedReplica<'_, S> {
     type Target = Replica<S>;
@@ -50,13 +50,13 @@ fn this_thread() -> usize {
     HERE.with(|here| std::ptr::from_ref(here) as usize)
 }
 
-impl<S: Data> Core<S> {
+impl<R: ?Sized> Driver<R> {
     /// Takes the lock.
     ///
     /// # Panics
     /// If this thread holds it: a closure that the node runs calls the node again. It would wait for itself for ever, and
     /// all links with it.
-    pub(super) fn lock(&self) -> Locked<'_, S> {
+    pub(super) fn lock(&self) -> Locked<'_, R> {
         // Only this thread writes its own number, so it always sees whether it did.
         let here = this_thread();
         assert!(
@@ -71,7 +71,9 @@ impl<S: Data> Core<S> {
         self.holder.store(here, Ordering::Relaxed);
         Locked { machine, holder: &self.holder }
     }
+}
 
+impl<S: Data> Core<S> {
     /// Locks the replica for reading, unless the node is closed.
     #[inline]
     pub(in crate::drive) fn while_open(&self) -> Option<impl Deref<Target = Replica<S>>> {

@@ -3,15 +3,11 @@
 //! They are fed from the machine's [`Stats`] after each input. Several nodes in one process add up.
 
 use core::time::Duration;
-use std::sync::OnceLock;
 
 use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
-use crdt_core::DotStore;
-
-use crate::drive::node::commit::CommitError;
-use crate::drive::node::reading::{Answer, ReadError};
-use crate::{Achieved, Guarantees, Now, Outcome, Own, RepairTier, Replica, Stats, Steady, Tier, Violations};
+use super::any::AnyReplica;
+use crate::{Now, RepairTier, Stats, Steady, Tier, Violations};
 
 /// The lag and the health cost a look at every active replica, so they are looked at no oftener.
 const LAG_EVERY: Duration = Duration::from_millis(250);
@@ -77,7 +73,7 @@ struct Ways {
 }
 
 /// All that one node tells a recorder, and what it told last.
-pub(in crate::drive) struct Meter {
+pub(super) struct Meter {
     told: Stats,
     sent: Ways,
     received: Ways,
@@ -101,7 +97,7 @@ pub(in crate::drive) struct Meter {
 
 impl Meter {
     /// Registers the metrics with whichever recorder is installed now.
-    pub(in crate::drive) fn new() -> Self {
+    pub(super) fn new() -> Self {
         describe();
         let ways = |direction: &'static str| Ways {
             bytes: Tier::ALL
@@ -133,7 +129,7 @@ impl Meter {
     }
 
     /// Tells what has changed since the last time.
-    pub(in crate::drive) fn tell<S: DotStore>(&mut self, replica: &Replica<S>, links: usize, now: Now) {
+    pub(super) fn tell(&mut self, replica: &dyn AnyReplica, links: usize, now: Now) {
         let stats = replica.stats();
         let told = &self.told;
         let ways = [(&self.sent, &stats.sent, &told.sent), (&self.received, &stats.received, &told.received)];
@@ -168,7 +164,7 @@ impl Meter {
         self.lag_stale = now.steady < self.lag_due;
         if !self.lag_stale {
             self.lag_due = now.steady + LAG_EVERY;
-            self.lag.set(super::have::behind(replica));
+            self.lag.set(replica.behind());
             let health = replica.health(now);
             let is_well = health.is_well();
             // Where nobody asks the voters, the age only says how long ago somebody did.
@@ -183,100 +179,14 @@ impl Meter {
     }
 
     /// When to look at the lag again, while there is some.
-    pub(in crate::drive) fn due(&self) -> Option<Steady> {
+    pub(super) fn due(&self) -> Option<Steady> {
         (self.lag_stale || self.lag.told > 0.0).then_some(self.lag_due)
     }
-}
-
-/// The parts of a level, the most costly first.
-const PARTS: [&str; 6] = ["stable", "committed", "quorum", "bounded", "session", "eventual"];
-
-/// Counts reads that asked for a level, by what they asked for and by what they got.
-#[derive(Default)]
-pub(in crate::drive) struct Reads {
-    /// Finding a counter by its labels costs more than the rest of a local read, so these are kept.
-    met: [[OnceLock<Counter>; PARTS.len()]; PARTS.len()],
-}
-
-impl Reads {
-    pub(in crate::drive) fn count<R>(&self, level: &crate::Level, read: &Result<Answer<R>, ReadError<R>>) {
-        let missed = match read {
-            Ok(answer) => return self.count_met(level, &answer.achieved),
-            Err(missed) => missed,
-        };
-        let outcome = match missed {
-            ReadError::NotYet { .. } => "not_yet",
-            ReadError::TooOld { .. } => "too_old",
-            ReadError::NoMajority { .. } => "no_majority",
-            ReadError::Unconfirmed { .. } => "unconfirmed",
-            _ => "refused",
-        };
-        let got = missed.best().map(|best| &best.achieved).inspect(|got| record_age(level, got));
-        reads(level, got.map_or("nothing", |got| PARTS[part_achieved(got)]), outcome).increment(1);
-    }
-
-    #[inline]
-    pub(in crate::drive) fn count_met(&self, level: &crate::Level, got: &Achieved) {
-        let part = part_achieved(got);
-        self.met[part_asked(level)][part].get_or_init(|| reads(level, PARTS[part], "met")).increment(1);
-        record_age(level, got);
-    }
-}
-
-fn reads(level: &crate::Level, achieved: &'static str, outcome: &'static str) -> Counter {
-    counter!("crdt_sync_reads", "level" => PARTS[part_asked(level)], "achieved" => achieved, "outcome" => outcome)
-}
-
-fn record_age(level: &crate::Level, got: &Achieved) {
-    if let Some(age) = level.age().and(got.age) {
-        histogram!("crdt_sync_read_age_seconds").record(age);
-    }
-}
-
-#[inline]
-fn part_asked(level: &crate::Level) -> usize {
-    let session = level.guarantees() != Guarantees::NONE;
-    most_costly([level.is_stable(), level.is_committed(), level.asks_quorum(), level.age().is_some(), session])
-}
-
-#[inline]
-fn part_achieved(got: &Achieved) -> usize {
-    let session = got.guarantees != Guarantees::NONE;
-    most_costly([got.stable, got.committed, !got.quorum.is_empty(), got.age.is_some(), session])
-}
-
-#[inline]
-fn most_costly(parts: [bool; 5]) -> usize {
-    parts.iter().position(|is_part| *is_part).unwrap_or(parts.len())
 }
 
 /// Notes how long somebody waited for edits, or for an answer of others.
 pub(super) fn time_answer(waited: Duration) {
     histogram!("crdt_sync_ask_seconds").record(waited);
-}
-
-/// Counts an edit that others were to confirm.
-pub(in crate::drive) fn count_ack(outcome: &Outcome) {
-    let outcome = match outcome {
-        Outcome::Acked(_) => "acked",
-        Outcome::Unknown(_) => "unknown",
-        _ => "refused",
-    };
-    counter!("crdt_sync_acks", "outcome" => outcome).increment(1);
-}
-
-/// Counts a commit, by what its caller was told.
-pub(in crate::drive) fn count_commit<R, E>(committed: &Result<(R, Option<Own>), CommitError<E>>) {
-    let outcome = match committed {
-        Ok((_, Some(_))) => "committed",
-        Ok((_, None)) => "unchanged",
-        Err(CommitError::Refused(_)) => "refused",
-        Err(CommitError::Unknown { .. }) => "unknown",
-        Err(CommitError::NoMajority) => "no_majority",
-        Err(CommitError::Contended { .. }) => "contended",
-        Err(_) => "failed",
-    };
-    counter!("crdt_sync_commits", "outcome" => outcome).increment(1);
 }
 
 fn add(counter: &Counter, new: u64, old: u64) {

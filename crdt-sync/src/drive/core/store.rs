@@ -5,7 +5,7 @@ use std::sync::Weak;
 use super::disk::{Done, Task};
 use super::error::NodeError;
 use super::link::Outgoing;
-use super::{Core, Data, Machine};
+use super::{Driver, Machine};
 use crate::Ticket;
 
 /// How far the disk is.
@@ -30,9 +30,9 @@ impl Durable {
     }
 }
 
-impl<S: Data> Core<S> {
+impl Driver {
     /// The disk has work. Its time runs from now, unless it runs already.
-    pub(super) fn expect_disk(&self, machine: &mut Machine<S>) {
+    pub(super) fn expect_disk(&self, machine: &mut Machine) {
         let patience = machine.replica.config().timing.store_stalled_after;
         machine.stalls_at.get_or_insert_with(|| self.now().steady + patience);
     }
@@ -71,11 +71,10 @@ impl<S: Data> Core<S> {
     }
 
     /// Nothing is shown or stored from now on, and every link ends.
-    pub(super) fn fail(&self, machine: &mut Machine<S>, reason: String) {
+    pub(super) fn fail(&self, machine: &mut Machine, reason: String) {
         self.durable.update(|durable| durable.failed.get_or_insert(reason).len());
         machine.replica.persist_failed(machine.given);
-        #[cfg(feature = "foca")]
-        machine.note(crate::drive::net::tcp::Note::Stopped);
+        machine.tell_stopped();
         machine.links.values().for_each(Outgoing::cut);
         // Nobody will say any more that they have something.
         self.have.update(|have| have.closed = true);
@@ -90,6 +89,10 @@ impl<S: Data> Core<S> {
         self.lock().closed || self.has_failed()
     }
 
+    pub(super) fn check_open(&self, machine: &Machine) -> Result<(), NodeError> {
+        if machine.closed || self.has_failed() { Err(self.end()) } else { Ok(()) }
+    }
+
     /// Why nothing more comes of this node.
     pub(in crate::drive) fn end(&self) -> NodeError {
         let failed = self.durable.read(|durable| durable.failed.clone());
@@ -101,8 +104,7 @@ impl<S: Data> Core<S> {
         self.input(|machine, now| {
             if !machine.closed {
                 machine.closed = true;
-                #[cfg(feature = "foca")]
-                machine.note(crate::drive::net::tcp::Note::Stopped);
+                machine.tell_stopped();
                 machine.replica.close(now);
                 machine.calls.end();
                 while let Some(persist) = machine.replica.poll_persist() {
@@ -118,8 +120,7 @@ impl<S: Data> Core<S> {
     pub(in crate::drive) fn stop(&self) {
         let mut machine = self.lock();
         machine.closed = true;
-        #[cfg(feature = "foca")]
-        machine.note(crate::drive::net::tcp::Note::Stopped);
+        machine.tell_stopped();
         machine.links.values().for_each(Outgoing::cut);
         machine.calls.end();
         for subscriber in machine.subscribers.iter().filter_map(Weak::upgrade) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crdt_core::{DotSet, DotStore, OrSet};
+use crdt_core::{DotSet, DotStore, OrSet, Timestamp};
 
 use super::*;
 use crate::drive::node::Node;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crdt_core::{Canonical as _, DotSet};
 
 use super::wire::Reader;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::Driver;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cursor {
@@ -23,7 +23,7 @@ pub(super) struct Cursor {
 
 impl Cursor {
     /// The cursor in the store. If there is none that can be read, the start of the log is always right.
-    pub(super) async fn load<S: Data>(core: &Core<S>) -> Self {
+    pub(super) async fn load(core: &Driver) -> Self {
         let (send, stored) = tokio::sync::oneshot::channel();
         core.disk.run(Box::new(move |store| drop(send.send(store.engine_cursor()))));
         let Ok(Ok(Some(bytes))) = stored.await else { return Self::default() };
@@ -31,7 +31,7 @@ impl Cursor {
     }
 
     /// Writes the cursor after all edits that the node has now. So the store never has a cursor without its edits.
-    pub(super) fn save<S: Data>(&self, core: &Arc<Core<S>>) {
+    pub(super) fn save(&self, core: &Arc<Driver>) {
         core.flush();
         let (bytes, weak) = (self.encode(), Arc::downgrade(core));
         core.disk.run(Box::new(move |store| {

@@ -22,7 +22,8 @@ impl<S: Data> Rider<S> {
         if faulty!(self.config, CursorBeforeBatch)
             && let Some((number, last)) = messages.last()
         {
-            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }.save(&self.hint.core);
+            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }
+                .save(&self.hint.core.driver());
         }
         let mut messages = messages.iter();
         while messages.len() > 0 {

@@ -148,7 +148,7 @@ impl<S: Data> Rider<S> {
         let place = (ledger.cursor.number, ledger.cursor.hash);
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;
         if is_due && ledger.is_settled() && self.config.durability != Durability::Memory {
-            ledger.cursor.save(&self.hint.core);
+            ledger.cursor.save(&self.hint.core.driver());
             (*saved, *saved_at) = (place, Instant::now());
         }
     }

@@ -14,7 +14,7 @@ use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::LinkKind;
 use crate::drive::core::refusal::Refusal;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 
 /// A listener or a connection that runs in the background until this is dropped.
@@ -49,8 +49,11 @@ fn service(name: &str, run: impl FnOnce(&AtomicBool) + Send + 'static) -> io::Re
 /// # Errors
 /// If the listener can't be made non-blocking, or no thread can be started.
 pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> io::Result<Service> {
+    keep_listening(node.core.driver(), listener)
+}
+
+fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> io::Result<Service> {
     listener.set_nonblocking(true)?;
-    let core = Arc::clone(&node.core);
     service("listener", move |stopped| {
         while !stopped.load(Ordering::Relaxed) {
             let Ok((stream, _)) = listener.accept() else {
@@ -75,7 +78,10 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> io::Result<Serv
 /// # Errors
 /// If no thread can be started.
 pub fn connect<S: Data>(node: &Node<S>, address: impl ToSocketAddrs + Send + 'static) -> io::Result<Service> {
-    let core = Arc::clone(&node.core);
+    keep_connected(node.core.driver(), address)
+}
+
+fn keep_connected(core: Arc<Driver>, address: impl ToSocketAddrs + Send + 'static) -> io::Result<Service> {
     service("connection", move |stopped| {
         let mut backoff = Backoff::new();
         while !stopped.load(Ordering::Relaxed) && !core.is_closed() {
@@ -97,7 +103,7 @@ fn stopped_never() -> &'static AtomicBool {
 }
 
 /// Runs one link until it ends.
-fn run<S: Data>(core: &Arc<Core<S>>, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()> {
+fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()> {
     stream.set_nodelay(true)?;
     stream.set_write_timeout(Some(WRITE_WITHIN))?;
     let Some((peer, link)) = core.link_up(LinkKind::Stream, None) else { return Ok(()) };
@@ -132,12 +138,7 @@ fn write_frame(mut stream: &TcpStream, frame: &[u8]) -> io::Result<()> {
     stream.write_all(&[&head(frame.len()), frame].concat())
 }
 
-fn read_frames<S: Data>(
-    stream: &TcpStream,
-    core: &Core<S>,
-    stopped: &AtomicBool,
-    mut take: impl FnMut(&[u8]),
-) -> io::Result<()> {
+fn read_frames(stream: &TcpStream, core: &Driver, stopped: &AtomicBool, mut take: impl FnMut(&[u8])) -> io::Result<()> {
     let mut greeting = Some(std::time::Instant::now() + GREETING_WITHIN);
     // A short wait at a time, so that the service can be stopped.
     stream.set_read_timeout(Some(LOOK_EVERY.max(Duration::from_millis(50))))?;

@@ -26,10 +26,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::drive::core::Data;
 use crate::drive::core::later::Later;
 use crate::drive::core::link::Outgoing;
-use crate::drive::core::{Core, Data};
 use crate::drive::node::Node;
+use crate::drive::node::shared::Shared;
 use crate::frame::PUSH;
 use crate::{FrameError, LinkKind, Now, PeerId, Replica};
 
@@ -59,7 +60,7 @@ pub(in crate::drive) fn open_by<S: Data>(
 /// Its frames hold the node's own records, and those that came over its other links. About
 /// [`link_bytes_max`](crate::Limits::link_bytes_max) bytes of them can wait. The node drops further ones.
 pub struct Hint<S: Data> {
-    pub(in crate::drive) core: Arc<Core<S>>,
+    pub(in crate::drive) core: Arc<Shared<S>>,
     pub(in crate::drive) peer: PeerId,
     pub(in crate::drive) outgoing: Outgoing,
 }

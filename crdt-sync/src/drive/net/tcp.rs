@@ -21,8 +21,6 @@ use tokio_util::bytes::{Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder, Framed};
 
 #[cfg(feature = "foca")]
-pub(in crate::drive) use members::Note;
-#[cfg(feature = "foca")]
 pub use members::{Members, Membership, join};
 #[cfg(feature = "tls")]
 pub use tls::Tls;
@@ -33,7 +31,7 @@ use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::Refusal;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::{Limits, LinkKind, PeerId};
 
@@ -73,7 +71,10 @@ impl Drop for Service {
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security) -> Service {
-    let core = Arc::clone(&node.core);
+    keep_listening(node.core.driver(), listener, security)
+}
+
+fn keep_listening(core: Arc<Driver>, listener: TcpListener, security: Security) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
         let (core, security) = (Arc::clone(&core), security.clone());
         async move { serve(&core, stream, &security, Side::Server, &|_| ()).await }
@@ -88,7 +89,10 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>, security: Security) -> Service {
-    let (core, address) = (Arc::clone(&node.core), address.into());
+    keep_connected(node.core.driver(), address.into(), security)
+}
+
+fn keep_connected(core: Arc<Driver>, address: String, security: Security) -> Service {
     Service::spawn(async move {
         let mut backoff = Backoff::new();
         while !core.is_closed() {
@@ -104,7 +108,7 @@ pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>, security: Se
 }
 
 /// Waits before the next attempt, unless nothing more comes of the node.
-pub(in crate::drive) async fn pause<S: Data>(core: &Core<S>, wait: Duration) {
+pub(in crate::drive) async fn pause(core: &Driver, wait: Duration) {
     let _ = timeout(wait, core.have.when(|have| have.closed.then_some(()))).await;
 }
 
@@ -141,8 +145,8 @@ enum Side {
     Client,
 }
 
-async fn serve<S: Data>(
-    core: &Arc<Core<S>>,
+async fn serve(
+    core: &Driver,
     stream: TcpStream,
     security: &Security,
     #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "only TLS tells the sides apart"))] side: Side,
@@ -167,8 +171,8 @@ async fn serve<S: Data>(
     }
 }
 
-async fn frames<S: Data>(
-    core: &Arc<Core<S>>,
+async fn frames(
+    core: &Driver,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send,
     certificate: Option<Vec<u8>>,
     up: &(dyn Fn(PeerId) + Sync),
@@ -214,12 +218,12 @@ impl Encoder<Vec<u8>> for Frames {
 }
 
 /// A link that is up, for as long as this lives.
-struct Up<'c, S: Data> {
-    core: &'c Arc<Core<S>>,
+struct Up<'c> {
+    core: &'c Driver,
     peer: PeerId,
 }
 
-impl<S: Data> Drop for Up<'_, S> {
+impl Drop for Up<'_> {
     fn drop(&mut self) {
         self.core.link_down(self.peer);
     }
@@ -227,15 +231,14 @@ impl<S: Data> Drop for Up<'_, S> {
 
 /// Runs one link until it ends, over anything that carries frames, with the certificate that its greeting proved, if
 /// any; its name is told once it is up.
-pub(in crate::drive) async fn run<S, F>(
-    core: &Arc<Core<S>>,
+pub(in crate::drive) async fn run<F>(
+    core: &Driver,
     mut incoming: impl Stream<Item = io::Result<F>> + Unpin,
     mut outgoing: impl Sink<Vec<u8>, Error = io::Error> + Unpin,
     certificate: Option<Vec<u8>>,
     told: &(dyn Fn(PeerId) + Sync),
 ) -> io::Result<()>
 where
-    S: Data,
     F: AsRef<[u8]>,
 {
     let Some((peer, link)) = core.link_up(LinkKind::Stream, certificate) else { return Ok(()) };

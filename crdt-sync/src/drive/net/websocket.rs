@@ -28,7 +28,7 @@ use super::GREETING_WITHIN;
 use super::backoff::Backoff;
 use super::tcp::{Service, accept, pause, run, sockets_max};
 use crate::drive::core::refusal::Refusal;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::{Limits, PeerId};
 
@@ -48,7 +48,10 @@ pub(in crate::drive) const FRAME_BYTES: usize = 32 << 10;
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener) -> Service {
-    let core = Arc::clone(&node.core);
+    keep_listening(node.core.driver(), listener)
+}
+
+fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
         let core = Arc::clone(&core);
         async move {
@@ -80,12 +83,12 @@ pub(in crate::drive) fn echo_protocol(request: &Request, mut response: Response)
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn connect<S: Data>(node: &Node<S>, address: impl Into<String>) -> Service {
-    dial(node, address.into(), Client(None))
+    dial(node.core.driver(), Route::from(address.into()), Box::new(Client(None)))
 }
 
 /// Like [`connect`], to a server that requires a token, such as `crdt-relay`.
 pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, token: impl Into<String>) -> Service {
-    dial(node, address.into(), Client(Some(token.into())))
+    dial(node.core.driver(), Route::from(address.into()), Box::new(Client(Some(token.into()))))
 }
 
 /// Like [`connect`], with tokens that expire, a private authority, or a listener for errors.
@@ -93,13 +96,15 @@ pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, t
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn connect_to<S: Data>(node: &Node<S>, endpoint: Endpoint) -> Service {
-    dial(node, endpoint.route.clone(), endpoint)
+    dial(node.core.driver(), endpoint.route.clone(), Box::new(endpoint))
 }
 
 /// How a node introduces itself to a server.
 pub(in crate::drive) trait Greeting: Send + Sync + 'static {
     /// Whether the server asks voters for this node.
-    const TO_HOME: bool;
+    fn is_to_home(&self) -> bool {
+        true
+    }
 
     /// The token is looked up for each attempt, as it may have been replaced.
     fn token(&self) -> Option<String> {
@@ -125,21 +130,20 @@ pub(in crate::drive) trait Greeting: Send + Sync + 'static {
 struct Client(Option<String>);
 
 impl Greeting for Client {
-    const TO_HOME: bool = true;
-
     fn token(&self) -> Option<String> {
         self.0.clone()
     }
 }
 
-pub(in crate::drive) fn dial<S: Data, G: Greeting>(node: &Node<S>, route: impl Into<Route>, greeting: G) -> Service {
-    let (core, route) = (Arc::clone(&node.core), route.into());
+pub(in crate::drive) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>) -> Service {
     let address = route.address().unwrap_or_default();
+    #[cfg(feature = "relay")]
+    let is_to_home = greeting.is_to_home();
     let link = async move {
         let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
         while !core.is_closed() {
             backoff.begin();
-            let ended = connect_once(&core, &route, &greeting).await;
+            let ended = connect_once(&core, &route, &*greeting).await;
             let error = ended.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
             if error.is_some_and(|error| greeting.gives_up(error)) {
                 return;
@@ -152,13 +156,13 @@ pub(in crate::drive) fn dial<S: Data, G: Greeting>(node: &Node<S>, route: impl I
         }
     };
     #[cfg(feature = "relay")]
-    if !G::TO_HOME {
+    if !is_to_home {
         return Service::spawn(crate::drive::core::aside::task(link));
     }
     Service::spawn(link)
 }
 
-async fn connect_once<S: Data, G: Greeting>(core: &Arc<Core<S>>, route: &Route, greeting: &G) -> io::Result<()> {
+async fn connect_once(core: &Driver, route: &Route, greeting: &dyn Greeting) -> io::Result<()> {
     let mut headers = HeaderMap::new();
     greeting.add_headers(&mut headers);
     let mut socket = route.open(headers, bounds(&core.limits)).await?;
@@ -171,7 +175,7 @@ async fn connect_once<S: Data, G: Greeting>(core: &Arc<Core<S>>, route: &Route, 
     }
     // Between relays it says nothing of who else can be reached there.
     frames(core, socket, |peer| {
-        if G::TO_HOME {
+        if greeting.is_to_home() {
             core.set_home(peer)
         }
     })
@@ -192,11 +196,7 @@ pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames<S: Data>(
-    core: &Arc<Core<S>>,
-    socket: impl Messages,
-    prepare: impl Fn(PeerId) + Sync,
-) -> io::Result<()> {
+async fn frames(core: &Driver, socket: impl Messages, prepare: impl Fn(PeerId) + Sync) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
     let up = |peer| {
         core.limit_frames(peer, FRAME_BYTES);

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use crdt_core::DotSet;
 
+use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::calls::Answering;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Data, Driver};
 use crate::{Ack, Call, LevelError, Now, Outcome, Receipt, Replica};
 
 /// Other replicas did not confirm an edit. Unless the node refused the edit, it remains applied and keeps replicating.
@@ -60,9 +61,9 @@ pub(in crate::drive) trait Home: Send + Sync {
     fn end(&self) -> NodeError;
 }
 
-impl<S: Data> Home for Core<S> {
+impl<S: Data> Home for Shared<S> {
     fn urge(&self) {
-        Self::urge(self);
+        Driver::urge(self);
     }
 
     fn confirm(&self, ack: Ack, within: Duration) -> Result<Answering, AckError> {
@@ -73,11 +74,11 @@ impl<S: Data> Home for Core<S> {
     }
 
     fn end(&self) -> NodeError {
-        Self::end(self)
+        Driver::end(self)
     }
 }
 
-impl<S: Data> Core<S> {
+impl<S: Data> Shared<S> {
     pub(super) fn acknowledge(
         &self,
         f: impl FnOnce(&mut Replica<S>, Now) -> Result<Call, LevelError>,
@@ -91,7 +92,7 @@ impl<S: Data> Core<S> {
 pub(in crate::drive) async fn receipt(answering: &Answering, home: &dyn Home) -> Result<Receipt, AckError> {
     let outcome = answering.outcome().await;
     #[cfg(feature = "metrics")]
-    crate::drive::core::meter::count_ack(&outcome);
+    super::meter::count_ack(&outcome);
     match outcome {
         Outcome::Acked(receipt) => Ok(receipt),
         Outcome::Unknown(receipt) => Err(AckError::Unknown { value: (), receipt }),

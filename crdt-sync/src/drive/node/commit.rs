@@ -10,10 +10,11 @@ use std::time::Duration;
 
 use super::Node;
 use super::session::Session;
+use super::shared::Shared;
+use crate::drive::core::Data;
 use crate::drive::core::calls::Answering;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::drive::core::{Core, Data};
 use crate::{Call, EditError, Level, Outcome, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
@@ -90,12 +91,12 @@ impl Turns {
 
 /// A place in that order. The next one's turn comes when it is dropped.
 struct Turn<S: Data> {
-    core: Arc<Core<S>>,
+    core: Arc<Shared<S>>,
     place: (Rank, u64),
 }
 
 impl<S: Data> Turn<S> {
-    fn take(core: &Arc<Core<S>>, by: Steady, rank: Rank) -> Self {
+    fn take(core: &Arc<Shared<S>>, by: Steady, rank: Rank) -> Self {
         let place = core.turns.update(|turns| {
             turns.count += 1;
             turns.waiting.insert((rank, turns.count), by);
@@ -115,7 +116,7 @@ impl<S: Data> Turn<S> {
                 return Ok(false);
             }
             let is_gone = |turns: &mut Turns| (!turns.waiting.contains_key(&other)).then_some(());
-            let time = self.core.ask(|replica, calls, now| calls.expect(replica.wake_at(by.min(lapses), now)))?;
+            let time = self.core.alarm(by.min(lapses))?;
             poll_fn(|context| match self.core.turns.poll(context, is_gone) {
                 Poll::Ready(()) => Poll::Ready(Ok(())),
                 Poll::Pending => time.poll(context, Option::take).map(|outcome| match outcome {
@@ -262,7 +263,7 @@ impl<S: Data> Session<S> {
     }
 }
 
-impl<S: Data> Core<S> {
+impl<S: Data> Shared<S> {
     /// Waits until a crash can't take back what is here.
     async fn show(&self) -> Result<(), NodeError> {
         let ticket = self.ask(|replica, _, _| replica.shown_with())?;
@@ -288,20 +289,20 @@ impl<S: Data> Core<S> {
     }
 }
 
-pub(in crate::drive) async fn commit<S: Data, R, E>(
-    core: &Arc<Core<S>>,
+pub(super) async fn commit<S: Data, R, E>(
+    core: &Arc<Shared<S>>,
     by: Steady,
     rank: Rank,
     f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
 ) -> Result<(R, Option<Own>), CommitError<E>> {
     let committed = decide(core, by, rank, f).await;
     #[cfg(feature = "metrics")]
-    crate::drive::core::meter::count_commit(&committed);
+    super::meter::count_commit(&committed);
     committed
 }
 
 async fn decide<S: Data, R, E>(
-    core: &Arc<Core<S>>,
+    core: &Arc<Shared<S>>,
     by: Steady,
     rank: Rank,
     mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
@@ -356,7 +357,7 @@ async fn decide<S: Data, R, E>(
 }
 
 /// Has every commit here that was answered before.
-async fn catch_up<S: Data, E>(core: &Core<S>, by: Steady) -> Result<(), CommitError<E>> {
+async fn catch_up<S: Data, E>(core: &Shared<S>, by: Steady) -> Result<(), CommitError<E>> {
     let outcome = if core.read(crate::Replica::is_sequenced) {
         core.follow_sequencer(by).await.map_err(CommitError::Node)?
     } else {

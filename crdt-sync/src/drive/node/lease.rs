@@ -25,11 +25,12 @@ pub(in crate::drive) use self::term::Seen;
 use self::term::{Moment, Term};
 use super::Node;
 use super::commit::{CommitError, Rank, commit};
+use super::shared::Shared;
+use crate::drive::core::Data;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data};
 use crate::{Outcome, Replica, Steady};
 
 /// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::Red) for
@@ -246,7 +247,7 @@ impl<F> Place<F> {
     }
 
     /// Who has it, as far as known here, and when that was known: the lock may take long to come, and others renew meanwhile.
-    fn look<S: Data>(&self, core: &Core<S>) -> Result<(Option<Holder>, Steady), LeaseError>
+    fn look<S: Data>(&self, core: &Shared<S>) -> Result<(Option<Holder>, Steady), LeaseError>
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases>,
     {
@@ -262,7 +263,12 @@ impl<F> Place<F> {
     }
 }
 
-async fn take<S: Data, F>(core: &Arc<Core<S>>, place: Place<F>, lasts_ms: u32, by: Steady) -> Result<Lease, LeaseError>
+async fn take<S: Data, F>(
+    core: &Arc<Shared<S>>,
+    place: Place<F>,
+    lasts_ms: u32,
+    by: Steady,
+) -> Result<Lease, LeaseError>
 where
     F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases> + Send + Sync + 'static,
 {
@@ -314,8 +320,8 @@ where
 }
 
 /// Waits until the data changes, at most until then.
-async fn wait<S: Data>(core: &Core<S>, changes: u64, until: Steady) -> Result<(), LeaseError> {
-    let time = core.ask(|replica, calls, now| calls.expect(replica.wake_at(until, now))).map_err(LeaseError::Node)?;
+async fn wait<S: Data>(core: &Shared<S>, changes: u64, until: Steady) -> Result<(), LeaseError> {
+    let time = core.alarm(until).map_err(LeaseError::Node)?;
     poll_fn(|context| match time.poll(context, Option::take) {
         Poll::Ready(Outcome::Closed) => Poll::Ready(Err(LeaseError::Node(core.end()))),
         Poll::Ready(Outcome::Busy) => Poll::Ready(Err(LeaseError::Busy)),
@@ -328,7 +334,7 @@ async fn wait<S: Data>(core: &Core<S>, changes: u64, until: Steady) -> Result<()
 /// Renews a lease, and gives it back.
 struct Keeper<S: Data, F> {
     /// The node may be closed meanwhile.
-    core: Weak<Core<S>>,
+    core: Weak<Shared<S>>,
     place: Place<F>,
     key: u64,
     term: Arc<Watch<Term>>,

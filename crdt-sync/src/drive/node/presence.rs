@@ -11,16 +11,18 @@ use std::time::Duration;
 use crdt_core::codec::DEPTH_MAX;
 use crdt_core::{Canonical as _, Element, ReplicaId};
 
-pub(in crate::drive) use self::room::Room;
+use self::room::Room;
 use super::Node;
 use super::reading::ReadError;
-use super::until::look_until;
-use crate::Steady;
+use super::until::wait_until;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
+use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Data, Driver};
+use crate::{PeerId, Steady};
 
 /// The most that somebody may show.
 const STATE_BYTES_MAX: usize = 4_096;
@@ -57,16 +59,16 @@ const STATE_BYTES_MAX: usize = 4_096;
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub struct Presence<P> {
-    host: Arc<dyn Host>,
-    shared: Arc<Shared>,
+    host: Arc<Driver>,
+    shared: Arc<SharedRoom>,
     state: PhantomData<fn(P) -> P>,
 }
 
 /// What a node and its presence both hold.
-pub(in crate::drive) struct Shared {
-    pub(in crate::drive) room: Watch<Room>,
+struct SharedRoom {
+    room: Watch<Room>,
     /// How often the list of others has changed.
-    pub(in crate::drive) changes: Watch<u64>,
+    changes: Watch<u64>,
 }
 
 impl<S: Data> Node<S> {
@@ -77,9 +79,11 @@ impl<S: Data> Node<S> {
     /// [`PresenceError::InUse`] or [`PresenceError::Node`].
     pub fn presence<P: Element>(&self, timeout: Duration) -> Result<Presence<P>, PresenceError> {
         let room = Room::new(u64::from_be_bytes(random()), timeout);
-        let shared = Arc::new(Shared { room: Watch::new(room), changes: Watch::default() });
-        self.core.enter(&shared)?;
-        Ok(Presence { host: Arc::clone(&self.core) as _, shared, state: PhantomData })
+        let shared = Arc::new(SharedRoom { room: Watch::new(room), changes: Watch::default() });
+        if !self.core.observe(Arc::clone(&shared)).map_err(PresenceError::Node)? {
+            return Err(PresenceError::InUse);
+        }
+        Ok(Presence { host: self.core.driver(), shared, state: PhantomData })
     }
 }
 
@@ -118,15 +122,16 @@ impl<P: Element> Presence<P> {
         within: Duration,
         mut f: impl FnMut(&[(ReplicaId, P)]) -> Option<R> + Send + 'a,
     ) -> Later<'a, Result<Option<R>, ReadError<()>>> {
-        let (by, changes) = (self.host.steady() + within, &self.shared.changes);
+        let (by, changes) = (self.host.now().steady + within, &self.shared.changes);
         Later::new(async move {
             loop {
                 let seen = changes.read(|count| *count);
                 let found = f(&self.others());
-                if found.is_some() || self.host.steady() >= by {
+                if found.is_some() || self.host.now().steady >= by {
                     return Ok(found);
                 }
-                self.host.changed(changes, seen, by).await?;
+                wait_until(&self.host, changes, by, || Ok(changes.read(|count| (*count != seen).then_some(()))))
+                    .await?;
             }
         })
     }
@@ -134,7 +139,9 @@ impl<P: Element> Presence<P> {
 
 impl<P> Drop for Presence<P> {
     fn drop(&mut self) {
-        self.host.leave();
+        self.shared.room.update(|room| room.show(None));
+        self.host.speak();
+        self.host.dismiss::<Arc<SharedRoom>>();
     }
 }
 
@@ -144,30 +151,36 @@ impl<P> fmt::Debug for Presence<P> {
     }
 }
 
-/// A node, without the type of its data.
-trait Host: Send + Sync {
-    fn steady(&self) -> Steady;
-    fn speak(&self);
-    fn leave(&self);
-    fn changed<'a>(&'a self, changes: &'a Watch<u64>, seen: u64, by: Steady) -> Later<'a, Result<(), ReadError<()>>>;
+impl SharedRoom {
+    /// Runs the closure, and wakes those who wait for what it has changed.
+    fn change<R>(&self, f: impl FnOnce(&mut Room) -> R) -> R {
+        let (before, answer, after) = self.room.update(|room| (room.changes, f(room), room.changes));
+        if before != after {
+            self.changes.update(|count| *count = after);
+        }
+        answer
+    }
 }
 
-impl<S: Data> Host for Core<S> {
-    fn steady(&self) -> Steady {
-        self.now().steady
+impl Observer for Arc<SharedRoom> {
+    fn link_opened(&mut self, _: PeerId, now: Steady) {
+        self.change(|room| room.link_up(now));
     }
 
-    fn speak(&self) {
-        self.speak_in_room();
+    fn link_down(&mut self, _: PeerId, is_lost: &dyn Fn(ReplicaId) -> bool) {
+        self.change(|room| room.lose(is_lost));
     }
 
-    fn leave(&self) {
-        self.leave_room();
+    fn hear(&mut self, _: PeerId, bytes: &[u8], now: Steady) -> Option<bool> {
+        Some(self.change(|room| room.hear(bytes, now)))
     }
 
-    fn changed<'a>(&'a self, changes: &'a Watch<u64>, seen: u64, by: Steady) -> Later<'a, Result<(), ReadError<()>>> {
-        let changed = look_until(self, changes, by, move |_| changes.read(|count| (*count != seen).then_some(())));
-        Later::new(async move { changed.await.map(drop) })
+    fn speak(&mut self, me: ReplicaId, now: Steady) -> Option<Vec<u8>> {
+        self.change(|room| room.beat(me, now))
+    }
+
+    fn settled(&mut self, _: &dyn AnyReplica) -> Option<Steady> {
+        Some(self.room.read(|room| room.due))
     }
 }
 

@@ -7,10 +7,11 @@ use std::time::Duration;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Node;
+use super::shared::Shared;
+use crate::drive::core::Data;
 use crate::drive::core::calls::{Answering, Calls};
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::drive::core::{Core, Data};
 use crate::{Achieved, Ack, Level, LevelError, Now, Outcome, Replica, Session, Steady, Ticket};
 
 /// What a read returned, and what it may rely on.
@@ -232,7 +233,7 @@ impl<S: Data> Node<S> {
 /// Reads for a client, or for anybody.
 #[inline(always)]
 pub(in crate::drive) fn read<'a, S: Data, R: Send + 'a>(
-    core: &Arc<Core<S>>,
+    core: &Arc<Shared<S>>,
     level: Level,
     within: Duration,
     mut session: Option<&'a mut Session>,
@@ -263,7 +264,7 @@ pub(in crate::drive) fn read<'a, S: Data, R: Send + 'a>(
 /// Apart, so that [`read`] is small enough to be built into its callers.
 #[inline(never)]
 fn read_later<'a, S: Data, R: Send + 'a>(
-    core: &Arc<Core<S>>,
+    core: &Arc<Shared<S>>,
     level: Level,
     within: Duration,
     session: Option<&'a mut Session>,
@@ -300,7 +301,7 @@ enum Look<R> {
 }
 
 impl Reader<'_> {
-    async fn read<S: Data, R>(mut self, core: &Core<S>, f: impl FnOnce(&S) -> R) -> Result<Answer<R>, ReadError<R>> {
+    async fn read<S: Data, R>(mut self, core: &Shared<S>, f: impl FnOnce(&S) -> R) -> Result<Answer<R>, ReadError<R>> {
         let is_sequenced = |replica: &Replica<S>| replica.is_sequenced() && replica.check_level(&self.level).is_ok();
         if self.level.is_linearizable() && core.read(is_sequenced) {
             match core.follow_sequencer(self.by).await.map_err(ReadError::Node)? {

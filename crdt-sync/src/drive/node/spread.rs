@@ -21,7 +21,7 @@ impl<S: Data> Node<S> {
         let dots = core.read(Replica::written);
         core.urge();
         Later::new(async move {
-            let time = core.ask(|replica, calls, now| calls.expect(replica.wake_at(by, now)));
+            let time = core.alarm(by);
             poll_fn(|context| match (core.have.poll(context, |have| have.answer(&dots, peers)), &time) {
                 (Poll::Pending, Ok(time)) => time.poll(context, Option::take).map(|_| false),
                 (Poll::Pending, Err(_)) => Poll::Ready(false),

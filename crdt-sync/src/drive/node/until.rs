@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use super::Node;
 use super::reading::ReadError;
+use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::{Core, Data, Driver};
 use crate::{Outcome, Replica, Steady};
 
 impl<S: Data> Node<S> {
@@ -57,10 +58,20 @@ pub(super) async fn look_until<S: Data, R>(
     by: Steady,
     mut f: impl FnMut(&Replica<S>) -> Option<R>,
 ) -> Result<Option<R>, ReadError<()>> {
-    let time = core.ask(|replica, calls, now| calls.expect(replica.wake_at(by, now))).map_err(ReadError::Node)?;
+    wait_until(core, changes, by, || core.ask(|replica, _, _| f(replica))).await
+}
+
+/// The same for a closure that does not need the replica.
+pub(super) async fn wait_until<R>(
+    core: &Driver,
+    changes: &Watch<u64>,
+    by: Steady,
+    mut f: impl FnMut() -> Result<Option<R>, NodeError>,
+) -> Result<Option<R>, ReadError<()>> {
+    let time = core.alarm(by).map_err(ReadError::Node)?;
     loop {
         let seen = changes.read(|count| *count);
-        if let Some(found) = core.ask(|replica, _, _| f(replica)).map_err(ReadError::Node)? {
+        if let Some(found) = f().map_err(ReadError::Node)? {
             return Ok(Some(found));
         }
         let ended = poll_fn(|context| match time.poll(context, Option::take) {

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Node;
+use super::shared::Shared;
+use crate::drive::core::Data;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::drive::core::{Core, Data};
 use crate::{Ack, Call, EditError, Electorate, Level, LevelError, Now, Outcome, Replica, SealError, Steady, Voters};
 
 /// How often the node looks whether the new voters are linked.
@@ -93,7 +94,7 @@ impl<S: Data> Node<S> {
 
 /// Makes the calls of one change, all with one deadline.
 struct Operator<S: Data> {
-    core: Arc<Core<S>>,
+    core: Arc<Shared<S>>,
     by: Steady,
 }
 

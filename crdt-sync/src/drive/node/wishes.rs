@@ -3,8 +3,9 @@
 use std::future::poll_fn;
 use std::task::Poll;
 
+use super::shared::Shared;
+use crate::drive::core::Data;
 use crate::drive::core::error::NodeError;
-use crate::drive::core::{Core, Data};
 use crate::{Outcome, Steady};
 
 #[derive(Debug, Default)]
@@ -18,10 +19,10 @@ pub(in crate::drive) struct Wishes {
     pub(in crate::drive) head: u64,
 }
 
-impl<S: Data> Core<S> {
+impl<S: Data> Shared<S> {
     /// Waits until each commit is here that the sequencer has at this moment.
     pub(in crate::drive) async fn follow_sequencer(&self, by: Steady) -> Result<Outcome, NodeError> {
-        let time = self.ask(|replica, calls, now| calls.expect(replica.wake_at(by, now)))?;
+        let time = self.alarm(by)?;
         let number = self.wishes.update(|wishes| {
             wishes.asked += 1;
             wishes.asked

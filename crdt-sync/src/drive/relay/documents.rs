@@ -11,6 +11,7 @@ use tokio::task::spawn_blocking;
 use super::RelayNode;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
+use super::presence::Presence;
 use super::shelf::Shelf;
 use super::voters::Electorate;
 use crate::drive::core::error::NodeError;
@@ -191,7 +192,7 @@ impl Documents {
             config.timing.announce_after = Duration::ZERO;
             let node = Node::<Document>::open(store, config)?;
             electorate.join(&node)?;
-            node.core.pass_on_presence();
+            node.core.observe(Presence::default())?;
             Ok(Some(node))
         };
         Self::with(Arc::new(opener), open_max, peers, engine)

@@ -67,7 +67,7 @@ impl Peers {
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
             let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), document, why };
-            websocket::dial(node, peer.address.clone(), greeting)
+            websocket::dial(node.core.driver(), peer.address.clone().into(), Box::new(greeting))
         };
         self.list().iter().map(link).collect()
     }
@@ -95,7 +95,9 @@ struct ToPeer {
 }
 
 impl Greeting for ToPeer {
-    const TO_HOME: bool = false;
+    fn is_to_home(&self) -> bool {
+        false
+    }
 
     /// One that is no peer any more is shown nothing.
     fn token(&self) -> Option<String> {

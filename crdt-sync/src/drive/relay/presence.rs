@@ -8,7 +8,10 @@ use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::hash::BuildHasher as _;
 use std::time::Duration;
 
+use crdt_core::ReplicaId;
+
 use super::allowance::{Allowance, Rate};
+use crate::drive::core::observer::Observer;
 use crate::{PeerId, Steady};
 
 /// 4 KiB of what somebody shows, and around it who that is.
@@ -25,7 +28,7 @@ const REMEMBERED_MAX: usize = 1_024;
 
 /// Which messages of a document are passed on.
 #[derive(Default)]
-pub(in crate::drive) struct Presence {
+pub(super) struct Presence {
     allowances: BTreeMap<PeerId, Allowance>,
     known: HashSet<u64>,
     oldest: VecDeque<u64>,
@@ -35,7 +38,7 @@ pub(in crate::drive) struct Presence {
 
 impl Presence {
     /// Whether a message is to be passed on. One that was before costs its link nothing, as it costs no other link anything.
-    pub(in crate::drive) fn takes(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
+    fn takes(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> bool {
         let hash = self.hashes.hash_one(bytes);
         if bytes.len() > BYTES_MAX || self.known.contains(&hash) {
             return false;
@@ -53,8 +56,14 @@ impl Presence {
         self.oldest.push_back(hash);
         true
     }
+}
 
-    pub(in crate::drive) fn link_down(&mut self, peer: PeerId) {
+impl Observer for Presence {
+    fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) -> Option<bool> {
+        Some(self.takes(from, bytes, now))
+    }
+
+    fn link_down(&mut self, peer: PeerId, _: &dyn Fn(ReplicaId) -> bool) {
         self.allowances.remove(&peer);
     }
 }
@@ -116,7 +125,7 @@ mod tests {
     fn a_link_that_is_down_leaves_nothing() {
         let mut presence = Presence::default();
         passed(&mut presence, LINK, 100, START);
-        presence.link_down(LINK);
+        presence.link_down(LINK, &|_| true);
         assert!(presence.allowances.is_empty());
     }
 }

@@ -7,11 +7,15 @@ use std::time::{Duration, Instant};
 use crdt_core::DotSet;
 
 use super::{Entry, Sequencer, SequencerError};
+use crate::drive::core::Data;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::drive::core::{Core, Data};
+use crate::drive::core::observer::Observer;
+use crate::drive::core::watch::Watch;
+use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
-use crate::{Now, Replica, ScopeId};
+use crate::{Now, Replica, ScopeId, Steady};
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// An idle node reads so often. It then finds the commit of a node that died before it could tell anybody.
@@ -27,11 +31,12 @@ const PAGE_ENTRIES: u32 = 16;
 /// The sequencer keeps the entries of so many dots although all active replicas have them.
 const KEPT_DOTS: u64 = 4_096;
 
-pub(super) fn start<S: Data>(core: Arc<Core<S>>, sequencer: Box<dyn Sequencer>) -> Result<(), NodeError> {
+pub(super) fn start<S: Data>(core: Arc<Shared<S>>, sequencer: Box<dyn Sequencer>) -> Result<(), NodeError> {
     let scope = core.ask(|replica, _, _| {
         replica.note_sequencer(Err(SequencerError::unavailable("it has not answered yet")));
         replica.config().scope
     })?;
+    core.observe(Proposals(Arc::clone(&core.wishes)))?;
     let worker = Worker {
         core,
         sequencer,
@@ -45,8 +50,20 @@ pub(super) fn start<S: Data>(core: Arc<Core<S>>, sequencer: Box<dyn Sequencer>) 
     started.map(drop).map_err(|error| NodeError::Store(error.into()))
 }
 
+/// Wakes the thread when a proposal waits.
+struct Proposals(Arc<Watch<Wishes>>);
+
+impl Observer for Proposals {
+    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+        if replica.needs_sequencer() {
+            self.0.update(|wishes| wishes.append = true);
+        }
+        None
+    }
+}
+
 struct Worker<S: Data> {
-    core: Arc<Core<S>>,
+    core: Arc<Shared<S>>,
     sequencer: Box<dyn Sequencer>,
     scope: ScopeId,
     /// The number and the past of the entry that was taken in last.

@@ -13,11 +13,13 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Data, Node, Security, Service, Side, pause, serve};
-use crate::drive::core::Core;
+use crate::drive::core::Driver;
+use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::backoff::Backoff;
-use crate::drive::net::swim::{Change, Swim};
+use crate::drive::net::swim::{BYTES_MAX, Change, Swim};
 use crate::{PeerId, Steady};
+use crdt_core::ReplicaId;
 use directory::Directory;
 
 /// Notes that wait for the membership; it is a protocol for messages that are lost.
@@ -50,7 +52,7 @@ impl Membership {
 }
 
 /// What the membership of a node is told.
-pub(in crate::drive) enum Note {
+enum Note {
     /// A link that was dialled is up; who was dialled.
     Dialled(PeerId, SocketAddr),
     /// The other end has said who it is.
@@ -61,6 +63,29 @@ pub(in crate::drive) enum Note {
     Closed(PeerId),
     /// The node is closed, or its store failed.
     Stopped,
+}
+
+/// Too much at once is left out: it is a protocol for messages that are lost.
+impl Observer for Sender<Note> {
+    fn link_opened(&mut self, peer: PeerId, _: Steady) {
+        let _ = self.try_send(Note::Opened(peer));
+    }
+
+    fn link_down(&mut self, peer: PeerId, _: &dyn Fn(ReplicaId) -> bool) {
+        let _ = self.try_send(Note::Closed(peer));
+    }
+
+    fn hear(&mut self, from: PeerId, bytes: &[u8], _: Steady) -> Option<bool> {
+        // A frame may hold far more than a message of the membership, and many of them may wait.
+        if bytes.len() <= BYTES_MAX {
+            let _ = self.try_send(Note::Heard(from, bytes.to_vec()));
+        }
+        None
+    }
+
+    fn stopped(&mut self) {
+        let _ = self.try_send(Note::Stopped);
+    }
 }
 
 /// The membership of a node in its group. When this is dropped, the links to the members are closed, and the others
@@ -103,11 +128,16 @@ impl Members {
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security) -> Members {
+    start(node.core.driver(), membership, security)
+}
+
+fn start(core: Arc<Driver>, membership: Membership, security: Security) -> Members {
     let (notes, heard) = channel(NOTES_MAX);
-    node.core.note_members(notes.clone());
+    core.dismiss::<Sender<Note>>();
+    // The group finds out by itself that a node is closed.
+    let _ = core.observe(notes.clone());
     let up = Arc::new(Watch::default());
     let (leave, left) = channel(1);
-    let core = Arc::clone(&node.core);
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let since = u64::try_from(since.as_millis()).unwrap_or(u64::MAX / 2);
     let now = core.now().steady;
@@ -130,8 +160,8 @@ pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security)
 }
 
 /// All that one node keeps of its group.
-struct Group<S: Data> {
-    dialler: Dialler<S>,
+struct Group {
+    dialler: Dialler,
     swim: Swim,
     /// Connections that are kept.
     dialled: BTreeMap<SocketAddr, Service>,
@@ -139,7 +169,7 @@ struct Group<S: Data> {
     membership: Membership,
 }
 
-impl<S: Data> Group<S> {
+impl Group {
     async fn run(mut self, mut notes: Receiver<Note>, mut left: Receiver<()>) {
         let seeds: Vec<Service> =
             self.membership.seeds.iter().map(|seed| self.dialler.keep_seed(seed, self.membership.advertise)).collect();
@@ -237,14 +267,14 @@ impl<S: Data> Group<S> {
 }
 
 /// What it takes to dial somebody.
-struct Dialler<S: Data> {
-    core: Arc<Core<S>>,
+struct Dialler {
+    core: Arc<Driver>,
     security: Security,
     notes: Sender<Note>,
     directory: Arc<Mutex<Directory>>,
 }
 
-impl<S: Data> Clone for Dialler<S> {
+impl Clone for Dialler {
     fn clone(&self) -> Self {
         Self {
             core: Arc::clone(&self.core),
@@ -255,7 +285,7 @@ impl<S: Data> Clone for Dialler<S> {
     }
 }
 
-impl<S: Data> Dialler<S> {
+impl Dialler {
     /// Keeps a link to a member, unless that has one to here.
     fn keep(&self, addr: SocketAddr, wait: Duration) -> Service {
         let dialler = self.clone();
@@ -324,7 +354,7 @@ mod tests {
         membership.probe_every = Duration::from_secs(3_600);
         let members = join(&node, membership, Security::Plain);
         tokio::task::yield_now().await;
-        let core = Arc::downgrade(&node.core);
+        let core = Arc::downgrade(&node.core.driver());
         node.close().await.unwrap();
         let start = std::time::Instant::now();
         while core.upgrade().is_some() {

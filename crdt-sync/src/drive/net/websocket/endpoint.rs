@@ -73,8 +73,6 @@ impl Endpoint {
 }
 
 impl Greeting for Endpoint {
-    const TO_HOME: bool = true;
-
     fn token_source(&self) -> Option<&GetToken> {
         self.token.as_deref()
     }

@@ -15,7 +15,7 @@ const OTHERS_MAX: usize = 1_024;
 /// The shortest time between two repetitions. Newcomers within it get one answer together.
 const PAUSE: Duration = Duration::from_millis(20);
 
-pub(in crate::drive) struct Room {
+pub(super) struct Room {
     run: String,
     number: u64,
     state: Option<Value>,
@@ -24,9 +24,9 @@ pub(in crate::drive) struct Room {
     timeout: Duration,
     others: BTreeMap<String, Other>,
     /// When the next beat is.
-    pub(in crate::drive) due: Steady,
+    pub(super) due: Steady,
     /// How often the list of others has changed.
-    pub(in crate::drive) changes: u64,
+    pub(super) changes: u64,
 }
 
 /// Somebody who has left is kept for a while, so that a late message can't bring them back.
@@ -51,12 +51,12 @@ impl Room {
         all
     }
 
-    pub(in crate::drive) fn show(&mut self, state: Option<Value>) {
+    pub(super) fn show(&mut self, state: Option<Value>) {
         (self.state, self.has_news, self.due) = (state, true, Steady(0));
     }
 
     /// If a beat is due, forgets the silent ones and returns what to tell all links.
-    pub(in crate::drive) fn beat(&mut self, me: ReplicaId, now: Steady) -> Option<Vec<u8>> {
+    pub(super) fn beat(&mut self, me: ReplicaId, now: Steady) -> Option<Vec<u8>> {
         if now < self.due {
             return None;
         }
@@ -71,7 +71,7 @@ impl Room {
     }
 
     /// Takes in a message. Returns whether it is new, so that the other links should get it.
-    pub(in crate::drive) fn hear(&mut self, bytes: &[u8], now: Steady) -> bool {
+    pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> bool {
         let Some(note) = Note::decode(bytes).filter(|note| note.run != self.run) else { return false };
         let known = self.others.get(&note.run);
         match known {
@@ -86,12 +86,12 @@ impl Room {
         true
     }
 
-    pub(in crate::drive) fn link_up(&mut self, now: Steady) {
+    pub(super) fn link_up(&mut self, now: Steady) {
         (self.has_news, self.due) = (true, self.due.min(now + PAUSE));
     }
 
     /// Hides the replicas that were lost. One that is still linked in another way comes back with its next message.
-    pub(in crate::drive) fn lose(&mut self, is_lost: impl Fn(ReplicaId) -> bool) {
+    pub(super) fn lose(&mut self, is_lost: impl Fn(ReplicaId) -> bool) {
         for other in self.others.values_mut() {
             self.changes += u64::from(other.shown.take_if(|(replica, _)| is_lost(*replica)).is_some());
         }

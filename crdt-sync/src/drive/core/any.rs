@@ -1,0 +1,69 @@
+//! A replica without the type of its data. With it, links and threads compile once, here, and not in each application.
+
+use crdt_core::{DotSet, ReplicaId};
+
+use super::Data;
+use crate::{
+    Call, Config, Event, Fetch, FrameError, Health, LinkKind, LogRecord, Now, PeerId, Persist, Replica, Standing,
+    Stats, Steady, Ticket, Transmit,
+};
+
+/// Declares the trait, and forwards each method to that of [`Replica`] with the same name.
+macro_rules! any_replica {
+    ($($(#[$only:meta])? fn $name:ident(self: $this:ty $(, $argument:ident: $kind:ty)*) $(-> $answer:ty)?;)*) => {
+        pub(in crate::drive) trait AnyReplica: Send {
+            $($(#[$only])? fn $name(self: $this $(, $argument: $kind)*) $(-> $answer)?;)*
+
+            /// How many of its own edits the peer that lags most is not known to have.
+            fn behind(&self) -> u64;
+        }
+
+        impl<S: Data> AnyReplica for Replica<S> {
+            $($(#[$only])? fn $name(self: $this $(, $argument: $kind)*) $(-> $answer)? {
+                Replica::$name(self $(, $argument)*)
+            })*
+
+            fn behind(&self) -> u64 {
+                let own = self.written();
+                let others = self.active().filter(|(other, _)| *other != self.id());
+                others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
+            }
+        }
+    };
+}
+
+any_replica! {
+    fn id(self: &Self) -> ReplicaId;
+    fn config(self: &Self) -> &Config;
+    fn stats(self: &Self) -> Stats;
+    fn health(self: &Self, now: Now) -> Health;
+    fn written(self: &Self) -> DotSet;
+    fn standing(self: &Self, replica: ReplicaId) -> Option<Standing>;
+    fn needs_sequencer(self: &Self) -> bool;
+    fn adopt_id(self: &mut Self, fresh: ReplicaId, now: Now);
+    fn wake_at(self: &mut Self, by: Steady, now: Now) -> Call;
+    fn cancel(self: &mut Self, call: Call);
+    fn close(self: &mut Self, now: Now);
+
+    fn poll_persist(self: &mut Self) -> Option<Persist>;
+    fn poll_fetch(self: &mut Self) -> Option<Fetch>;
+    fn poll_transmit(self: &mut Self) -> Option<Transmit>;
+    fn poll_event(self: &mut Self) -> Option<Event>;
+    fn poll_timeout(self: &Self) -> Option<Steady>;
+    fn handle_timeout(self: &mut Self, now: Now);
+
+    fn flush(self: &mut Self, now: Now);
+    fn durable(self: &mut Self, ticket: Ticket, now: Now);
+    fn fetched(self: &mut Self, id: u64, records: Vec<LogRecord>, now: Now);
+    fn persist_failed(self: &mut Self, ticket: Ticket);
+
+    fn peer_up(self: &mut Self, peer: PeerId, kind: LinkKind, now: Now);
+    fn peer_down(self: &mut Self, peer: PeerId, now: Now);
+    fn handle_message(self: &mut Self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError>;
+    fn gossip(self: &mut Self, peer: PeerId, bytes: Vec<u8>);
+    fn set_backlog(self: &mut Self, peer: PeerId, bytes: usize);
+    fn set_certificate(self: &mut Self, peer: PeerId, certificate: Vec<u8>);
+    fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
+    #[cfg(feature = "websocket")]
+    fn set_home(self: &mut Self, peer: PeerId);
+}

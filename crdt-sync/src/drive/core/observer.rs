@@ -1,0 +1,95 @@
+//! How the layers above follow a node, without the core knowing them.
+
+use std::any::Any;
+
+use crdt_core::ReplicaId;
+
+use super::any::AnyReplica;
+use super::error::NodeError;
+use super::{Driver, Machine};
+use crate::{PeerId, Steady};
+
+/// Above this many waiting bytes a link gets no gossip: edits go first.
+const WAITING_BYTES_MAX: usize = 64 << 10;
+
+/// Hears what happens in a node. It is called under the node's lock, so it must not call the node.
+pub(in crate::drive) trait Observer: Any + Send {
+    /// The other end of a link has said who it is.
+    fn link_opened(&mut self, _peer: PeerId, _now: Steady) {}
+
+    /// A link has ended. `is_lost` says whether that has cut a replica off.
+    fn link_down(&mut self, _peer: PeerId, _is_lost: &dyn Fn(ReplicaId) -> bool) {}
+
+    /// Gossip has arrived. Returns whether the other links should get it. The oldest observer with an opinion decides.
+    fn hear(&mut self, _from: PeerId, _bytes: &[u8], _now: Steady) -> Option<bool> {
+        None
+    }
+
+    /// A timer is due, perhaps that of somebody else. Returns gossip for all links.
+    fn speak(&mut self, _me: ReplicaId, _now: Steady) -> Option<Vec<u8>> {
+        None
+    }
+
+    /// An input was handled, with all that came out of it. Returns when the observer wants to speak.
+    fn settled(&mut self, _replica: &dyn AnyReplica) -> Option<Steady> {
+        None
+    }
+
+    /// The node is closed, or its store has failed.
+    fn stopped(&mut self) {}
+}
+
+impl Driver {
+    /// Adds an observer. Returns false, and adds none, if the node has one of this type.
+    pub(in crate::drive) fn observe<O: Observer>(&self, observer: O) -> Result<bool, NodeError> {
+        self.input(|machine, _| {
+            self.check_open(machine)?;
+            let is_new = !machine.observers.iter().any(|other| is::<O>(&**other));
+            if is_new {
+                machine.observers.push(Box::new(observer));
+            }
+            Ok(is_new)
+        })
+    }
+
+    /// Removes the observer of this type.
+    pub(in crate::drive) fn dismiss<O: Observer>(&self) {
+        self.input(|machine, _| machine.observers.retain(|other| !is::<O>(&**other)));
+    }
+
+    /// Lets the observers speak without waiting for a timer.
+    pub(in crate::drive) fn speak(&self) {
+        self.input(|machine, now| machine.speak(now.steady));
+    }
+}
+
+fn is<O: Observer>(observer: &dyn Any) -> bool {
+    observer.is::<O>()
+}
+
+impl Machine {
+    pub(super) fn speak(&mut self, now: Steady) {
+        let me = self.replica.id();
+        let said: Vec<_> = self.observers.iter_mut().filter_map(|observer| observer.speak(me, now)).collect();
+        said.iter().for_each(|bytes| self.tell_links(bytes, None));
+    }
+
+    pub(super) fn hear_gossip(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
+        let opinions = self.observers.iter_mut().map(|observer| observer.hear(from, bytes, now));
+        if opinions.fold(None, Option::or) == Some(true) {
+            self.tell_links(bytes, Some(from));
+        }
+    }
+
+    pub(super) fn tell_stopped(&mut self) {
+        self.observers.iter_mut().for_each(|observer| observer.stopped());
+    }
+
+    fn tell_links(&mut self, bytes: &[u8], except: Option<PeerId>) {
+        for (to, link) in &self.links {
+            if Some(*to) != except && link.bytes() <= WAITING_BYTES_MAX {
+                self.replica.gossip(*to, bytes.to_vec());
+            }
+        }
+    }
+}
