@@ -79,6 +79,7 @@ pub use self::core::error::NodeError;
 pub use self::core::later::Later;
 #[cfg(feature = "sim")]
 pub use self::core::wall::skew_wall_clock;
+pub use self::core::workers::Workers;
 #[cfg(feature = "tcp")]
 pub use self::net::tcp;
 #[cfg(feature = "websocket")]

@@ -14,9 +14,11 @@ pub(super) mod later;
 pub(super) mod link;
 mod links;
 mod lock;
+mod mailbox;
 #[cfg(feature = "metrics")]
 mod meter;
 pub(super) mod observer;
+mod pool;
 pub(super) mod random;
 pub(super) mod refusal;
 mod store;
@@ -27,9 +29,10 @@ mod tests;
 mod typed;
 pub(super) mod wall;
 pub(super) mod watch;
+pub(super) mod workers;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Instant;
 
@@ -44,10 +47,13 @@ use self::error::NodeError;
 pub(super) use self::events::Events;
 use self::have::Have;
 use self::link::Outgoing;
+use self::mailbox::Mailbox;
 use self::observer::Observer;
+use self::pool::Jobs;
 pub(super) use self::store::Durable;
 use self::watch::Watch;
-use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Ticket};
+use self::workers::Workers;
+use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Storage, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -60,6 +66,8 @@ pub(super) type Core<S> = Driver<Replica<S>>;
 pub(super) struct Driver<R: ?Sized = dyn AnyReplica> {
     /// The thread that holds the lock, as `lock.rs` names it; 0 for none.
     holder: AtomicUsize,
+    /// It is set under the lock, and can be read without.
+    closed: AtomicBool,
     started: Instant,
     pub(super) limits: Limits,
     pub(super) disk: Disk,
@@ -67,8 +75,10 @@ pub(super) struct Driver<R: ?Sized = dyn AnyReplica> {
     pub(super) have: Arc<Watch<Have>>,
     /// How often the data has changed.
     pub(super) changes: Watch<u64>,
-    /// When the machine wants to be called next.
-    clock: Arc<Watch<Clock>>,
+    this: Weak<Driver>,
+    workers: Jobs,
+    shares_workers: bool,
+    mailbox: Watch<Mailbox>,
     machine: Mutex<Machine<R>>,
 }
 
@@ -79,6 +89,8 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
     next_peer: u64,
     subscribers: Vec<Weak<Watch<Events>>>,
     calls: Calls,
+    /// When the machine wants to be called next.
+    clock: Clock,
     observers: Vec<Box<dyn Observer>>,
     /// Signs of a restored store, kept for the first subscriber.
     opening: Vec<Event>,
@@ -88,7 +100,6 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
     stalls_at: Option<Steady>,
     /// Somebody waits for the record that is open: it is closed as soon as the disk is idle.
     urged: bool,
-    closed: bool,
     /// The batch that closes the store. Links can still cause later ones, which a stopped disk never writes.
     last_batch: Option<Ticket>,
     #[cfg(feature = "metrics")]
@@ -100,11 +111,16 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
 }
 
 impl<S: Data> Core<S> {
-    pub(super) fn new(replica: Replica<S>, started: Instant) -> Self {
+    pub(super) fn new(
+        replica: Replica<S>,
+        started: Instant,
+        storage: Box<dyn Storage + Send>,
+        workers: &Workers,
+    ) -> Arc<Self> {
         // Without a disk nothing is waited for, and no ticket is ever said to be durable.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };
-        Self {
+        Arc::new_cyclic(|this: &Weak<Self>| Self {
             started,
             limits: replica.config().limits.clone(),
             machine: Mutex::new(Machine {
@@ -114,12 +130,12 @@ impl<S: Data> Core<S> {
                 next_peer: 0,
                 subscribers: Vec::new(),
                 calls: Calls::default(),
+                clock: Clock::default(),
                 observers: Vec::new(),
                 opening: Vec::new(),
                 given: Ticket(0),
                 stalls_at: None,
                 urged: false,
-                closed: false,
                 last_batch: None,
                 #[cfg(feature = "metrics")]
                 meter: meter::Meter::new(),
@@ -127,12 +143,16 @@ impl<S: Data> Core<S> {
                 told: crate::Stats::default(),
             }),
             holder: AtomicUsize::new(0),
-            disk: Disk::default(),
+            closed: AtomicBool::new(false),
+            disk: Disk::new(storage, workers.stores.jobs.clone(), store::reporter(this.clone())),
             durable: Arc::new(Watch::new(Durable { ticket, ..Durable::default() })),
             have: Arc::default(),
             changes: Watch::default(),
-            clock: Arc::default(),
-        }
+            this: this.clone(),
+            workers: workers.inputs.jobs.clone(),
+            shares_workers: workers.are_shared,
+            mailbox: Watch::default(),
+        })
     }
 }
 
@@ -187,9 +207,7 @@ impl Driver {
             machine.meter.tell(&machine.replica, machine.links.len(), self.now());
             due.into_iter().chain(machine.meter.due()).min()
         };
-        if self.clock.read(|clock| clock.due != due) {
-            self.clock.update(|clock| clock.due = due);
-        }
+        self.set_clock(&mut machine.clock, due);
     }
 
     /// Looks at the replica, whatever its data is.
@@ -200,7 +218,7 @@ impl Driver {
     /// A call that is answered at this time.
     pub(super) fn alarm(&self, at: Steady) -> Result<Answering, NodeError> {
         self.input(|machine, now| {
-            self.check_open(machine)?;
+            self.check_open()?;
             Ok(machine.calls.expect(machine.replica.wake_at(at, now)))
         })
     }

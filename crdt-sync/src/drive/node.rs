@@ -25,25 +25,25 @@ use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
-use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
 
 use self::acking::Home;
 use self::shared::Shared;
-use crate::drive::core::disk::Done;
 use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::drive::core::watch::Watch;
+use crate::drive::core::workers::Workers;
 use crate::drive::core::{Core, Data, Driver, Durable, Events, now_since};
-use crate::{Config, Event, Health, Replica, Stats, Storage, Ticket};
+use crate::{Config, Event, Health, Replica, Stats, Storage, StorageError, Ticket};
 
 /// A running replica: a [`Replica`] with its store, its clock and its links. This is the type that most applications
 /// use.
 ///
-/// A node needs no async runtime: it starts two threads, one for the store and one for timers. Everything that takes
-/// time returns a value that you can either `.await` or block on with `.wait()`.
+/// A node needs no async runtime: it starts two threads, one for the store and one for timers. Many nodes can
+/// share [`Workers`] instead. Everything that takes time
+/// returns a value that you can either `.await` or block on with `.wait()`.
 ///
 /// Clones are handles to the same node. When the last handle is dropped, the links are closed and all pending edits are
 /// still written to the store.
@@ -80,34 +80,25 @@ impl<S: Data> std::fmt::Debug for Node<S> {
     }
 }
 
-/// Ends the threads when the last handle goes.
+/// Stops the node when the last handle goes.
 struct Threads {
     core: Arc<Driver>,
-    running: Mutex<Vec<JoinHandle<()>>>,
+    workers: Mutex<Option<Workers>>,
 }
 
 impl Threads {
-    fn start(core: Arc<Driver>, storage: Box<dyn Storage + Send>) -> std::io::Result<Arc<Self>> {
-        let answered = Arc::downgrade(&core);
-        let report = move |done: Done| {
-            if let Some(core) = answered.upgrade() {
-                core.done(done);
-            }
-        };
-        let running = vec![core.disk.start(storage, report)?, core.start_clock()?];
-        core.urge();
-        Ok(Arc::new(Self { core, running: Mutex::new(running) }))
+    fn stop(&self) {
+        self.core.flush();
+        self.core.stop();
     }
 
-    /// Waits for both threads, so that the store is free for the next one who opens it.
+    /// Waits until the store is free for the next one who opens it.
     fn end(&self) {
-        self.core.urge();
-        self.core.stop();
-        let running = std::mem::take(&mut *self.running.lock().unwrap_or_else(PoisonError::into_inner));
-        let here = std::thread::current().id();
-        for thread in running.into_iter().filter(|thread| thread.thread().id() != here) {
-            // A panic of one of them has been reported by its own hook.
-            let _ = thread.join();
+        self.stop();
+        let workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner).take();
+        // One of those threads might wait for itself.
+        if workers.as_ref().is_some_and(|workers| !workers.have_this_thread()) {
+            self.core.disk.wait_released();
         }
     }
 }
@@ -123,7 +114,23 @@ impl<S: Data> Node<S> {
     ///
     /// # Errors
     /// If the store can't be read, is damaged, or holds the data of another scope. The store is not changed.
-    pub fn open(mut storage: impl Storage + Send + 'static, config: Config) -> Result<Self, NodeError> {
+    pub fn open(storage: impl Storage + Send + 'static, config: Config) -> Result<Self, NodeError> {
+        Self::open_on(&Workers::for_one_node().map_err(StorageError::from)?, storage, config)
+    }
+
+    /// Like [`open`](Self::open), but the node starts no threads: it shares these with other nodes, of any data type.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open).
+    pub fn open_on(
+        workers: &Workers,
+        storage: impl Storage + Send + 'static,
+        config: Config,
+    ) -> Result<Self, NodeError> {
+        Self::start(workers, Box::new(storage), config)
+    }
+
+    fn start(workers: &Workers, mut storage: Box<dyn Storage + Send>, config: Config) -> Result<Self, NodeError> {
         let loaded = storage.load()?;
         let started = Instant::now();
         let opened = Replica::open(loaded, config, fresh_id(), fresh_seed(), now_since(started));
@@ -131,9 +138,9 @@ impl<S: Data> Node<S> {
             opened.map_err(|error| NodeError::Open { store: storage.path().map(Path::to_owned), error })?;
         let lendable = replica.config().limits.lent_ids_max;
         replica.offer_ids(std::iter::repeat_with(fresh_id).take(lendable));
-        let core = Arc::new(Shared::new(Arc::new(Core::new(replica, started))));
-        let threads =
-            Threads::start(core.driver(), Box::new(storage)).map_err(|error| NodeError::Store(error.into()))?;
+        let core = Arc::new(Shared::new(Core::new(replica, started, storage, workers)));
+        let threads = Arc::new(Threads { core: core.driver(), workers: Mutex::new(Some(workers.clone())) });
+        core.urge();
         Ok(Self { core, threads })
     }
 
@@ -422,7 +429,8 @@ impl<S: Data> Future for Closing<S> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let outcome = self.threads.core.durable.poll(context, |durable| durable.reached(self.ticket));
         if outcome.is_ready() {
-            // The last batch is durable, so both threads end at once.
+            self.threads.stop();
+            std::task::ready!(self.threads.core.disk.poll_released(context));
             self.threads.end();
         }
         outcome

@@ -27,7 +27,7 @@
 //!
 //! **Limits.** [`RelayConfig`] limits the connections, the documents on disk and the open documents, in total and for
 //! each client. [`Limits`] bounds the memory of each connection. A document without edits has no file. A document
-//! without clients is closed after a minute, or earlier if another document needs its place. The relay pings each
+//! without clients is closed after a minute, or earlier if another document needs its place or its memory. The relay pings each
 //! client every 20 seconds and closes a connection from which it receives nothing for a minute. Browsers answer pings
 //! even for pages in the background.
 //!
@@ -36,13 +36,14 @@
 //!
 //! | name | kind | labels |
 //! |---|---|---|
-//! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept` | gauge | |
+//! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_stores_failed` | counter | |
 
 mod access;
 mod allowance;
+mod blocking;
 mod claims;
 mod clients;
 mod config;
@@ -60,6 +61,7 @@ mod rooms;
 mod shelf;
 mod signed;
 mod visit;
+mod vitals;
 mod voters;
 
 use std::path::Path;
@@ -83,6 +85,7 @@ pub use engine::RelayEngine;
 pub use kept::KeptDocument;
 
 use self::access::Rules;
+use self::blocking::Blocking;
 use self::clients::Clients;
 use self::documents::{Documents, Who};
 use self::rooms::Rooms;
@@ -90,6 +93,7 @@ use self::shelf::Shelf;
 use self::voters::Electorate;
 use crate::drive::core::aside;
 use crate::drive::core::error::NodeError;
+use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::{Service, server_tls};
 use crate::drive::node::Node;
 use crate::{Limits, ScopeId};
@@ -108,6 +112,8 @@ pub struct Relay {
     peers: Arc<peers::Peers>,
     shelf: Arc<Shelf>,
     rooms: Arc<Rooms>,
+    /// Reads what was claimed in a document.
+    reading: Blocking,
     clients: Arc<Clients>,
     limits: Limits,
     settings: watch::Sender<Arc<Settings>>,
@@ -167,12 +173,14 @@ impl Relay {
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
             Electorate::new(config)?,
         );
+        let workers = Workers::new().map_err(file)?;
         let engine = engine::Engine::new(config.engine.as_ref())?;
         Ok(Arc::new(Self {
-            documents: Documents::new(Arc::clone(&shelf), open_max, Arc::clone(&peers), electorate, engine),
+            documents: Documents::new(Arc::clone(&shelf), open_max, Arc::clone(&peers), electorate, engine, workers),
             peers,
             shelf,
             rooms,
+            reading: Blocking::new(2),
             clients: Clients::new(),
             limits: Limits::default(),
             settings: watch::Sender::new(settings),
@@ -252,7 +260,7 @@ impl Relay {
                     let settings = self.settings.borrow().clone();
                     let config = &settings.config;
                     match self.clients.arrive(from.ip(), &config.limits, config.sockets_max) {
-                        Some(seat) => drop(visits.spawn(aside::task(Arc::clone(self).visit(stream, seat, from.ip())))),
+                        Some(seat) => drop(visits.spawn(Arc::clone(self).visit(stream, seat, from.ip()))),
                         None => count_refused("connections"),
                     }
                 }
@@ -276,8 +284,10 @@ impl Relay {
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             tick.tick().await;
-            let idle = self.settings.borrow().config.document_idle_seconds;
-            self.documents.close_idle(Duration::from_secs(idle)).await;
+            let RelayConfig { document_idle_seconds: idle, documents_memory_bytes: bytes_max, .. } =
+                self.settings.borrow().config;
+            let bytes = self.documents.close_idle(Duration::from_secs(idle), bytes_max).await;
+            gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             self.save_rooms().await;
             self.clients.forget();
             self.tell();
@@ -360,6 +370,7 @@ fn describe() {
     describe_gauge!("crdt_relay_connections", Unit::Count, "Open connections.");
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
+    describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
     describe_counter!("crdt_relay_entered", Unit::Count, "Clients that entered a document.");
     describe_counter!("crdt_relay_refused", Unit::Count, "Connections that were refused or ended by the relay.");
     describe_counter!("crdt_relay_stores_failed", Unit::Count, "Stores that failed.");

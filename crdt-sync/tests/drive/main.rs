@@ -58,6 +58,8 @@ mod scale;
 mod seats;
 #[cfg(feature = "relay")]
 mod voters;
+#[cfg(feature = "tcp")]
+mod workers;
 
 type Names = OrSet<String>;
 

@@ -3,11 +3,11 @@
 use std::process::Stdio;
 
 use crdt_sync::RedbStorage;
-use crdt_sync::drive::{tcp, websocket};
+use crdt_sync::drive::{Workers, tcp, websocket};
 use futures_util::{StreamExt as _, stream};
 
 use super::operator::{Program, configure};
-use super::relay::{board, note};
+use super::relay::{Board, board, note};
 use super::*;
 
 const LONG: Duration = Duration::from_secs(60);
@@ -50,6 +50,58 @@ async fn documents(count: usize, open_max: usize) {
     let files = std::fs::read_dir(folder.path().join("kept")).unwrap();
     let blocks = files.map(|file| std::os::unix::fs::MetadataExt::blocks(&file.unwrap().metadata().unwrap()));
     println!("{count} documents: {} KiB of disk each", blocks.sum::<u64>() / 2 / count as u64);
+}
+
+/// All clients stay connected. Up to 20 in each document write, and everybody gets all of that.
+async fn crowd(documents: usize, each: usize) {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let lines = "sockets_max = 16384\ndocuments_open_max = 16384\n[log]\nlevel = 'error'\n[limits.address]\n\
+                 sockets_max = 16384\ndocuments_max = 16384\nnew_documents_per_minute = 1000000";
+    let relay = Program::start_with(&configure(folder.path(), lines), |command| _ = command.stderr(Stdio::inherit()));
+    let (workers, writers, threads) = (Workers::new().unwrap(), each.min(20), relay.stat("Threads"));
+    let enter = async |number| {
+        let config = Config::new(ScopeId::named(&format!("document {}", number % documents)));
+        let client = Node::<Board>::open_on(&workers, MemoryStorage::new(), config).unwrap();
+        let (mut events, link) = (client.subscribe(), websocket::connect(&client, relay.address.clone()));
+        let opened = async { while !matches!(events.next().await, Some(crdt_sync::Event::PeerOpened { .. })) {} };
+        tokio::time::timeout(LONG, opened).await.expect("everybody gets in");
+        (client, link)
+    };
+    let clients: Vec<_> = stream::iter(0..documents * each).map(enter).buffered(64).collect().await;
+    let write = async |number: usize| {
+        let (client, _) = &clients[number];
+        client.edit(|board| board.notes().entry(number.to_string()).write("here")).await.unwrap();
+        assert!(client.spread(1, LONG).await);
+    };
+    stream::iter(0..documents * writers).for_each_concurrent(64, write).await;
+    for (client, _) in &clients {
+        let has_all = client.until(LONG, |board| (board.notes().len() == writers).then_some(()));
+        has_all.await.unwrap().expect("every edit arrives");
+    }
+    assert!(relay.get("/metrics").await.contains(&format!("crdt_sync_links {}\n", clients.len())));
+    let (now, megabytes) = (relay.stat("Threads"), relay.stat("VmHWM") / 1_024);
+    println!("{documents} open documents with {each} clients each: at most {megabytes} MB; {now} threads");
+    assert!(now <= threads + 32, "{threads} threads have become {now}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn open_documents_take_no_threads() {
+    crowd(40, 2).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes"]
+async fn up_to_a_thousand_clients_in_one_document() {
+    crowd(1, 1_000).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "takes minutes"]
+async fn up_to_ten_thousand_open_documents() {
+    // Each has a socket, a store and its marker.
+    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap();
+    crowd((files / 4).min(10_000) as usize, 1).await;
 }
 
 /// Nodes with durable stores, all linked with all. They write in turn, and then all at once.

@@ -24,7 +24,7 @@ use self::arguments::USAGE;
 use self::output::say;
 use self::signals::{Signal, Signals};
 
-/// Each connection that waits for a busy document holds a thread. The limit on sockets bounds them, not this.
+/// A busy document holds a thread while it follows an engine. The limit on open documents bounds them, not this.
 const THREADS_MAX: usize = 1 << 20;
 
 fn main() -> std::io::Result<ExitCode> {

@@ -62,8 +62,22 @@ any_replica! {
     fn handle_message(self: &mut Self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError>;
     fn gossip(self: &mut Self, peer: PeerId, bytes: Vec<u8>);
     fn set_backlog(self: &mut Self, peer: PeerId, bytes: usize);
+    #[cfg(feature = "tcp")]
+    fn records_from(self: &Self, peer: PeerId) -> u64;
+    #[cfg(feature = "tcp")]
     fn set_certificate(self: &mut Self, peer: PeerId, certificate: Vec<u8>);
     fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
     #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
+
+    #[cfg(feature = "relay")]
+    fn limit_to_reading(self: &mut Self, peer: PeerId, now: Now);
+    #[cfg(feature = "relay")]
+    fn limit_to_writing(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "relay")]
+    fn set_owners(self: &mut Self, peer: PeerId, owners: std::sync::Arc<dyn crate::peer::Owners>);
+    #[cfg(feature = "relay")]
+    fn received(self: &Self) -> &DotSet;
+    #[cfg(feature = "relay")]
+    fn stands(self: &Self) -> bool;
 }

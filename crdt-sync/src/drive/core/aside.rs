@@ -1,8 +1,7 @@
-//! Keeps a busy document from stopping the others.
+//! Keeps a busy document from stopping a relay's runtime.
 //!
-//! One frame can bring millions of edits, and take seconds. If that ran on a worker of the runtime, and the document's other
-//! clients waited for its lock on the remaining workers, the relay would serve nobody. So a task of the relay first hands its
-//! worker's other tasks to another thread.
+//! Links leave their frames to the workers. But the task that follows an engine's log calls its document itself, and so does
+//! the one that closes it. That can take seconds, so such a task first hands its thread's other tasks to another thread.
 
 use std::sync::{LockResult, Mutex, MutexGuard};
 use std::time::{Duration, Instant};

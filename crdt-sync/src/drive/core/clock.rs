@@ -1,39 +1,41 @@
-//! The time of a node, and the thread that runs its timers.
+//! The time of a node, and its timer.
 
-use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::Driver;
+use super::pool::Timer;
 use crate::{Now, Steady, Wall};
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub(super) struct Clock {
-    pub(super) due: Option<Steady>,
+    set: Option<(Steady, Timer)>,
     pub(super) stopped: bool,
 }
 
 impl Driver {
-    /// Runs the machine's timers until [`stop`](Self::stop).
-    pub(in crate::drive) fn start_clock(self: &Arc<Self>) -> std::io::Result<thread::JoinHandle<()>> {
-        let (core, clock, started) = (Arc::downgrade(self), Arc::clone(&self.clock), self.started);
-        thread::Builder::new().name("crdt-sync clock".to_owned()).spawn(move || {
-            loop {
-                let due = clock.read(|clock| clock.due);
-                // Woken early, or the wait is over: look again either way.
-                let until = due.map(|due| started + Duration::from_millis(due.0));
-                let stopped = clock.wait(until, |clock| (clock.stopped || clock.due != due).then_some(clock.stopped));
-                match (stopped, core.upgrade()) {
-                    (Some(true), _) | (_, None) => return,
-                    (Some(false), _) => {}
-                    (None, Some(core)) => core.wake(),
+    /// Replaces the time at which a worker wakes the node.
+    pub(super) fn set_clock(&self, clock: &mut Clock, due: Option<Steady>) {
+        let due = due.filter(|_| !clock.stopped);
+        if due == clock.set.map(|(due, _)| due) {
+            return;
+        }
+        let new = due.and_then(|due| {
+            let (at, core) = (self.started.checked_add(Duration::from_millis(due.0))?, self.this.clone());
+            let wake = move || {
+                if let Some(core) = core.upgrade() {
+                    core.post_and_work(|core| core.wake());
                 }
-            }
-        })
+            };
+            Some((due, self.workers.at(at, wake)))
+        });
+        if let Some((_, old)) = std::mem::replace(&mut clock.set, new) {
+            self.workers.cancel(old);
+        }
     }
 
     fn wake(&self) {
         self.input(|machine, now| {
+            self.set_clock(&mut machine.clock, None);
             if machine.stalls_at.take_if(|at| *at <= now.steady).is_some() {
                 self.durable.update(|durable| durable.is_stalled = true);
             }

@@ -1,9 +1,11 @@
-//! The thread that owns the store: batches in, one flush for all that wait.
+//! The store of a node: batches in, one flush for all that wait.
 
 use std::collections::VecDeque;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::task::{Context, Poll};
 
+use super::pool::Jobs;
 use super::watch::Watch;
 use crate::{Batch, Fetch, LogRecord, Persist, Stage, Storage, StorageError, Ticket};
 
@@ -27,40 +29,60 @@ pub(in crate::drive) enum Done {
     Failed(StorageError),
 }
 
+pub(super) type Report = Arc<dyn Fn(Done) + Send + Sync>;
+
 /// Tasks that wait for the store, oldest first.
 #[derive(Default)]
-pub(in crate::drive) struct Waiting {
+struct Waiting {
     tasks: VecDeque<Task>,
     bytes: usize,
+    /// The store, unless a thread has it.
+    idle: Option<Box<dyn Storage + Send>>,
     stopped: bool,
+    /// The store was dropped, so it can be opened again.
+    is_released: bool,
 }
 
-/// The queue to that thread.
-#[derive(Clone, Default)]
+/// A store, and the queue to it.
+#[derive(Clone)]
 pub(in crate::drive) struct Disk {
     waiting: Arc<Watch<Waiting>>,
+    threads: Jobs,
+    report: Report,
 }
 
 impl Disk {
-    pub(in crate::drive) fn push(&self, task: Task) {
-        self.waiting.update(|waiting| {
-            waiting.bytes += task.len();
-            waiting.tasks.push_back(task);
-        });
+    pub(super) fn new(storage: Box<dyn Storage + Send>, threads: Jobs, report: Report) -> Self {
+        Self { waiting: Arc::new(Watch::new(Waiting { idle: Some(storage), ..Waiting::default() })), threads, report }
     }
 
-    /// The same for an errand, which is dropped where nobody would do it any more.
-    pub(in crate::drive) fn run(&self, errand: Errand) {
-        self.waiting.update(|waiting| {
-            if !waiting.stopped {
-                waiting.tasks.push_back(Task::Run(errand));
+    /// Queues a task. After [`stop`](Self::stop), it is dropped.
+    pub(super) fn push(&self, task: Task) {
+        // An errand may own a node, so it is dropped outside the lock.
+        let mut task = Some(task);
+        self.change(|waiting| {
+            if let Some(task) = task.take_if(|_| !waiting.stopped) {
+                waiting.bytes += task.len();
+                waiting.tasks.push_back(task);
             }
         });
     }
 
-    /// Ends the thread once it has done what waits.
-    pub(in crate::drive) fn stop(&self) {
-        self.waiting.update(|waiting| waiting.stopped = true);
+    pub(in crate::drive) fn run(&self, errand: Errand) {
+        self.push(Task::Run(errand));
+    }
+
+    /// Releases the store once it has done what waits.
+    pub(super) fn stop(&self) {
+        self.change(|waiting| waiting.stopped = true);
+    }
+
+    pub(in crate::drive) fn wait_released(&self) {
+        self.waiting.wait(None, |waiting| waiting.is_released.then_some(()));
+    }
+
+    pub(in crate::drive) fn poll_released(&self, context: &Context<'_>) -> Poll<()> {
+        self.waiting.poll(context, |waiting| waiting.is_released.then_some(()))
     }
 
     /// Whether no more than this waits: readers of links stop above it, so a slow disk slows the peers down instead of
@@ -77,38 +99,64 @@ impl Disk {
         self.waiting.wait(None, |waiting| Self::has_room(waiting, bytes_max));
     }
 
-    /// Starts the thread. Whatever was waiting while a flush ran shares the next one: under load the disk sets the
-    /// pace, and without load nothing waits for company.
-    pub(in crate::drive) fn start(
-        &self,
-        mut storage: Box<dyn Storage + Send>,
-        report: impl Fn(Done) + Send + 'static,
-    ) -> std::io::Result<JoinHandle<()>> {
-        let disk = self.clone();
-        thread::Builder::new().name("crdt-sync store".to_owned()).spawn(move || {
-            while let Some(tasks) = disk.take() {
-                work(&mut *storage, tasks, &report);
-            }
-        })
+    fn change(&self, f: impl FnOnce(&mut Waiting)) {
+        let idle = self.waiting.update(|waiting| {
+            f(waiting);
+            waiting.idle.take()
+        });
+        if let Some(storage) = idle {
+            self.call_thread(storage);
+        }
     }
 
-    /// All that waits; none once stopped and empty.
-    fn take(&self) -> Option<VecDeque<Task>> {
-        self.waiting.wait(
-            None,
-            |waiting| {
-                if waiting.tasks.is_empty() { waiting.stopped.then_some(()) } else { Some(()) }
-            },
-        );
-        let tasks = self.waiting.update(|waiting| {
-            waiting.bytes = 0;
-            std::mem::take(&mut waiting.tasks)
+    fn call_thread(&self, storage: Box<dyn Storage + Send>) {
+        let disk = self.clone();
+        self.threads.spawn(move || disk.serve(storage));
+    }
+
+    /// Whatever was waiting while a flush ran shares the next one: under load the disk sets the pace, and without load
+    /// nothing waits for company.
+    fn serve(&self, mut storage: Box<dyn Storage + Send>) {
+        loop {
+            let (tasks, is_last) = self.waiting.update(|waiting| (waiting.take(), waiting.stopped));
+            if catch_unwind(AssertUnwindSafe(|| work(&mut *storage, tasks, &self.report))).is_err() {
+                (self.report)(Done::Failed(std::io::Error::other("the store panicked").into()));
+                return self.release(storage);
+            }
+            if is_last {
+                return self.release(storage);
+            }
+            let Some(needed) = self.waiting.update(|waiting| waiting.rest(storage)) else { return };
+            if self.threads.is_wanted() {
+                return self.call_thread(needed);
+            }
+            storage = needed;
+        }
+    }
+
+    fn release(&self, storage: Box<dyn Storage + Send>) {
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(storage)));
+        let _undone = self.waiting.update(|waiting| {
+            (waiting.stopped, waiting.is_released) = (true, true);
+            waiting.take()
         });
-        (!tasks.is_empty()).then_some(tasks)
     }
 }
 
-fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &impl Fn(Done)) {
+impl Waiting {
+    fn take(&mut self) -> VecDeque<Task> {
+        self.bytes = 0;
+        std::mem::take(&mut self.tasks)
+    }
+
+    /// Keeps the store, unless there is more to do.
+    fn rest(&mut self, storage: Box<dyn Storage + Send>) -> Option<Box<dyn Storage + Send>> {
+        self.idle = Some(storage);
+        self.idle.take_if(|_| self.stopped || !self.tasks.is_empty())
+    }
+}
+
+fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &Report) {
     let mut batches: Vec<Batch> = Vec::new();
     let mut newest = None;
     for task in tasks {
@@ -135,7 +183,7 @@ fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &impl Fn(Done)
     flush(storage, &mut batches, newest, report);
 }
 
-fn flush(storage: &mut dyn Storage, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &impl Fn(Done)) {
+fn flush(storage: &mut dyn Storage, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &Report) {
     let Some(ticket) = newest else { return };
     match storage.commit(batches) {
         Ok(()) => report(Done::Durable(ticket)),

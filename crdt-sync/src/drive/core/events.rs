@@ -119,7 +119,7 @@ impl Driver {
         let mut machine = self.lock();
         let opening = std::mem::take(&mut machine.opening);
         events.update(|events| {
-            events.closed = machine.closed;
+            events.closed = self.was_closed();
             events.queue.extend(opening);
         });
         machine.subscribers.push(Arc::downgrade(&events));

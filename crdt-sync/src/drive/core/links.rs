@@ -1,25 +1,27 @@
 //! Links that come and go, and the frames on them.
 
+use super::any::AnyReplica;
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::{FrameError, LinkKind, PeerId};
+use crate::{FrameError, LinkKind, Now, PeerId};
 
 impl Driver {
-    /// A link came up, whose other end has proved to be that of the certificate, if there is one; none where too many
-    /// are, or nothing more comes of the node.
-    pub(in crate::drive) fn link_up(&self, kind: LinkKind, certificate: Option<Vec<u8>>) -> Option<(PeerId, Outgoing)> {
+    /// A stream came up, and `prepare` tells the replica more about it. Returns `None` if there are too many links, or
+    /// nothing more comes of the node.
+    pub(in crate::drive) fn link_up(
+        &self,
+        prepare: impl FnOnce(&mut dyn AnyReplica, PeerId, Now),
+    ) -> Option<(PeerId, Outgoing)> {
         self.input(|machine, now| {
             let (peer, link) = self.add_link(machine)?;
-            machine.replica.peer_up(peer, kind, now);
-            if let Some(certificate) = certificate {
-                machine.replica.set_certificate(peer, certificate);
-            }
+            machine.replica.peer_up(peer, LinkKind::Stream, now);
+            prepare(&mut machine.replica, peer, now);
             Some((peer, link))
         })
     }
 
     pub(super) fn add_link(&self, machine: &mut Machine) -> Option<(PeerId, Outgoing)> {
-        if machine.closed || self.has_failed() || machine.links.len() >= self.limits.links_max {
+        if self.is_closed() || machine.links.len() >= self.limits.links_max {
             return None;
         }
         machine.next_peer += 1;
@@ -42,17 +44,12 @@ impl Driver {
 
     /// A frame came in.
     pub(in crate::drive) fn receive(&self, peer: PeerId, frame: &[u8]) -> Result<(), FrameError> {
-        let take = || {
-            self.input(|machine, now| {
-                if !machine.links.contains_key(&peer) {
-                    return Err(FrameError::Closed);
-                }
-                machine.replica.handle_message(peer, frame, now)
-            })
-        };
-        #[cfg(feature = "relay")]
-        let take = || super::aside::run(take);
-        take()
+        self.input(|machine, now| {
+            if !machine.links.contains_key(&peer) {
+                return Err(FrameError::Closed);
+            }
+            machine.replica.handle_message(peer, frame, now)
+        })
     }
 
     /// Frames to there are kept this short, as far as single entries are.
@@ -60,17 +57,18 @@ impl Driver {
         self.lock().replica.limit_frames(peer, bytes_max);
     }
 
-    /// The peer asks voters for this node.
-    #[cfg(feature = "websocket")]
-    pub(in crate::drive) fn set_home(&self, peer: PeerId) {
-        self.lock().replica.set_home(peer);
-    }
-
     /// A frame was written: as much less waits on that link.
     pub(in crate::drive) fn sent(&self, peer: PeerId) {
-        let mut machine = self.lock();
-        if let Some(waits) = machine.links.get(&peer).map(Outgoing::bytes) {
-            machine.replica.set_backlog(peer, waits);
+        let note = move |machine: &mut Machine| {
+            if let Some(waits) = machine.links.get(&peer).map(Outgoing::bytes) {
+                machine.replica.set_backlog(peer, waits);
+            }
+        };
+        // This is too little work to wake a worker for.
+        if let Ok(mut machine) = self.machine.try_lock() {
+            note(&mut machine);
+        } else if let Some(core) = self.this.upgrade() {
+            core.post(move |core| note(&mut core.lock()));
         }
     }
 

@@ -77,6 +77,6 @@ impl<S: Data> Core<S> {
     /// Locks the replica for reading, unless the node is closed.
     #[inline]
     pub(in crate::drive) fn while_open(&self) -> Option<impl Deref<Target = Replica<S>>> {
-        Some(self.lock()).filter(|machine| !machine.closed).map(LockedReplica)
+        Some(self.lock()).filter(|_| !self.was_closed()).map(LockedReplica)
     }
 }

@@ -43,7 +43,7 @@ impl Driver {
     /// Adds an observer. Returns false, and adds none, if the node has one of this type.
     pub(in crate::drive) fn observe<O: Observer>(&self, observer: O) -> Result<bool, NodeError> {
         self.input(|machine, _| {
-            self.check_open(machine)?;
+            self.check_open()?;
             let is_new = !machine.observers.iter().any(|other| is::<O>(&**other));
             if is_new {
                 machine.observers.push(Box::new(observer));

@@ -1,8 +1,9 @@
 //! How far the store is, and what happens when it stalls, fails or closes.
 
-use std::sync::Weak;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 
-use super::disk::{Done, Task};
+use super::disk::{Done, Report, Task};
 use super::error::NodeError;
 use super::link::Outgoing;
 use super::{Driver, Machine};
@@ -28,6 +29,18 @@ impl Durable {
         }
         self.failed.as_ref().map(|reason| Err(NodeError::StoreFailed(reason.clone())))
     }
+}
+
+/// How the answers of a store reach its node.
+pub(super) fn reporter(core: Weak<Driver>) -> Report {
+    Arc::new(move |done| {
+        let Some(core) = core.upgrade() else { return };
+        if let (Done::Failed(error), true) = (&done, core.shares_workers) {
+            // The store's next task has to know, and may come before the worker.
+            core.durable.update(|durable| _ = durable.failed.get_or_insert_with(|| error.to_string()));
+        }
+        core.post(move |core| core.done(done));
+    })
 }
 
 impl Driver {
@@ -80,17 +93,22 @@ impl Driver {
         self.have.update(|have| have.closed = true);
     }
 
+    #[inline]
+    pub(super) fn was_closed(&self) -> bool {
+        self.closed.load(Ordering::SeqCst)
+    }
+
     pub(super) fn has_failed(&self) -> bool {
         self.durable.read(|durable| durable.failed.is_some())
     }
 
     /// Whether nothing more comes of this node: it was closed, or its store failed.
     pub(in crate::drive) fn is_closed(&self) -> bool {
-        self.lock().closed || self.has_failed()
+        self.was_closed() || self.has_failed()
     }
 
-    pub(super) fn check_open(&self, machine: &Machine) -> Result<(), NodeError> {
-        if machine.closed || self.has_failed() { Err(self.end()) } else { Ok(()) }
+    pub(super) fn check_open(&self) -> Result<(), NodeError> {
+        if self.is_closed() { Err(self.end()) } else { Ok(()) }
     }
 
     /// Why nothing more comes of this node.
@@ -102,8 +120,8 @@ impl Driver {
     /// The last batch, which marks the store as cleanly closed. Links end here.
     pub(in crate::drive) fn close(&self) -> Ticket {
         self.input(|machine, now| {
-            if !machine.closed {
-                machine.closed = true;
+            if !self.was_closed() {
+                self.closed.store(true, Ordering::SeqCst);
                 machine.tell_stopped();
                 machine.replica.close(now);
                 machine.calls.end();
@@ -119,7 +137,10 @@ impl Driver {
     /// Ends links, clock and store. What was given to the store is still done.
     pub(in crate::drive) fn stop(&self) {
         let mut machine = self.lock();
-        machine.closed = true;
+        if machine.clock.stopped {
+            return;
+        }
+        self.closed.store(true, Ordering::SeqCst);
         machine.tell_stopped();
         machine.links.values().for_each(Outgoing::cut);
         machine.calls.end();
@@ -127,7 +148,8 @@ impl Driver {
             subscriber.update(|events| events.closed = true);
         }
         self.have.update(|have| have.closed = true);
-        self.clock.update(|clock| clock.stopped = true);
+        machine.clock.stopped = true;
+        self.set_clock(&mut machine.clock, None);
         self.disk.stop();
     }
 }

@@ -24,7 +24,7 @@ struct Other {
 
 impl Other {
     fn up(node: &Node<Set>) -> Self {
-        let (peer, link) = node.core.link_up(LinkKind::Stream, None).unwrap();
+        let (peer, link) = node.core.link_up(|_, _, _| ()).unwrap();
         let config = config();
         Self { peer, _link: link, writer: FrameWriter::new(LinkKind::Stream, config.scope, &config.limits) }
     }

@@ -44,7 +44,7 @@ impl<S: Data> Core<S> {
         f: impl FnOnce(&mut Replica<S>, Now, &Cell<bool>) -> Result<R, EditError>,
     ) -> Result<R, NodeError> {
         let outcome = self.typed_input(|machine, now| {
-            if machine.closed {
+            if self.was_closed() {
                 return Ok(Err(NodeError::Closed));
             }
             // Whoever tries again after an error would else make the same edit many times.
@@ -68,11 +68,9 @@ impl<S: Data> Core<S> {
         &self,
         f: impl FnOnce(&mut Replica<S>, Now) -> Result<R, ParcelError>,
     ) -> Result<Result<R, NodeError>, ParcelError> {
-        self.typed_input(
-            |machine, now| {
-                if machine.closed { Ok(Err(NodeError::Closed)) } else { f(&mut machine.replica, now).map(Ok) }
-            },
-        )
+        self.typed_input(|machine, now| {
+            if self.was_closed() { Ok(Err(NodeError::Closed)) } else { f(&mut machine.replica, now).map(Ok) }
+        })
     }
 
     /// Puts questions to the replica. Their answers come to whoever expects them.
@@ -81,7 +79,7 @@ impl<S: Data> Core<S> {
         f: impl FnOnce(&mut Replica<S>, &mut Calls, Now) -> R,
     ) -> Result<R, NodeError> {
         self.typed_input(|machine, now| {
-            self.check_open(machine)?;
+            self.check_open()?;
             Ok(f(&mut machine.replica, &mut machine.calls, now))
         })
     }

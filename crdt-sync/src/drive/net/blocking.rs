@@ -12,7 +12,6 @@ use std::time::Duration;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
-use crate::LinkKind;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
@@ -106,7 +105,7 @@ fn stopped_never() -> &'static AtomicBool {
 fn run(core: &Driver, stream: &TcpStream, stopped: &AtomicBool) -> io::Result<()> {
     stream.set_nodelay(true)?;
     stream.set_write_timeout(Some(WRITE_WITHIN))?;
-    let Some((peer, link)) = core.link_up(LinkKind::Stream, None) else { return Ok(()) };
+    let Some((peer, link)) = core.link_up(|_, _, _| ()) else { return Ok(()) };
     let (reading, read) = mpsc::channel::<()>();
     thread::scope(|scope| {
         let link = &link;

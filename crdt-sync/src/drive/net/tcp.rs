@@ -30,10 +30,11 @@ pub(in crate::drive) use tls::server as server_tls;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::{Limits, LinkKind, PeerId};
+use crate::{Limits, Now, PeerId};
 
 /// How a link is encrypted and authenticated.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +78,7 @@ pub fn listen<S: Data>(node: &Node<S>, listener: TcpListener, security: Security
 fn keep_listening(core: Arc<Driver>, listener: TcpListener, security: Security) -> Service {
     Service::spawn(accept(listener, sockets_max(&core.limits), move |stream| {
         let (core, security) = (Arc::clone(&core), security.clone());
-        async move { serve(&core, stream, &security, Side::Server, &|_| ()).await }
+        async move { serve(&core, stream, &security, Side::Server, drop).await }
     }))
 }
 
@@ -98,7 +99,7 @@ fn keep_connected(core: Arc<Driver>, address: String, security: Security) -> Ser
         while !core.is_closed() {
             backoff.begin();
             let ended = match TcpStream::connect(&address).await {
-                Ok(stream) => serve(&core, stream, &security, Side::Client, &|_| ()).await,
+                Ok(stream) => serve(&core, stream, &security, Side::Client, drop).await,
                 Err(error) => Err(error),
             };
             super::trace_link(&address, &ended);
@@ -146,11 +147,11 @@ enum Side {
 }
 
 async fn serve(
-    core: &Driver,
+    core: &Arc<Driver>,
     stream: TcpStream,
     security: &Security,
     #[cfg_attr(not(feature = "tls"), allow(unused_variables, reason = "only TLS tells the sides apart"))] side: Side,
-    up: &(dyn Fn(PeerId) + Sync),
+    up: impl FnOnce(PeerId) + Send + 'static,
 ) -> io::Result<()> {
     stream.set_nodelay(true)?;
     match security {
@@ -172,13 +173,19 @@ async fn serve(
 }
 
 async fn frames(
-    core: &Driver,
+    core: &Arc<Driver>,
     stream: impl AsyncRead + AsyncWrite + Unpin + Send,
     certificate: Option<Vec<u8>>,
-    up: &(dyn Fn(PeerId) + Sync),
+    up: impl FnOnce(PeerId) + Send + 'static,
 ) -> io::Result<()> {
     let (outgoing, incoming) = Framed::new(stream, Frames { bytes_max: core.limits.frame_bytes_max }).split();
-    run(core, incoming, outgoing, certificate, up).await
+    let prepare: Prepare = Box::new(move |replica, peer, _| {
+        if let Some(certificate) = certificate {
+            replica.set_certificate(peer, certificate);
+        }
+        up(peer);
+    });
+    run(core, incoming, outgoing, prepare, &|_, _| Duration::ZERO).await
 }
 
 /// Cuts a byte stream into frames.
@@ -218,41 +225,52 @@ impl Encoder<Vec<u8>> for Frames {
 }
 
 /// A link that is up, for as long as this lives.
-struct Up<'c> {
-    core: &'c Driver,
+struct Up {
+    core: Arc<Driver>,
     peer: PeerId,
 }
 
-impl Drop for Up<'_> {
+impl Drop for Up {
     fn drop(&mut self) {
-        self.core.link_down(self.peer);
+        let peer = self.peer;
+        self.core.post(move |core| core.link_down(peer));
     }
 }
 
-/// Runs one link until it ends, over anything that carries frames, with the certificate that its greeting proved, if
-/// any; its name is told once it is up.
-pub(in crate::drive) async fn run<F>(
-    core: &Driver,
-    mut incoming: impl Stream<Item = io::Result<F>> + Unpin,
+/// Tells the replica what is known of a new link, before its first frame.
+pub(in crate::drive) type Prepare = Box<dyn FnOnce(&mut dyn AnyReplica, PeerId, Now) + Send>;
+
+/// Runs one link until it ends, over anything that carries frames. `delay` says how long a frame has to wait, given the
+/// number of records that the frame before it has brought.
+pub(in crate::drive) async fn run(
+    core: &Arc<Driver>,
+    mut incoming: impl Stream<Item = io::Result<Bytes>> + Unpin,
     mut outgoing: impl Sink<Vec<u8>, Error = io::Error> + Unpin,
-    certificate: Option<Vec<u8>>,
-    told: &(dyn Fn(PeerId) + Sync),
-) -> io::Result<()>
-where
-    F: AsRef<[u8]>,
-{
-    let Some((peer, link)) = core.link_up(LinkKind::Stream, certificate) else { return Ok(()) };
-    let up = Up { core, peer };
-    told(peer);
+    prepare: Prepare,
+    delay: &(dyn Fn(&[u8], u64) -> Duration + Sync),
+) -> io::Result<()> {
+    let up = core.call(|core| core.link_up(prepare).map(|(peer, link)| (Up { core: Arc::clone(core), peer }, link)));
+    let Some((up, link)) = up.await.flatten() else { return Ok(()) };
+    let peer = up.peer;
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        while let Some(frame) = next {
-            // A refused frame is a strike against the peer; the machine closes the link when there are too many.
-            let _ = core.receive(peer, frame?.as_ref());
+        let (mut counted, mut brought) = (0, 0_u64);
+        while let Some(frame) = next.transpose()? {
+            let delay = delay(&frame, brought.saturating_sub(counted));
+            if !delay.is_zero() {
+                sleep(delay).await;
+            }
+            let taken = core.call(move |core| {
+                // A refused frame is a strike against the peer; the machine closes the link when there are too many.
+                let _ = core.receive(peer, &frame);
+                core.look(|replica| replica.records_from(peer))
+            });
             // A peer that floods is one task among others.
             yield_now().await;
-            core.disk.room(core.limits.held_bytes_max).await;
             next = incoming.next().await;
+            // By now the worker is mostly done, and need not wake this task.
+            (counted, brought) = (brought, taken.await.unwrap_or(brought));
+            core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())
     };

@@ -9,6 +9,7 @@ mod route;
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::net::TcpListener;
@@ -26,11 +27,11 @@ use self::endpoint::GetToken;
 use self::route::Route;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
-use super::tcp::{Service, accept, pause, run, sockets_max};
+use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
+use crate::Limits;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::{Limits, PeerId};
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";
@@ -58,7 +59,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
             stream.set_nodelay(true)?;
             let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
             let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
-            frames(&core, Alive::new(socket, PACE), |_| {}).await
+            frames(&core, Alive::new(socket, PACE), false).await
         }
     }))
 }
@@ -137,8 +138,6 @@ impl Greeting for Client {
 
 pub(in crate::drive) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>) -> Service {
     let address = route.address().unwrap_or_default();
-    #[cfg(feature = "relay")]
-    let is_to_home = greeting.is_to_home();
     let link = async move {
         let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
         while !core.is_closed() {
@@ -155,14 +154,10 @@ pub(in crate::drive) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn 
             pause(&core, backoff.ended(&ended)).await;
         }
     };
-    #[cfg(feature = "relay")]
-    if !is_to_home {
-        return Service::spawn(crate::drive::core::aside::task(link));
-    }
     Service::spawn(link)
 }
 
-async fn connect_once(core: &Driver, route: &Route, greeting: &dyn Greeting) -> io::Result<()> {
+async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting) -> io::Result<()> {
     let mut headers = HeaderMap::new();
     greeting.add_headers(&mut headers);
     let mut socket = route.open(headers, bounds(&core.limits)).await?;
@@ -174,17 +169,12 @@ async fn connect_once(core: &Driver, route: &Route, greeting: &dyn Greeting) -> 
         socket.send(Message::Text(token.into())).await.map_err(io_error)?;
     }
     // Between relays it says nothing of who else can be reached there.
-    frames(core, socket, |peer| {
-        if greeting.is_to_home() {
-            core.set_home(peer)
-        }
-    })
-    .await
+    frames(core, socket, greeting.is_to_home()).await
 }
 
 /// Every socket keeps a buffer of this size, and clears it for each read. The usual 128 KiB are half a gigabyte for
 /// 4,000 sockets that say nothing.
-const READ_BYTES: usize = 16 << 10;
+const READ_BYTES: usize = 4 << 10;
 
 /// A message is a frame, so what bounds frames bounds messages, before they are buffered.
 pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
@@ -196,13 +186,15 @@ pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames(core: &Driver, socket: impl Messages, prepare: impl Fn(PeerId) + Sync) -> io::Result<()> {
+async fn frames(core: &Arc<Driver>, socket: impl Messages, is_to_home: bool) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
-    let up = |peer| {
-        core.limit_frames(peer, FRAME_BYTES);
-        prepare(peer);
-    };
-    run(core, frames_in(incoming), frames_out(outgoing), None, &up).await
+    let prepare: Prepare = Box::new(move |replica, peer, _| {
+        replica.limit_frames(peer, FRAME_BYTES);
+        if is_to_home {
+            replica.set_home(peer);
+        }
+    });
+    run(core, frames_in(incoming), frames_out(outgoing), prepare, &|_, _| Duration::ZERO).await
 }
 
 /// A socket, which pings or does not.

@@ -88,14 +88,17 @@ pub struct RelayConfig {
     pub limits: RelayLimits,
     /// The maximum number of documents on disk. Default: 10,000.
     pub documents_max: usize,
-    /// The maximum number of open documents. Each one uses two threads, and memory for its state. Default: 1,024.
+    /// The maximum number of open documents. Default: 1,024.
     pub documents_open_max: usize,
+    /// While the open documents take more memory than this, by an estimate, those without clients are closed early. A
+    /// document with clients stays open. Default: 512 MiB.
+    pub documents_memory_bytes: u64,
     /// After how many seconds without clients a document is closed. Default: 60.
     pub document_idle_seconds: u64,
     /// The maximum number of connections. Default: 4,096.
     pub sockets_max: usize,
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
-    /// Default: 512.
+    /// Default: 1,024.
     pub document_sockets_max: usize,
 }
 
@@ -445,9 +448,10 @@ impl Default for RelayConfig {
             limits: RelayLimits::default(),
             documents_max: 10_000,
             documents_open_max: 1_024,
+            documents_memory_bytes: 512 << 20,
             document_idle_seconds: 60,
             sockets_max: 4_096,
-            document_sockets_max: 512,
+            document_sockets_max: 1_024,
         }
     }
 }

@@ -5,19 +5,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crdt_core::Document;
+use futures_util::{StreamExt as _, stream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::spawn_blocking;
 
 use super::RelayNode;
+use super::blocking::Blocking;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::presence::Presence;
 use super::shelf::Shelf;
+use super::vitals::Vitals;
 use super::voters::Electorate;
+use crate::ScopeId;
 use crate::drive::core::error::NodeError;
+use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
-use crate::{Replica, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
 type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + Sync;
@@ -26,6 +29,11 @@ type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + S
 /// picture that moves 20 times a second still moves.
 const BATCH_EVERY: Duration = Duration::from_millis(50);
 
+/// So many documents are read from the disk at once.
+const OPENING_MAX: usize = 8;
+/// So many are closed at once.
+const CLOSING_MAX: usize = 256;
+
 #[derive(Clone)]
 pub(super) struct Documents(Arc<Table>);
 
@@ -33,6 +41,7 @@ pub(super) struct Documents(Arc<Table>);
 /// nobody waiting who is not in it.
 struct Table {
     opener: Arc<Opener>,
+    opening: Blocking,
     /// One permit for each document that may be open.
     room: Arc<Semaphore>,
     /// Where the same documents are, as the present configuration says.
@@ -61,6 +70,7 @@ struct Opened {
     /// As whom this relay is in the same document at others, and its links to them.
     links: (Option<Who>, Vec<Service>),
     ride: DocumentRide,
+    vitals: Vitals,
 }
 
 /// Who enters a document.
@@ -75,12 +85,18 @@ pub(super) enum Who {
 }
 
 impl Opened {
-    fn new(document: ScopeId, node: RelayNode, room: OwnedSemaphorePermit, engine: &Engine) -> Self {
+    fn new(
+        document: ScopeId,
+        (node, vitals): (RelayNode, Vitals),
+        room: OwnedSemaphorePermit,
+        engine: &Engine,
+    ) -> Self {
         Self {
             ride: engine.ride(&node),
             document,
             node: Arc::new(node),
             room,
+            vitals,
             left: None,
             clients: Arc::default(),
             relays: Arc::default(),
@@ -109,7 +125,7 @@ impl Opened {
         if Arc::strong_count(&self.clients) > 1 {
             return Some(Who::Relay);
         }
-        let for_vote = Arc::strong_count(&self.relays) > 1 && self.node.core.read(Replica::stands);
+        let for_vote = Arc::strong_count(&self.relays) > 1 && self.vitals.known().stands;
         for_vote.then_some(Who::Voter)
     }
 
@@ -138,8 +154,7 @@ impl Opened {
 
     /// Whether to close it now. One without any edit has nothing that is worth the wait.
     fn is_over(&mut self, idle: Duration) -> bool {
-        let node = &self.node;
-        if node.core.is_closed() {
+        if self.node.core.is_closed() {
             return true;
         }
         if !self.is_left() {
@@ -148,7 +163,7 @@ impl Opened {
         }
         let left = *self.left.get_or_insert_with(Instant::now);
         // Other relays would get unsent edits only when the next client opens the document here.
-        left.elapsed() >= idle && !self.ride.has_unsent() || node.core.read(|replica| replica.received().is_empty())
+        left.elapsed() >= idle && !self.ride.has_unsent() || self.vitals.known().is_empty
     }
 }
 
@@ -181,6 +196,7 @@ impl Documents {
         peers: Arc<Peers>,
         electorate: Electorate,
         engine: Engine,
+        workers: Workers,
     ) -> Self {
         let opener = move |document| {
             let Some(store) = shelf.take(document)? else { return Ok(None) };
@@ -190,7 +206,7 @@ impl Documents {
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
-            let node = Node::<Document>::open(store, config)?;
+            let node = Node::<Document>::open_on(&workers, store, config)?;
             electorate.join(&node)?;
             node.core.observe(Presence::default())?;
             Ok(Some(node))
@@ -200,7 +216,14 @@ impl Documents {
 
     fn with(opener: Arc<Opener>, open_max: usize, peers: Arc<Peers>, engine: Engine) -> Self {
         let room = Arc::new(Semaphore::new(open_max.min(Semaphore::MAX_PERMITS)));
-        Self(Arc::new(Table { opener, room, peers, engine, places: Mutex::new(Some(BTreeMap::new())) }))
+        Self(Arc::new(Table {
+            opener,
+            opening: Blocking::new(OPENING_MAX),
+            room,
+            peers,
+            engine,
+            places: Mutex::new(Some(BTreeMap::new())),
+        }))
     }
 
     /// The replica of a scope; none where there is no room for it, or all are closed for good.
@@ -224,19 +247,32 @@ impl Documents {
     }
 
     /// Closes documents whose store failed, those that everybody left without an edit, and those that nobody was in for
-    /// so long.
-    pub(super) async fn close_idle(&self, idle: Duration) {
+    /// so long. While the rest takes too much memory, it also closes the one that was left first. Returns that memory.
+    pub(super) async fn close_idle(&self, idle: Duration, bytes_max: u64) -> u64 {
+        let (mut over, mut left, mut bytes) = (Vec::new(), Vec::new(), 0);
         for (document, place) in self.0.all() {
-            // One that is locked is being entered, or left. The lock is held until the store is free for the next one.
-            if let Ok(mut opened) = place.0.try_lock() {
-                opened.iter_mut().for_each(|opened| opened.rest(idle, &self.0.peers));
-                if let Some(over) = opened.take_if(|opened| opened.is_over(idle)) {
-                    drop(end(over).await);
-                }
-            }
-            drop(place);
-            self.0.forget_empty(document);
+            // One that is locked is being entered, or left.
+            let Ok(mut locked) = place.0.try_lock() else { continue };
+            locked.iter_mut().for_each(|opened| opened.rest(idle, &self.0.peers));
+            let stays = locked.as_mut().is_some_and(|opened| !opened.is_over(idle));
+            let Some(opened) = locked.as_ref().filter(|_| stays) else {
+                over.push(document);
+                continue;
+            };
+            opened.vitals.refresh(&opened.node);
+            let weight = opened.vitals.known().bytes as u64;
+            bytes += weight;
+            left.extend(opened.left.filter(|_| !opened.ride.has_unsent()).map(|since| (since, document, weight)));
         }
+        left.sort_unstable();
+        for (_, document, weight) in left {
+            if bytes > bytes_max {
+                bytes -= weight;
+                over.push(document);
+            }
+        }
+        stream::iter(over).for_each_concurrent(CLOSING_MAX, |document| self.0.close_unused(document)).await;
+        bytes
     }
 
     /// Waits until the engine has the edits of all open documents.
@@ -249,18 +285,34 @@ impl Documents {
     }
 
     pub(super) async fn close(&self) -> Result<(), NodeError> {
-        let mut result = Ok(());
         // Who is about to open one finds them closed, or is waited for.
-        for (_, place) in self.0.places(Option::take).into_iter().flatten() {
-            if let Some(opened) = place.0.lock().await.take() {
-                result = result.and(end(opened).await.1);
-            }
-        }
-        result
+        let places = self.0.places(Option::take).unwrap_or_default();
+        let closing: Vec<_> = places.into_values().map(Place::close).collect();
+        let outcomes: Vec<_> = stream::iter(closing).buffer_unordered(CLOSING_MAX).collect().await;
+        outcomes.into_iter().collect()
+    }
+}
+
+impl Place {
+    async fn close(self: Arc<Self>) -> Result<(), NodeError> {
+        let Some(opened) = self.0.lock().await.take() else { return Ok(()) };
+        Box::pin(end(opened)).await.1
     }
 }
 
 impl Table {
+    /// Closes a document, unless somebody has entered it meanwhile.
+    async fn close_unused(&self, document: ScopeId) {
+        // The lock is held until the store is free for the next one.
+        if let Some(place) = self.places(|places| places.as_ref()?.get(&document).cloned())
+            && let Ok(mut opened) = place.0.try_lock()
+            && let Some(over) = opened.take_if(|opened| opened.left.is_some() || opened.node.core.is_closed())
+        {
+            drop(end(over).await);
+        }
+        self.forget_empty(document);
+    }
+
     fn places<R>(&self, f: impl FnOnce(&mut Option<BTreeMap<ScopeId, Arc<Place>>>) -> R) -> R {
         f(&mut self.places.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -293,7 +345,8 @@ impl Table {
         }
         let Some(room) = self.room().await else { return Ok(None) };
         let opener = Arc::clone(&self.opener);
-        let opened = spawn_blocking(move || opener(scope)).await.expect("opening a store does not panic")?;
+        let open = move || opener(scope)?.map(|node| Vitals::of(&node).map(|vitals| (node, vitals))).transpose();
+        let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
         let opened = place.insert(Opened::new(scope, node, room, &self.engine));
         Ok(Some(opened.welcome(who, &self.peers)))
@@ -331,6 +384,8 @@ impl Table {
 /// Closes a document and frees its store, whoever still holds it, and gives its room. If the store fails in this, that
 /// is no concern of who wants its place: all that was acknowledged is durable.
 async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
+    // Frames that wait for a worker come first.
+    opened.node.core.driver().call(|core| core.close()).await;
     let outcome = RelayNode::clone(&opened.node).close().await;
     if let Err(error) = &outcome {
         super::store_failed(opened.document, error);
@@ -417,13 +472,38 @@ mod tests {
         let (used, empty) = (used.unwrap().unwrap(), empty.unwrap().unwrap());
         let _ = used.node().edit(|_| ()).await;
         used.node().edit(|document| document.register("a").write("b")).await.unwrap();
-        documents.close_idle(Duration::ZERO).await;
+        documents.close_idle(Duration::ZERO, u64::MAX).await;
         assert_eq!(documents.len(), 2, "somebody is in both");
         drop((used, empty));
-        documents.close_idle(Duration::from_secs(3_600)).await;
+        documents.close_idle(Duration::from_secs(3_600), u64::MAX).await;
         assert!(documents.has(scope("used")) && !documents.has(scope("empty")));
-        documents.close_idle(Duration::ZERO).await;
+        documents.close_idle(Duration::ZERO, u64::MAX).await;
         assert_eq!(documents.len(), 0);
+    }
+
+    #[tokio::test]
+    async fn for_memory_the_document_that_was_left_first_is_closed_and_none_that_is_in_use() {
+        let documents =
+            Documents::with(Arc::new(in_memory), 9, Peers::new(Vec::new(), Arc::default()), Engine::default());
+        let (names, hour, mut guests) = (["used", "first", "second"], Duration::from_secs(3_600), Vec::new());
+        for name in names {
+            let guest = documents.enter(scope(name), Who::Client).await.unwrap().unwrap();
+            guest.node().edit(|document| document.register("a").write("b".repeat(100_000))).await.unwrap();
+            guests.push(guest);
+        }
+        soon(async {
+            while documents.close_idle(hour, 0).await < 600_000 {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        })
+        .await;
+        guests.remove(1);
+        let all = documents.close_idle(hour, u64::MAX).await;
+        guests.remove(1);
+        documents.close_idle(hour, all - 1).await;
+        assert_eq!(names.map(|name| documents.has(scope(name))), [true, false, true]);
+        documents.close_idle(hour, 0).await;
+        assert_eq!(names.map(|name| documents.has(scope(name))), [true, false, false]);
     }
 
     #[tokio::test]

@@ -4,8 +4,7 @@ use std::future::{pending, ready};
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _, stream};
@@ -29,10 +28,10 @@ use super::hook::Question;
 use super::rooms::Place;
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
+use crate::ScopeId;
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
 use crate::frame::{outdated, scope_opened};
-use crate::{PeerId, ScopeId};
 
 /// A client that is in a document.
 struct Visit {
@@ -54,14 +53,15 @@ impl Relay {
         let mut settings = self.settings.subscribe();
         let tls = settings.borrow_and_update().tls.clone();
         let ended = match tls {
-            None => self.greet(stream, seat, peer, settings).await,
+            // In boxes, so that a plain connection does not take the memory of one with TLS.
+            None => Box::pin(self.greet(stream, seat, peer, settings)).await,
             Some(tls) => {
                 let secured = tokio::select! {
-                    secured = timeout(GREETING_WITHIN, tls.accept(stream)) => secured,
+                    secured = timeout(GREETING_WITHIN, Box::pin(tls.accept(stream))) => secured,
                     () = seat.evicted() => return count_refused(Farewell::SILENT.why),
                 };
                 match secured {
-                    Ok(Ok(stream)) => self.greet(stream, seat, peer, settings).await,
+                    Ok(Ok(stream)) => Box::pin(self.greet(stream, seat, peer, settings)).await,
                     Ok(Err(error)) => Err(error),
                     Err(late) => Err(late.into()),
                 }
@@ -160,8 +160,9 @@ impl Relay {
         }
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
-        let (names, places) = (name.iter().chain(&pass.name), settings.config.document_sockets_max);
-        let place = Arc::new(crate::drive::core::aside::run(|| self.rooms.enter(document, names, &pass, places))?);
+        let (rooms, given, places) = (Arc::clone(&self.rooms), pass.clone(), settings.config.document_sockets_max);
+        let enter = move || rooms.enter(document, name.iter().chain(&given.name), &given, places);
+        let place = Arc::new(self.reading.run(enter).await.unwrap_or(Err(Farewell::STORE_FAILED))?);
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         match self.documents.enter(document, who).await {
@@ -208,47 +209,31 @@ impl Relay {
         outgoing: &mut (impl Sink<Message, Error = Error> + Unpin),
         incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
     ) -> Option<Farewell> {
-        let (core, entered, access) = (&visit.guest.node().core, Instant::now(), visit.pass.access);
+        let (core, entered, access) = (&visit.guest.node().core.driver(), Instant::now(), visit.pass.access);
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
-        let (link, edits) = (OnceLock::new(), AtomicU64::new(0));
-        let up = |peer: PeerId| {
-            let _ = link.set(peer);
-            core.limit_frames(peer, FRAME_BYTES);
-            // It fails only if the document is closed, which then takes no frame.
-            let _ = core.ask(|replica, _, now| {
-                match access {
-                    Access::Read => replica.limit_to_reading(peer, now),
-                    Access::Write if !visit.trusts_writers => replica.limit_to_writing(peer),
-                    Access::Write | Access::Serve => return,
-                }
-                replica.set_owners(peer, visit.place.clone());
-            });
-        };
+        let (place, trusts_writers) = (Arc::clone(&visit.place), visit.trusts_writers);
+        let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
+            replica.limit_frames(peer, FRAME_BYTES);
+            match access {
+                Access::Read => replica.limit_to_reading(peer, now),
+                Access::Write if !trusts_writers => replica.limit_to_writing(peer),
+                Access::Write | Access::Serve => return,
+            }
+            replica.set_owners(peer, place);
+        });
         // How long to leave the next frame unread, as the ones before it were too much.
-        let pause = |bytes: usize| {
+        let delay = |frame: &[u8], edits| {
             if visit.pass.is_relay {
                 return Duration::ZERO;
             }
-            let brought = link.get().map_or(0, |peer| core.read(|replica| replica.records_from(*peer)));
-            let edits = brought.saturating_sub(edits.swap(brought, Ordering::Relaxed));
-            let limits = &self.settings.borrow().config.limits;
+            let (bytes, limits) = (crate::frame::plain_len(frame), &self.settings.borrow().config.limits);
             let shares = std::iter::once(&seat.share).chain(&visit.by_token);
             shares.map(|share| share.take(bytes as u64, edits, limits)).max().unwrap_or(Duration::ZERO)
         };
-        let first = stream::once(ready(Ok(visit.open.clone())));
-        let frames = first.chain(websocket::frames_in(incoming)).then(|frame: io::Result<Bytes>| {
-            let pause = frame.as_ref().map_or(Duration::ZERO, |frame| pause(crate::frame::plain_len(frame)));
-            async move {
-                if !pause.is_zero() {
-                    sleep(pause).await;
-                }
-                frame
-            }
-        });
-        let frames = pin!(frames);
+        let frames = stream::once(ready(Ok(visit.open.clone()))).chain(websocket::frames_in(incoming));
         let farewell = tokio::select! {
-            ended = tcp::run(core, frames, websocket::frames_out(outgoing), None, &up) => {
+            ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &delay) => {
                 debug!(?ended, "link ended");
                 // A document is closed while other relays are in it, if they came for a vote.
                 (core.is_closed() && !visit.pass.is_relay).then_some(Farewell::STORE_FAILED)

@@ -326,11 +326,12 @@ impl Dialler {
         if link.is_some_and(|peer| self.core.has_link(peer)) {
             return Ok(());
         }
-        let told = |peer| {
-            let _ = self.notes.try_send(Note::Dialled(peer, addr));
+        let notes = self.notes.clone();
+        let told = move |peer| {
+            let _ = notes.try_send(Note::Dialled(peer, addr));
         };
         let ended = match TcpStream::connect(addr).await {
-            Ok(stream) => serve(&self.core, stream, &self.security, Side::Client, &told).await,
+            Ok(stream) => serve(&self.core, stream, &self.security, Side::Client, told).await,
             Err(error) => Err(error),
         };
         crate::drive::net::trace_link(&addr, &ended);

@@ -1,0 +1,141 @@
+//! A fixed number of threads that run jobs, at once or at a given time.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle, Thread};
+use std::time::Instant;
+
+type Job = Box<dyn FnOnce() + Send>;
+
+/// The threads. When this is dropped, they do the jobs that wait, forget the timers, and end.
+pub(super) struct Pool {
+    pub(super) jobs: Jobs,
+    threads: Vec<JoinHandle<()>>,
+}
+
+/// The way into a pool. It does not keep the threads running.
+#[derive(Clone, Default)]
+pub(super) struct Jobs(Arc<Mutex<State>>);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Timer(Instant, u64);
+
+#[derive(Default)]
+struct State {
+    ready: VecDeque<Job>,
+    timers: BTreeMap<Timer, Job>,
+    timers_made: u64,
+    /// The last one gets the next job, as its caches are warm. Only the first one watches the timers.
+    idle: Vec<Thread>,
+    is_stopped: bool,
+}
+
+impl Pool {
+    pub(super) fn start(name: &str, threads: usize) -> io::Result<Self> {
+        let mut pool = Self { jobs: Jobs::default(), threads: Vec::new() };
+        for _ in 0..threads {
+            let jobs = pool.jobs.clone();
+            pool.threads.push(thread::Builder::new().name(name.to_owned()).spawn(move || {
+                while let Some(job) = jobs.next() {
+                    // The panic hook has reported it.
+                    let _ = catch_unwind(AssertUnwindSafe(job));
+                }
+            })?);
+        }
+        Ok(pool)
+    }
+
+    pub(super) fn has_this_thread(&self) -> bool {
+        let here = thread::current().id();
+        self.threads.iter().any(|thread| thread.thread().id() == here)
+    }
+}
+
+impl Drop for Pool {
+    fn drop(&mut self) {
+        self.jobs.lock().is_stopped = true;
+        self.threads.iter().for_each(|thread| thread.thread().unpark());
+        if !self.has_this_thread() {
+            self.threads.drain(..).for_each(|thread| drop(thread.join()));
+        }
+    }
+}
+
+impl Jobs {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Runs a job after those that wait. Once the pool is gone, it runs on this thread.
+    pub(super) fn spawn(&self, job: impl FnOnce() + Send + 'static) {
+        let mut state = self.lock();
+        if state.is_stopped {
+            drop(state);
+            return job();
+        }
+        state.ready.push_back(Box::new(job));
+        let idle = state.idle.pop();
+        drop(state);
+        idle.iter().for_each(Thread::unpark);
+    }
+
+    /// Whether a job waits for a thread, so that a long one should make way.
+    pub(super) fn is_wanted(&self) -> bool {
+        let state = self.lock();
+        !state.is_stopped && (!state.ready.is_empty() || state.due().is_some_and(|due| due <= Instant::now()))
+    }
+
+    pub(super) fn at(&self, due: Instant, job: impl FnOnce() + Send + 'static) -> Timer {
+        let mut state = self.lock();
+        let watcher = state.idle.first().filter(|_| state.due().is_none_or(|first| due < first)).cloned();
+        state.timers_made += 1;
+        let timer = Timer(due, state.timers_made);
+        state.timers.insert(timer, Box::new(job));
+        drop(state);
+        watcher.iter().for_each(Thread::unpark);
+        timer
+    }
+
+    pub(super) fn cancel(&self, timer: Timer) {
+        self.lock().timers.remove(&timer);
+    }
+
+    /// Waits for a job. Returns `None` when the thread should end.
+    fn next(&self) -> Option<Job> {
+        let me = thread::current();
+        loop {
+            let (mut state, now) = (self.lock(), Instant::now());
+            if state.is_stopped {
+                return state.ready.pop_front();
+            }
+            let place = state.idle.iter().position(|idle| idle.id() == me.id());
+            // Timers queue up with the other jobs, so neither kind can starve the other.
+            while let Some(timer) = state.timers.first_entry().filter(|timer| timer.key().0 <= now) {
+                let job = timer.remove();
+                state.ready.push_back(job);
+            }
+            if let Some(job) = state.ready.pop_front() {
+                state.idle.retain(|idle| idle.id() != me.id());
+                // This job may take long, so somebody else has to watch the timers and do what is left.
+                let heir = state.idle.first().filter(|_| place == Some(0) || !state.ready.is_empty()).cloned();
+                drop(state);
+                heir.iter().for_each(Thread::unpark);
+                return Some(job);
+            }
+            if place.is_none() {
+                state.idle.push(me.clone());
+            }
+            let due = state.due().filter(|_| state.idle[0].id() == me.id());
+            drop(state);
+            due.map_or_else(thread::park, |due| thread::park_timeout(due - now));
+        }
+    }
+}
+
+impl State {
+    fn due(&self) -> Option<Instant> {
+        self.timers.first_key_value().map(|(timer, _)| timer.0)
+    }
+}

@@ -1,0 +1,70 @@
+//! What the relay knows of an open document without waiting for it: the document may be busy for seconds.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use crdt_core::Document;
+
+use super::RelayNode;
+use crate::drive::core::any::AnyReplica;
+use crate::drive::core::error::NodeError;
+use crate::drive::core::observer::Observer;
+use crate::drive::core::watch::Watch;
+use crate::{Replica, Steady};
+
+/// About what a node without data takes.
+const EMPTY_BYTES: usize = 32 << 10;
+/// Weighing walks the whole state. The pause after it is so many times as long.
+const PAUSE_FACTOR: u32 = 200;
+
+#[derive(Clone, Default)]
+pub(super) struct Vitals(Arc<Watch<Known>>);
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct Known {
+    pub(super) is_empty: bool,
+    /// Whether this relay votes on the document, or may come to.
+    pub(super) stands: bool,
+    /// An estimate of its memory.
+    pub(super) bytes: usize,
+    /// The number of changes that the estimate covers, and when the next one may begin. `None` while one is being made.
+    weighed: Option<(u64, Instant)>,
+}
+
+impl Vitals {
+    pub(super) fn of(node: &RelayNode) -> Result<Self, NodeError> {
+        let vitals = Self::default();
+        node.core.observe(vitals.clone())?;
+        node.core.read(|replica| vitals.weigh(replica, 0));
+        Ok(vitals)
+    }
+
+    pub(super) fn known(&self) -> Known {
+        self.0.read(|known| *known)
+    }
+
+    /// Has a worker weigh the document again, if it has changed.
+    pub(super) fn refresh(&self, node: &RelayNode) {
+        let changes = node.core.changes.read(|count| *count);
+        let is_due = |(covered, next): &mut (u64, Instant)| *covered != changes && *next <= Instant::now();
+        if self.0.update(|known| known.weighed.take_if(is_due)).is_some() {
+            let (vitals, core) = (self.clone(), Arc::clone(&node.core));
+            node.core.driver().post(move |_| core.read(|replica| vitals.weigh(replica, changes)));
+        }
+    }
+
+    fn weigh(&self, replica: &Replica<Document>, changes: u64) {
+        let (start, stats) = (Instant::now(), replica.stats());
+        let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
+        let bytes = EMPTY_BYTES + replica.state().heap_bytes() + log + stats.parked_bytes;
+        let next = start + start.elapsed() * PAUSE_FACTOR;
+        self.0.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
+    }
+}
+
+impl Observer for Vitals {
+    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+        self.0.update(|known| (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands()));
+        None
+    }
+}
