@@ -10,6 +10,8 @@ mod meta;
 #[cfg(feature = "redb")]
 mod redb;
 
+#[cfg(feature = "relay")]
+pub(crate) use self::redb::parts;
 #[cfg(feature = "redb")]
 pub use self::redb::{RedbStorage, Rescued};
 pub use error::{StorageError, StorageFault};

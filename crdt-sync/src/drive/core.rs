@@ -42,7 +42,7 @@ use self::any::AnyReplica;
 use self::calls::{Answering, Calls};
 use self::clock::Clock;
 pub(super) use self::clock::now_since;
-use self::disk::{Disk, Task};
+use self::disk::{Disk, Store, Task};
 use self::error::NodeError;
 pub(super) use self::events::Events;
 use self::have::Have;
@@ -53,7 +53,7 @@ use self::pool::Jobs;
 pub(super) use self::store::Durable;
 use self::watch::Watch;
 use self::workers::Workers;
-use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Storage, Ticket};
+use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -111,12 +111,7 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
 }
 
 impl<S: Data> Core<S> {
-    pub(super) fn new(
-        replica: Replica<S>,
-        started: Instant,
-        storage: Box<dyn Storage + Send>,
-        workers: &Workers,
-    ) -> Arc<Self> {
+    pub(super) fn new(replica: Replica<S>, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
         // Without a disk nothing is waited for, and no ticket is ever said to be durable.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };

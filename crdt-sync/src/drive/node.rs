@@ -31,6 +31,7 @@ use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
 
 use self::acking::Home;
 use self::shared::Shared;
+use crate::drive::core::disk::{Plain, Store};
 use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::drive::core::watch::Watch;
@@ -127,15 +128,15 @@ impl<S: Data> Node<S> {
         storage: impl Storage + Send + 'static,
         config: Config,
     ) -> Result<Self, NodeError> {
-        Self::start(workers, Box::new(storage), config)
+        Self::start(workers, Box::new(Plain(storage)), config)
     }
 
-    fn start(workers: &Workers, mut storage: Box<dyn Storage + Send>, config: Config) -> Result<Self, NodeError> {
-        let loaded = storage.load()?;
+    pub(super) fn start(workers: &Workers, mut storage: Box<dyn Store>, config: Config) -> Result<Self, NodeError> {
+        let loaded = storage.settled().load()?;
         let started = Instant::now();
         let opened = Replica::open(loaded, config, fresh_id(), fresh_seed(), now_since(started));
         let mut replica =
-            opened.map_err(|error| NodeError::Open { store: storage.path().map(Path::to_owned), error })?;
+            opened.map_err(|error| NodeError::Open { store: storage.settled().path().map(Path::to_owned), error })?;
         let lendable = replica.config().limits.lent_ids_max;
         replica.offer_ids(std::iter::repeat_with(fresh_id).take(lendable));
         let core = Arc::new(Shared::new(Core::new(replica, started, storage, workers)));

@@ -1,6 +1,6 @@
 //! A server for many documents, for browsers and other replicas.
 //!
-//! Each document is a replica of its own with a durable store. The relay needs no knowledge of the application's types:
+//! Each document is a replica of its own, in one shared store. The relay needs no knowledge of the application's types:
 //! it holds every document as a [`Document`]. It stores, acknowledges and forwards edits like any other replica, and
 //! lends replica ids to browser tabs. The program `crdt-relay` runs it with a configuration file.
 //!
@@ -26,7 +26,7 @@
 //! messages to slow clients.
 //!
 //! **Limits.** [`RelayConfig`] limits the connections, the documents on disk and the open documents, in total and for
-//! each client. [`Limits`] bounds the memory of each connection. A document without edits has no file. A document
+//! each client. [`Limits`] bounds the memory of each connection. A document without edits is not stored. A document
 //! without clients is closed after a minute, or earlier if another document needs its place or its memory. The relay pings each
 //! client every 20 seconds and closes a connection from which it receives nothing for a minute. Browsers answer pings
 //! even for pages in the background.
@@ -39,10 +39,11 @@
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
-//! | `crdt_relay_stores_failed` | counter | |
+//! | `crdt_relay_stores_failed`, `crdt_relay_flushes` | counter | |
 
 mod access;
 mod allowance;
+mod backup;
 mod blocking;
 mod claims;
 mod clients;
@@ -60,6 +61,7 @@ mod presence;
 mod rooms;
 mod shelf;
 mod signed;
+mod store;
 mod visit;
 mod vitals;
 mod voters;
@@ -76,6 +78,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
+pub use backup::{Rebuilt, Restored};
 pub use config::{
     ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayConfig, RelayConfigError, RelayHook, RelayLimits,
     RelayLog, RelayPeer, RelayTls, SignedTokens, TokenAlgorithm, Tokens,
@@ -96,7 +99,7 @@ use crate::drive::core::error::NodeError;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::{Service, server_tls};
 use crate::drive::node::Node;
-use crate::{Limits, ScopeId};
+use crate::{Limits, ScopeId, StorageError};
 
 /// How often to look for documents that nobody is in.
 const TIDY_EVERY: Duration = Duration::from_secs(1);
@@ -167,7 +170,7 @@ impl Relay {
         let file = |error| RelayConfigError::File(config.data.clone(), error);
         std::fs::create_dir_all(&config.data).map_err(file)?;
         let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
-        let rooms = Arc::new(Rooms::new(config.data.clone()));
+        let rooms = Arc::new(Rooms::default());
         let (open_max, peers, electorate) = (
             config.documents_open_max,
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
@@ -239,6 +242,7 @@ impl Relay {
             // In a task of its own, because it may wait for a busy document.
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
+            let _migrating = Service::spawn(Arc::clone(&relay).migrate());
             relay.accept(listener).await;
         })
     }
@@ -290,23 +294,43 @@ impl Relay {
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             self.save_rooms().await;
             self.clients.forget();
-            self.tell();
+            self.tell().await;
         }
+    }
+
+    /// Moves the files of earlier releases into the store. A document that a client asks for does not wait for its turn.
+    async fn migrate(self: Arc<Self>) {
+        for document in self.shelf.unmigrated() {
+            match self.with_shelf(move |shelf| shelf.migrate(document)).await {
+                _ if *self.closing.borrow() => return,
+                Ok(()) => tracing::info!(%document, "document migrated"),
+                Err(error) => tracing::error!(%document, %error, "a document could not be migrated"),
+            }
+        }
+    }
+
+    async fn with_shelf<R: Send + 'static>(
+        &self,
+        f: impl FnOnce(&Shelf) -> Result<R, StorageError> + Send + 'static,
+    ) -> Result<R, StorageError> {
+        let shelf = Arc::clone(&self.shelf);
+        spawn_blocking(move || f(&shelf)).await.map_err(std::io::Error::other)?
     }
 
     async fn save_rooms(&self) {
         let (rooms, shelf, documents) = (Arc::clone(&self.rooms), Arc::clone(&self.shelf), self.documents.clone());
-        let _ = spawn_blocking(move || rooms.save(|document| shelf.has(document), |document| documents.has(document)))
-            .await;
+        let _ = spawn_blocking(move || rooms.save(&shelf, |document| documents.has(document))).await;
     }
 
-    fn tell(&self) {
+    async fn tell(&self) {
         gauge!("crdt_relay_connections").set(self.clients.connections() as f64);
         gauge!("crdt_relay_documents_open").set(self.documents.len() as f64);
-        gauge!("crdt_relay_documents_kept").set(self.shelf.len() as f64);
+        if let Ok(kept) = self.with_shelf(Shelf::count).await {
+            gauge!("crdt_relay_documents_kept").set(kept as f64);
+        }
     }
 
-    /// Checks that the relay can serve clients: it is not shutting down, and it can write to its data folder.
+    /// Checks that the relay can serve clients: it is not shutting down, it can write to its data folder, and its store opens.
     ///
     /// # Errors
     /// The reason why it can't.
@@ -323,7 +347,8 @@ impl Relay {
             written.and(std::fs::remove_file(&probe))
         });
         let written = written.await.unwrap_or_else(|panic| Err(std::io::Error::other(panic)));
-        written.map_err(|error| format!("the data folder can't be written to: {error}"))
+        written.map_err(|error| format!("the data folder can't be written to: {error}"))?;
+        self.with_shelf(Shelf::count).await.map(drop).map_err(|error| error.to_string())
     }
 
     /// The number of connected clients.
@@ -353,6 +378,8 @@ impl Relay {
         let _ = timeout(SHUTDOWN_WITHIN, self.documents.sent()).await;
         let closed = self.documents.close().await;
         self.save_rooms().await;
+        let shelf = Arc::clone(&self.shelf);
+        let _ = spawn_blocking(move || shelf.close()).await;
         closed
     }
 }
@@ -371,6 +398,7 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
+    describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_entered", Unit::Count, "Clients that entered a document.");
     describe_counter!("crdt_relay_refused", Unit::Count, "Connections that were refused or ended by the relay.");
     describe_counter!("crdt_relay_stores_failed", Unit::Count, "Stores that failed.");

@@ -37,7 +37,7 @@ pub enum StorageFault {
 
 impl StorageFault {
     /// A newer version wrote the store, as this part of it shows.
-    pub(super) fn newer(part: impl fmt::Display) -> Self {
+    pub(crate) fn newer(part: impl fmt::Display) -> Self {
         Self::Foreign(format!("a newer version wrote it ({part}); keep it as it is, and update this program"))
     }
 

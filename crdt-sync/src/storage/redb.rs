@@ -14,6 +14,8 @@ mod look;
 mod marker;
 mod memo;
 mod migrate;
+#[cfg(feature = "relay")]
+pub(crate) mod parts;
 mod rescue;
 mod runs;
 mod seal;
@@ -167,16 +169,16 @@ impl RedbStorage {
     }
 
     /// Adds what the computer remembers of the store to what its files say.
-    fn held_against_memo(&self, loaded: Loaded) -> Loaded {
-        let Some(numbers) = self.marker.numbers() else { return loaded };
-        match self.memo.as_ref().and_then(Memo::read) {
-            Some(last) if last.commits > self.commits => {
-                let commits_missing = loaded.commits_missing.max(last.commits - self.commits);
+    fn held_against_memo(loaded: Loaded, marker: &Marker, memo: Option<&Memo>, commits: u64) -> Loaded {
+        let Some(numbers) = marker.numbers() else { return loaded };
+        match memo.and_then(Memo::read) {
+            Some(last) if last.commits > commits => {
+                let commits_missing = loaded.commits_missing.max(last.commits - commits);
                 Loaded { marker: None, commits_missing, ..loaded }
             }
             Some(last) if last.has_clock_jumped() => Loaded { is_newest: false, ..loaded },
             // A kill may fall between a commit and its memo.
-            Some(last) if numbers.contains(&last.marker) && self.commits - last.commits <= 1 => loaded,
+            Some(last) if numbers.contains(&last.marker) && commits - last.commits <= 1 => loaded,
             _ => Loaded { is_newest: false, ..loaded },
         }
     }
@@ -248,7 +250,10 @@ impl Storage for RedbStorage {
     fn load(&mut self) -> Result<Loaded, StorageError> {
         in_store(&self.path, || match self.poisoned {
             true => Err(StorageFault::Poisoned),
-            false => Ok(self.held_against_memo(look::load(&self.database().begin_read()?, &self.marker)?)),
+            false => {
+                let loaded = look::load(&self.database().begin_read()?, &self.marker)?;
+                Ok(Self::held_against_memo(loaded, &self.marker, self.memo.as_ref(), self.commits))
+            }
         })
     }
 

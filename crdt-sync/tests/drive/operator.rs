@@ -219,7 +219,7 @@ async fn sigterm_ends_it_in_order() {
     let exported = Causal::<Document>::decode(&std::fs::read(&file).unwrap()).unwrap();
     assert_eq!(exported.encode(), writer.read_causal(Causal::encode));
     done(&["documents", "delete", "board", "--config", config]);
-    assert_eq!(std::fs::read_dir(folder.path().join("kept")).unwrap().count(), 0);
+    assert_eq!(done(&["documents", "list", "--config", config]), "");
     assert!(!call(&["documents", "delete", "board", "--config", config]).status.success());
 }
 
@@ -269,10 +269,10 @@ async fn a_damaged_document_is_told_and_rescued_with_the_program_that_is_there()
     drop(link);
     program.signal("TERM");
     assert_eq!(program.end().0, Some(0));
-    let files = || std::fs::read_dir(folder.path().join("kept")).unwrap().map(|entry| entry.unwrap().path());
-    let file = files().find(|path| path.extension().is_some_and(|end| end == "redb")).unwrap();
-    let bytes = std::fs::read(&file).unwrap();
-    std::fs::write(&file, &bytes[..bytes.len() / 2]).unwrap();
+    let (file, backup) = (folder.path().join("kept/documents.sqlite"), folder.path().join("backup"));
+    RelayConfig::read(&config).unwrap().backup(&backup).unwrap();
+    let damage = "UPDATE chunks SET bytes = zeroblob(9) WHERE first = (SELECT min(first) FROM chunks)";
+    rusqlite::Connection::open(&file).unwrap().execute_batch(damage).unwrap();
 
     let program = Program::start(&config);
     assert_eq!(closed_after(&program.address, vec![opening("board")]).await, 1011);
@@ -291,16 +291,49 @@ async fn a_damaged_document_is_told_and_rescued_with_the_program_that_is_there()
     assert!(done(&["documents", "check", "--config", config]).contains("1 good, 0 damaged"));
     assert!(done(&["documents", "rescue", "board", "--config", config]).contains("not damaged"));
 
-    // A file that is cut has few intact rows, or none.
-    let damaged = file.with_extension("redb.damaged");
-    std::fs::write(&damaged, bytes).unwrap();
-    let said = done(&["documents", "salvage", "board", damaged.to_str().unwrap(), "--config", config]);
-    assert_eq!(said, "3000 entries added\n");
+    let damaged = file.with_file_name(format!("{}.damaged", ScopeId::named("board")));
+    let [intact, rest] = [damaged, backup].map(|file| {
+        let said = done(&["documents", "salvage", "board", file.to_str().unwrap(), "--config", config]);
+        said.strip_suffix(" entries added\n").unwrap().parse::<usize>().unwrap()
+    });
+    assert!(intact > 0 && rest > 0 && intact + rest == 3_000, "{intact} and {rest}");
 
     let program = Program::start(Path::new(config));
     let reader = board("board");
     let _link = websocket::connect(&reader, program.address.clone());
     until(|| keys.iter().all(|key| note(&reader, key).is_some())).await;
+}
+
+#[tokio::test]
+async fn a_document_is_backed_up_deleted_and_restored_while_the_relay_runs() {
+    let folder = tempfile::tempdir().unwrap();
+    let (config, backup) = (configure(folder.path(), "document_idle_seconds = 0"), folder.path().join("backup"));
+    let (program, backup) = (Program::start(&config), backup.to_str().unwrap());
+    let said = |words: &[&str]| {
+        let output = call(&[&["documents"], words, &["--config", config.to_str().unwrap()]].concat());
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    let writer = board("board");
+    let link = websocket::connect(&writer, program.address.clone());
+    for (key, answer) in [("before", "1 documents written"), ("after", "already exists")] {
+        writer.edit(|board| board.notes().entry(key).write("yes")).await.unwrap();
+        assert!(writer.spread(1, Duration::from_secs(60)).await);
+        assert!(said(&["backup", backup]).contains(answer));
+    }
+    assert!(said(&["delete", "board"]).contains("has this document open"));
+    assert!(said(&["restore", backup]).starts_with("0 documents restored; 1 are there"));
+    assert!(said(&["restore", backup, "other"]).contains("no document `other`"));
+    assert!(said(&["restore", config.to_str().unwrap()]).contains("not a store"));
+    drop(link);
+    until(|| said(&["delete", "board"]).starts_with("deleted")).await;
+    assert!(said(&["restore", backup, "board"]).starts_with("1 documents restored"));
+
+    let reader = board("board");
+    let _link = websocket::connect(&reader, program.address.clone());
+    until(|| note(&reader, "before").is_some()).await;
+    assert_eq!(note(&reader, "after"), None);
+    let _link = websocket::connect(&writer, program.address.clone());
+    until(|| note(&reader, "after").is_some()).await;
 }
 
 #[tokio::test]

@@ -155,10 +155,12 @@ async fn a_token_does_not_open_a_document_with_the_same_id_and_another_name() {
 
     // This relay has had no client, and knows the name from its peer.
     let data = cluster.folder.path().join("1");
+    let mut config = RelayConfig::default();
+    config.data = data.clone();
+    assert_eq!(config.kept().unwrap()[0].name.as_deref(), Some("shared"));
+    // Earlier releases kept the name in this file, which still counts.
     let claims = data.join(format!("{}.claims", ScopeId::named("shared")));
-    for (content, code) in
-        [(std::fs::read_to_string(&claims).unwrap().replace("shared", "another"), 4001), ("{".into(), 1011)]
-    {
+    for (content, code) in [(r#"{"name":"another"}"#, 4001), ("{", 1011)] {
         std::fs::write(&claims, content).unwrap();
         let running = relay(&data, &lines).await;
         assert_eq!(
@@ -166,8 +168,6 @@ async fn a_token_does_not_open_a_document_with_the_same_id_and_another_name() {
             code
         );
     }
-    let mut config = RelayConfig::default();
-    config.data = data;
     config.kept().unwrap().remove(0).delete().unwrap();
     assert!(!claims.exists());
 }

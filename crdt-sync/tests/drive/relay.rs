@@ -275,7 +275,9 @@ async fn a_relay_that_was_closed_opens_nothing_any_more() {
     running.relay.close().await.unwrap();
     assert!(running.relay.document("shared").await.is_err());
     assert!(running.relay.document("another").await.is_err());
-    assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 2, "the store that was there, and its marker");
+    let mut config = RelayConfig::default();
+    config.data = folder.path().to_owned();
+    assert_eq!(config.kept().unwrap().len(), 1);
 }
 
 /// A replica that is driven by hand, so that it may say anything.

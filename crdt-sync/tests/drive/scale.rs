@@ -49,14 +49,14 @@ async fn documents(count: usize, open_max: usize) {
     println!("{count} documents read after a kill: {}", visit_all(&start(), false).await);
     let files = std::fs::read_dir(folder.path().join("kept")).unwrap();
     let blocks = files.map(|file| std::os::unix::fs::MetadataExt::blocks(&file.unwrap().metadata().unwrap()));
-    println!("{count} documents: {} KiB of disk each", blocks.sum::<u64>() / 2 / count as u64);
+    println!("{count} documents: {} bytes of disk each", blocks.sum::<u64>() * 512 / count as u64);
 }
 
 /// All clients stay connected. Up to 20 in each document write, and everybody gets all of that.
 async fn crowd(documents: usize, each: usize) {
     rlimit::increase_nofile_limit(u64::MAX).unwrap();
     let folder = tempfile::tempdir().unwrap();
-    let lines = "sockets_max = 16384\ndocuments_open_max = 16384\n[log]\nlevel = 'error'\n[limits.address]\n\
+    let lines = "[log]\nlevel = 'error'\n[limits.address]\n\
                  sockets_max = 16384\ndocuments_max = 16384\nnew_documents_per_minute = 1000000";
     let relay = Program::start_with(&configure(folder.path(), lines), |command| _ = command.stderr(Stdio::inherit()));
     let (workers, writers, threads) = (Workers::new().unwrap(), each.min(20), relay.stat("Threads"));
@@ -99,9 +99,7 @@ async fn up_to_a_thousand_clients_in_one_document() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes"]
 async fn up_to_ten_thousand_open_documents() {
-    // Each has a socket, a store and its marker.
-    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap();
-    crowd((files / 4).min(10_000) as usize, 1).await;
+    crowd(10_000, 1).await;
 }
 
 /// Nodes with durable stores, all linked with all. They write in turn, and then all at once.

@@ -15,6 +15,9 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                   check [DOCUMENT]          checks one document, or all, for damage
                   rescue DOCUMENT           sets a damaged document aside, and starts an empty one that peers fill
                   salvage DOCUMENT FILE     after that, adds the intact entries of the damaged FILE that no peer had
+                  rebuild                   sets a damaged store aside, and copies its intact documents to a new one
+                  backup FILE               writes all documents to a new file
+                  restore FILE [DOCUMENT]   adds the documents of a backup that the relay lacks: one, or all
 
 DOCUMENT is the name or the id of a document.
 
@@ -38,6 +41,9 @@ pub(crate) fn grammar() -> Command {
         .subcommand(Command::new("delete").arg(&document))
         .subcommand(Command::new("rescue").arg(&document))
         .subcommand(Command::new("salvage").args([&document, &file]))
+        .subcommand(Command::new("rebuild"))
+        .subcommand(Command::new("backup").arg(&file))
+        .subcommand(Command::new("restore").args([file, document.clone().required(false)]))
         .subcommand(Command::new("check").arg(document.required(false)));
     Command::new("crdt-relay")
         .disable_help_flag(true)

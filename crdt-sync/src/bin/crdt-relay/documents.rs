@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::time::SystemTime;
 
 use crdt_sync::drive::NodeError;
-use crdt_sync::drive::relay::{KeptDocument, RelayConfig};
+use crdt_sync::drive::relay::{KeptDocument, Rebuilt, RelayConfig, Restored};
 use crdt_sync::{Rescued, StorageError, StorageFault};
 
 use crate::output::say;
@@ -18,6 +18,8 @@ const IN_USE: &str = "a relay has this document open; by default it closes it a 
 /// Prints one line for each document: id, bytes, how long ago it was changed, name.
 pub(crate) fn list(config: &RelayConfig) -> Outcome {
     for KeptDocument { id, bytes, changed, name, .. } in kept(config)? {
+        // Clients choose names, too.
+        let name = name.map(|name| name.replace(char::is_control, "?"));
         say!("{id} {bytes:>12} {:>5}  {}", ago(changed), name.unwrap_or_else(|| "-".to_owned()))?;
     }
     Ok(())
@@ -65,6 +67,9 @@ pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
         }
     }
     say!("{good} good, {damaged} damaged")?;
+    if called.is_none() {
+        config.check_store()?;
+    }
     match (damaged, unread) {
         (0, 0) => Ok(()),
         (0, _) => Err("this version can't read some documents".into()),
@@ -88,6 +93,27 @@ pub(crate) fn rescue(config: &RelayConfig, called: &str) -> Outcome {
 /// Adds the intact entries of the damaged file that the document still lacks.
 pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outcome {
     say!("{} entries added", find(config, called)?.salvage(damaged.as_ref()).map_err(|error| explained(&error))?)?;
+    Ok(())
+}
+
+pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
+    Ok(say!("{} documents written to {to}", config.backup(to)?)?)
+}
+
+pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {
+    let Restored { added, present, .. } = config.restore(from, called)?;
+    Ok(say!("{added} documents restored; {present} are there already, and were left as they are")?)
+}
+
+pub(crate) fn rebuild(config: &RelayConfig) -> Outcome {
+    let Some(Rebuilt { copied, damaged, set_aside, .. }) = config.rebuild()? else {
+        return Ok(say!("what the documents share is not damaged, and the store was left as it is")?);
+    };
+    let set_aside = set_aside.display();
+    say!("{copied} documents copied; the damaged store is now {set_aside}")?;
+    for id in damaged {
+        say!("{id} is empty now; let peers and clients fill it, then run `documents salvage {id} {set_aside}`")?;
+    }
     Ok(())
 }
 

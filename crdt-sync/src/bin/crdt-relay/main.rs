@@ -66,6 +66,9 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
         "check" => documents::check(&config, optional("document")),
         "rescue" => documents::rescue(&config, word("document")),
         "salvage" => documents::salvage(&config, word("document"), word("file")),
+        "backup" => documents::backup(&config, word("file")),
+        "restore" => documents::restore(&config, word("file"), optional("document")),
+        "rebuild" => documents::rebuild(&config),
         _ => unreachable!("the grammar has no other command"),
     }
 }
@@ -96,8 +99,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     let metrics = status::record()?;
     let mut signals = Signals::new()?;
     let (address, status, secure) = (config.address, config.status, config.tls.is_some());
-    // Each open document has its store and the marker beside it.
-    let files = config.sockets_max + 2 * config.documents_open_max + 64;
+    let files = config.sockets_max + 128;
     let relay = Relay::new(config)?;
     allow_files(files);
     #[cfg(all(target_os = "linux", target_env = "gnu"))]

@@ -12,6 +12,30 @@ use crate::{Batch, Fetch, LogRecord, Persist, Stage, Storage, StorageError, Tick
 /// Something that wants the store for itself.
 pub(in crate::drive) type Errand = Box<dyn FnOnce(&mut dyn Storage) + Send>;
 
+/// Hears how a commit has ended.
+pub(in crate::drive) type Committed = Box<dyn FnOnce(Result<(), StorageError>) + Send>;
+
+/// A [`Storage`] whose commits may end later, so that any number of nodes can wait for one flush without a thread each.
+pub(in crate::drive) trait Store: Send {
+    fn start_commit(&mut self, batches: Vec<Batch>, done: Committed);
+
+    /// Waits until all commits have ended.
+    fn settled(&mut self) -> &mut dyn Storage;
+}
+
+/// A store whose commits block their thread.
+pub(in crate::drive) struct Plain<T>(pub(in crate::drive) T);
+
+impl<T: Storage + Send> Store for Plain<T> {
+    fn start_commit(&mut self, batches: Vec<Batch>, done: Committed) {
+        done(self.0.commit(&batches));
+    }
+
+    fn settled(&mut self) -> &mut dyn Storage {
+        &mut self.0
+    }
+}
+
 /// What the store is asked to do.
 pub(in crate::drive) enum Task {
     Commit(Box<Persist>),
@@ -37,7 +61,7 @@ struct Waiting {
     tasks: VecDeque<Task>,
     bytes: usize,
     /// The store, unless a thread has it.
-    idle: Option<Box<dyn Storage + Send>>,
+    idle: Option<Box<dyn Store>>,
     stopped: bool,
     /// The store was dropped, so it can be opened again.
     is_released: bool,
@@ -52,7 +76,7 @@ pub(in crate::drive) struct Disk {
 }
 
 impl Disk {
-    pub(super) fn new(storage: Box<dyn Storage + Send>, threads: Jobs, report: Report) -> Self {
+    pub(super) fn new(storage: Box<dyn Store>, threads: Jobs, report: Report) -> Self {
         Self { waiting: Arc::new(Watch::new(Waiting { idle: Some(storage), ..Waiting::default() })), threads, report }
     }
 
@@ -109,14 +133,14 @@ impl Disk {
         }
     }
 
-    fn call_thread(&self, storage: Box<dyn Storage + Send>) {
+    fn call_thread(&self, storage: Box<dyn Store>) {
         let disk = self.clone();
         self.threads.spawn(move || disk.serve(storage));
     }
 
     /// Whatever was waiting while a flush ran shares the next one: under load the disk sets the pace, and without load
     /// nothing waits for company.
-    fn serve(&self, mut storage: Box<dyn Storage + Send>) {
+    fn serve(&self, mut storage: Box<dyn Store>) {
         loop {
             let (tasks, is_last) = self.waiting.update(|waiting| (waiting.take(), waiting.stopped));
             if catch_unwind(AssertUnwindSafe(|| work(&mut *storage, tasks, &self.report))).is_err() {
@@ -134,7 +158,7 @@ impl Disk {
         }
     }
 
-    fn release(&self, storage: Box<dyn Storage + Send>) {
+    fn release(&self, storage: Box<dyn Store>) {
         let _ = catch_unwind(AssertUnwindSafe(|| drop(storage)));
         let _undone = self.waiting.update(|waiting| {
             (waiting.stopped, waiting.is_released) = (true, true);
@@ -150,13 +174,13 @@ impl Waiting {
     }
 
     /// Keeps the store, unless there is more to do.
-    fn rest(&mut self, storage: Box<dyn Storage + Send>) -> Option<Box<dyn Storage + Send>> {
+    fn rest(&mut self, storage: Box<dyn Store>) -> Option<Box<dyn Store>> {
         self.idle = Some(storage);
         self.idle.take_if(|_| self.stopped || !self.tasks.is_empty())
     }
 }
 
-fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &Report) {
+fn work(storage: &mut dyn Store, tasks: VecDeque<Task>, report: &Report) {
     let mut batches: Vec<Batch> = Vec::new();
     let mut newest = None;
     for task in tasks {
@@ -169,27 +193,26 @@ fn work(storage: &mut dyn Storage, tasks: VecDeque<Task>, report: &Report) {
             // What is asked for may lie in a batch before it.
             Task::Fetch(fetch) => {
                 flush(storage, &mut batches, newest.take(), report);
-                match storage.records(&fetch.dots, fetch.bytes_max) {
+                match storage.settled().records(&fetch.dots, fetch.bytes_max) {
                     Ok(records) => report(Done::Fetched(fetch.id, records)),
                     Err(error) => report(Done::Failed(error)),
                 }
             }
             Task::Run(run) => {
                 flush(storage, &mut batches, newest.take(), report);
-                run(storage);
+                run(storage.settled());
             }
         }
     }
     flush(storage, &mut batches, newest, report);
 }
 
-fn flush(storage: &mut dyn Storage, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &Report) {
+fn flush(storage: &mut dyn Store, batches: &mut Vec<Batch>, newest: Option<Ticket>, report: &Report) {
     let Some(ticket) = newest else { return };
-    match storage.commit(batches) {
-        Ok(()) => report(Done::Durable(ticket)),
-        Err(error) => report(Done::Failed(error)),
-    }
-    batches.clear();
+    let report = Arc::clone(report);
+    let done: Committed =
+        Box::new(move |outcome| report(outcome.map_or_else(Done::Failed, |()| Done::Durable(ticket))));
+    storage.start_commit(std::mem::take(batches), done);
 }
 
 impl Task {

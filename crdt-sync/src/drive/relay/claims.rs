@@ -4,15 +4,11 @@
 //! client chooses its own replica id. In both cases the first claim holds.
 
 use std::collections::VecDeque;
-use std::fs::{self, File};
-use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::io;
 
 use crdt_core::ReplicaId;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
-
-use crate::ScopeId;
 
 /// Each load of a page may bring a new id. Beyond these numbers, the one that was unused for the longest time is free again.
 const IDS_MAX: usize = 4_096;
@@ -28,7 +24,7 @@ impl User {
     }
 }
 
-/// They lie beside the document's store, as JSON.
+/// They are stored with the document, as JSON.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Claims {
@@ -39,25 +35,13 @@ pub(super) struct Claims {
     pub(super) is_unsaved: bool,
 }
 
-pub(super) fn path(folder: &Path, document: ScopeId) -> PathBuf {
-    folder.join(format!("{document}.claims"))
-}
-
 impl Claims {
-    /// A document without the file has none.
-    pub(super) fn read(path: &Path) -> io::Result<Self> {
-        match fs::read(path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
-            bytes => Ok(serde_json::from_slice(&bytes?)?),
-        }
+    pub(super) fn decode(bytes: &[u8]) -> io::Result<Self> {
+        Ok(serde_json::from_slice(bytes)?)
     }
 
-    pub(super) fn write(&self, path: &Path) -> io::Result<()> {
-        let new = path.with_extension("claims.new");
-        let mut file = File::create(&new)?;
-        file.write_all(&serde_json::to_vec(self)?)?;
-        file.sync_all()?;
-        fs::rename(new, path)
+    pub(super) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("a text and numbers are JSON")
     }
 
     pub(super) fn name(&self) -> Option<&str> {

@@ -44,7 +44,7 @@ pub struct RelayConfig {
     pub address: SocketAddr,
     /// The address at which `crdt-relay` serves `/healthz`, `/readyz` and `/metrics`. Default: none.
     pub status: Option<SocketAddr>,
-    /// The data folder, with one file for each document. Default: `crdt-relay-data`.
+    /// The data folder. One relay at a time can use it. Default: `crdt-relay-data`.
     pub data: PathBuf,
     /// The origins of web pages that may connect, such as `https://app.example`. Default: empty, which permits all.
     pub origins: Vec<String>,
@@ -88,14 +88,14 @@ pub struct RelayConfig {
     pub limits: RelayLimits,
     /// The maximum number of documents on disk. Default: 10,000.
     pub documents_max: usize,
-    /// The maximum number of open documents. Default: 1,024.
+    /// The maximum number of open documents. Default: 16,384.
     pub documents_open_max: usize,
     /// While the open documents take more memory than this, by an estimate, those without clients are closed early. A
     /// document with clients stays open. Default: 512 MiB.
     pub documents_memory_bytes: u64,
     /// After how many seconds without clients a document is closed. Default: 60.
     pub document_idle_seconds: u64,
-    /// The maximum number of connections. Default: 4,096.
+    /// The maximum number of connections. Default: 16,384.
     pub sockets_max: usize,
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 1,024.
@@ -447,10 +447,10 @@ impl Default for RelayConfig {
             engine: None,
             limits: RelayLimits::default(),
             documents_max: 10_000,
-            documents_open_max: 1_024,
+            documents_open_max: 16_384,
             documents_memory_bytes: 512 << 20,
             document_idle_seconds: 60,
-            sockets_max: 4_096,
+            sockets_max: 16_384,
             document_sockets_max: 1_024,
         }
     }

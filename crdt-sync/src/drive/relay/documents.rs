@@ -206,7 +206,7 @@ impl Documents {
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
-            let node = Node::<Document>::open_on(&workers, store, config)?;
+            let node = Node::<Document>::start(&workers, Box::new(store), config)?;
             electorate.join(&node)?;
             node.core.observe(Presence::default())?;
             Ok(Some(node))

@@ -1,30 +1,40 @@
 //! The documents in a relay's data folder, for administration.
 
+use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crdt_core::Document;
+use crdt_core::{Causal, Document};
 
-use super::shelf::stores;
-use super::{RelayConfig, claims};
+use super::backup::whole;
+use super::claims::Claims;
+use super::config::RelayConfig;
+use super::store::content::{Content, Replay};
+use super::store::entry::Entry;
+use super::store::files::{self, Files};
+use super::store::sqlite::file;
+use super::store::sqlite::tables::{Tables, Tails};
+use super::store::{Stored, Trust};
 use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
-use crate::{Config, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError};
+use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
+use crate::{Config, Loaded, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError, StorageFault};
 
-/// A document in a relay's data folder. You can use it while the relay runs, but operations on a document that the
-/// relay has open fail with [`StorageFault::InUse`](crate::StorageFault::InUse).
+/// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the
+/// relay has open fail with [`StorageFault::InUse`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct KeptDocument {
-    /// The id, which is also the name of the file.
+    /// The id.
     pub id: ScopeId,
-    /// The name, if the configuration lists the document. It can't be computed from the id.
+    /// The name, if the configuration lists the document or a client has named it. It can't be computed from the id.
     pub name: Option<String>,
-    /// The size of the file in bytes.
+    /// The stored size in bytes.
     pub bytes: u64,
-    /// The time of the last change to the file, if the system knows it.
+    /// The time of the last change, if it is known.
     pub changed: Option<SystemTime>,
-    path: PathBuf,
+    folder: PathBuf,
 }
 
 impl RelayConfig {
@@ -32,23 +42,54 @@ impl RelayConfig {
     ///
     /// # Errors
     /// If the data folder can't be read.
-    pub fn kept(&self) -> std::io::Result<Vec<KeptDocument>> {
-        let mut kept = Vec::new();
-        for path in stores(&self.data)? {
-            let Some(id) = path.file_stem().and_then(|stem| parse_id(stem.to_str()?)) else { continue };
-            let name = self.documents.keys().find(|name| ScopeId::named(name) == id).cloned();
-            let about = std::fs::metadata(&path)?;
-            kept.push(KeptDocument { id, name, bytes: about.len(), changed: about.modified().ok(), path });
+    pub fn kept(&self) -> io::Result<Vec<KeptDocument>> {
+        let (mut kept, path) = (BTreeMap::new(), file::path_in(&self.data));
+        let listed: BTreeMap<_, _> = self.documents.keys().map(|name| (ScopeId::named(name), name.as_str())).collect();
+        let mut add = |id, claims: Option<Claims>, bytes, changed| {
+            let name = listed.get(&id).copied().or(claims.as_ref().and_then(Claims::name)).map(str::to_owned);
+            kept.insert(id, KeptDocument { id, name, bytes, changed, folder: self.data.clone() });
+        };
+        for id in files::list(&self.data)? {
+            match std::fs::metadata(Files::of(&self.data, id).store) {
+                Ok(about) => add(id, None, about.len(), about.modified().ok()),
+                // The relay has migrated it meanwhile.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
         }
+        if file::exists(&path).map_err(at(&path)).map_err(io::Error::other)? {
+            let listed = look(&path, |store, tails| {
+                for id in whole(store.documents())? {
+                    let claims = store.claims(id).ok().flatten().and_then(|bytes| Claims::decode(&bytes).ok());
+                    let (bytes, changed) = store.size_and_time(id, tails).unzip();
+                    add(id, claims, bytes.unwrap_or(0), changed);
+                }
+                Ok(())
+            });
+            listed.map_err(io::Error::other)?;
+        }
+        let mut kept = Vec::from_iter(kept.into_values());
         kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
         Ok(kept)
     }
 }
 
-/// An id as it is printed.
-fn parse_id(text: &str) -> Option<ScopeId> {
-    let number = u128::from_str_radix(text, 16).ok()?;
-    Some(ScopeId::from_bytes(number.to_be_bytes())).filter(|id| id.to_string() == text)
+/// Makes an error name this file, unless it names one.
+pub(super) fn at<E: Into<StorageError>>(path: &Path) -> impl Fn(E) -> StorageError {
+    move |error| match error.into() {
+        named if named.path().is_some() => named,
+        error => error.at(path),
+    }
+}
+
+/// Reads a store as it is at one moment.
+pub(super) fn look<R>(
+    path: &Path,
+    f: impl FnOnce(&Tables<'_>, &Tails) -> Result<R, StorageError>,
+) -> Result<R, StorageError> {
+    let connection = file::connect(path).map_err(at(path))?;
+    let store = Tables::read(&connection).map_err(at(path))?;
+    f(&store, &whole(store.tails()).map_err(at(path))?).map_err(at(path))
 }
 
 impl KeptDocument {
@@ -61,29 +102,61 @@ impl KeptDocument {
     /// Exports the whole document. `Causal::decode` reads these bytes in Rust, `doc.merge` in JavaScript.
     ///
     /// # Errors
-    /// If a relay has the document open, or it can't be read.
+    /// If it can't be read.
     pub fn export(&self) -> Result<Vec<u8>, NodeError> {
-        let loaded = RedbStorage::look(&self.path)?;
+        let (loaded, path) = match self.own_file() {
+            Some(file) => (RedbStorage::look(&file)?, file),
+            None => (look(&self.store(), |store, tails| Ok(store.replay(self.id, tails)?.loaded()))?, self.store()),
+        };
         let opened = Replica::<Document>::open(loaded, Config::new(self.id), fresh_id(), fresh_seed(), Now::default());
-        let replica = opened.map_err(|error| NodeError::Open { store: Some(self.path.clone()), error })?;
+        let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
         Ok(replica.state().encode())
     }
 
     /// Reads the whole document and verifies its checksums.
     ///
     /// # Errors
-    /// If a relay has the document open, or it is damaged.
+    /// If it is damaged.
     pub fn check(&self) -> Result<(), StorageError> {
-        RedbStorage::check(&self.path)
+        match self.own_file() {
+            Some(file) => RedbStorage::check(file),
+            None => look(&self.store(), |store, tails| {
+                Ok(store.replay(self.id, tails).and(store.claims(self.id)).map(drop)?)
+            }),
+        }
     }
 
-    /// Replaces a damaged document by an empty one, and keeps the damaged file under another name; see
+    /// Replaces a damaged document by an empty one, and keeps what is left of it in another file; see
     /// [`RedbStorage::rescue`]. Returns `None` and does nothing if the document is not damaged.
     ///
     /// # Errors
     /// If a relay has the document open, or the new file can't be written.
     pub fn rescue(&self) -> Result<Option<Rescued>, StorageError> {
-        RedbStorage::rescue(&self.path)
+        if let Some(file) = self.own_file() {
+            return RedbStorage::rescue(file);
+        }
+        self.change(|store, tails| {
+            if let Err(StorageFault::Damaged(_)) = store.claims(self.id) {
+                // Clients claim them again.
+                store.set_claims(self.id, None)?;
+            }
+            match store.replay(self.id, tails) {
+                Err(StorageFault::Damaged(_)) => {}
+                read => return read.map(|_| None),
+            }
+            let (remains, set_aside) =
+                (store.remains(self.id, tails)?, free_name(&self.folder.join(self.id.to_string()))?);
+            let entries = replayed(&remains)?.live().len() as usize;
+            store.remove(self.id, &self.store())?;
+            store.create(self.id, &Content::default().encode(), Trust::COPIED)?;
+            let (new, ()) = file::make(&set_aside, |connection| {
+                let mut aside = Tables::write(connection)?;
+                aside.create(self.id, &remains, Trust::COPIED)?;
+                aside.commit()
+            })?;
+            new.take_name(&set_aside)?;
+            Ok(Some(Rescued { entries, set_aside }))
+        })
     }
 
     /// Adds to a rescued document the intact entries of the damaged file that nobody has sent since. Returns their
@@ -92,7 +165,19 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or the damaged file is missing or of another document.
     pub fn salvage(&self, damaged: &Path) -> Result<u64, StorageError> {
-        RedbStorage::salvage::<Document>(&self.path, damaged)
+        if let Some(file) = self.own_file() {
+            return RedbStorage::salvage::<Document>(file, damaged);
+        }
+        let found = self.intact(damaged).map_err(at(damaged))?;
+        self.change(|store, tails| {
+            let mut entries = store.replay(self.id, tails)?.content().encode();
+            let Some((batch, count)) = salvaged(&found, &replayed(&entries)?) else { return Ok(0) };
+            entries.push(Entry::of(batch).encode());
+            let trust = store.head(self.id)?.map_or(Trust::COPIED, |head| store.state.trust(head.epoch));
+            store.remove(self.id, &self.store())?;
+            store.create(self.id, &entries, if trust == Trust::Newest { Trust::Doubted } else { trust })?;
+            Ok(count)
+        })
     }
 
     /// Deletes the document from the data folder. A client that still has it and may write will upload it again, so
@@ -101,10 +186,52 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or a file can't be deleted.
     pub fn delete(self) -> Result<(), StorageError> {
-        RedbStorage::delete(&self.path)?;
-        match std::fs::remove_file(claims::path(self.path.parent().unwrap_or(Path::new("")), self.id)) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(error.into()),
-            _ => Ok(()),
+        let had_file = self.own_file().map(RedbStorage::delete).transpose()?.is_some();
+        if !had_file || self.store().exists() {
+            self.change(|store, _| match store.head(self.id) {
+                Ok(None) if had_file => Ok(()),
+                _ => store.remove(self.id, &self.store()).and_then(|()| store.set_claims(self.id, None)),
+            })?;
         }
+        Ok(Files::of(&self.folder, self.id).delete_remains()?)
     }
+
+    fn store(&self) -> PathBuf {
+        file::path_in(&self.folder)
+    }
+
+    /// The file of an earlier release, until the relay has migrated it.
+    fn own_file(&self) -> Option<PathBuf> {
+        Some(Files::of(&self.folder, self.id).store).filter(|file| file.exists())
+    }
+
+    fn change<R>(&self, f: impl FnOnce(&mut Tables<'_>, &Tails) -> Stored<R>) -> Result<R, StorageError> {
+        let path = self.store();
+        let changed = file::connect(&path).and_then(|connection| {
+            let mut store = Tables::write(&connection)?;
+            let tails = whole(store.tails())?;
+            let answer = f(&mut store, &tails)?;
+            store.commit().map(|()| answer)
+        });
+        changed.map_err(at(&path))
+    }
+
+    /// What a damaged file of either kind still has of this document.
+    fn intact(&self, damaged: &Path) -> Stored<Causal<Document>> {
+        let connection = match file::connect_to_damaged(damaged) {
+            Err(StorageFault::Foreign(_)) => return intact_state(damaged, Some(self.id)),
+            connection => connection?,
+        };
+        let store = Tables::of_damaged(&connection)?;
+        if let Ok(None) = store.head(self.id) {
+            return Err(StorageFault::Foreign("it holds another scope".to_owned()));
+        }
+        state_of(&replayed(&store.remains(self.id, &store.tails().0)?)?.rows.into_iter().collect())
+    }
+}
+
+fn replayed(entries: &[Vec<u8>]) -> Stored<Loaded> {
+    let mut replay = Replay::default();
+    entries.iter().try_for_each(|entry| replay.take(entry))?;
+    Ok(replay.loaded())
 }

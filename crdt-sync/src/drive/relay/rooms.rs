@@ -1,14 +1,14 @@
 //! The places for clients in each document, and the [`Claims`] of the documents that are in use.
 
 use std::collections::HashMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crdt_core::ReplicaId;
 
 use super::access::{Access, Pass};
-use super::claims::{self, Claims, User};
+use super::claims::{Claims, User};
 use super::farewell::Farewell;
+use super::shelf::Shelf;
 use crate::ScopeId;
 use crate::peer::Owners;
 
@@ -17,7 +17,6 @@ const FOR_WRITERS: usize = 4;
 
 #[derive(Default)]
 pub(super) struct Rooms {
-    folder: PathBuf,
     rooms: Mutex<HashMap<ScopeId, Arc<Mutex<Room>>>>,
     saving: Mutex<()>,
 }
@@ -41,21 +40,16 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Rooms {
-    pub(super) fn new(folder: PathBuf) -> Self {
-        Self { folder, ..Self::default() }
-    }
-
     pub(super) fn name_of(&self, document: ScopeId) -> Option<String> {
         lock(lock(&self.rooms).get(&document)?).claims.name().map(str::to_owned)
     }
 
-    fn room(&self, document: ScopeId) -> Result<Arc<Mutex<Room>>, Farewell> {
+    fn room(&self, shelf: &Shelf, document: ScopeId) -> Result<Arc<Mutex<Room>>, Farewell> {
         if let Some(room) = lock(&self.rooms).get(&document) {
             return Ok(Arc::clone(room));
         }
-        let path = claims::path(&self.folder, document);
-        let claims = Claims::read(&path).map_err(|error| {
-            tracing::error!(path = %path.display(), %error, "this file can't be read; it has no edits, and may be moved away");
+        let claims = shelf.claims(document).map_err(|error| {
+            super::store_failed(document, &error.into());
             Farewell::STORE_FAILED
         })?;
         let new = || Arc::new(Mutex::new(Room { claims, ..Room::default() }));
@@ -65,12 +59,13 @@ impl Rooms {
     /// Gives a place to somebody who knows the document by these names. Servers always get one.
     pub(super) fn enter<'n>(
         &self,
+        shelf: &Shelf,
         document: ScopeId,
         mut names: impl Iterator<Item = &'n String>,
         pass: &Pass,
         places: usize,
     ) -> Result<Place, Farewell> {
-        let shared = self.room(document)?;
+        let shared = self.room(shelf, document)?;
         let mut room = lock(&shared);
         if !names.all(|name| room.claims.claim_name(name)) {
             tracing::warn!(%document, "a document with another name has the same id");
@@ -86,21 +81,25 @@ impl Rooms {
         Ok(Place { room: Arc::clone(&shared), access: pass.access, user: pass.user.as_deref().map(User::named) })
     }
 
-    /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It waits for the disk.
-    pub(super) fn save(&self, has_store: impl Fn(ScopeId) -> bool, is_open: impl Fn(ScopeId) -> bool) {
+    /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It reads the disk.
+    pub(super) fn save(&self, shelf: &Shelf, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);
         let all = lock(&self.rooms).clone();
         let is_due = |document, room: &Mutex<Room>| {
             let is_unsaved = lock(room).claims.is_unsaved;
-            is_unsaved && has_store(document)
+            is_unsaved && shelf.is_archived(document)
         };
         for (document, room) in all.into_iter().filter(|(document, room)| is_due(*document, room)) {
             lock(&room).claims.is_unsaved = false;
-            let claims = lock(&room).claims.clone();
-            if let Err(error) = claims.write(&claims::path(&self.folder, document)) {
-                tracing::error!(%document, %error, "the name and the users' ids of a document could not be written");
-                lock(&room).claims.is_unsaved = true;
-            }
+            let claims = lock(&room).claims.encode();
+            // This keeps the room until its claims can be read from the store.
+            let done = move |written| {
+                if let Err(error) = written {
+                    tracing::error!(%document, %error, "the name and the users' ids of a document could not be written");
+                    lock(&room).claims.is_unsaved = true;
+                }
+            };
+            shelf.set_claims(document, claims, Box::new(done));
         }
         lock(&self.rooms)
             .retain(|document, room| Arc::strong_count(room) > 1 || is_open(*document) || is_due(*document, room));

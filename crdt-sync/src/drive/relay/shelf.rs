@@ -1,39 +1,50 @@
-//! The folder with a store for each document.
+//! The data folder: which documents it has, and room for how many more.
 //!
-//! A document gets its file with the first edit, so whoever only looks leaves nothing behind. Where this relay votes, it gets
-//! one with the first promise: a vote that is forgotten may decide twice.
+//! A document is stored from its first edit on, so whoever only looks leaves nothing behind. Where this relay votes, it is stored
+//! from the first promise on: a vote that is forgotten may decide twice.
 
-use std::ffi::OsStr;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crdt_core::DotSet;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::{Batch, Loaded, LogRecord, RedbStorage, ScopeId, Snapshot, Stage, Storage, StorageError, StorageFault};
+use super::claims::Claims;
+use super::store::document::Shelved;
+use super::store::files::{self, Files};
+use super::store::sqlite::{Sqlite, file};
+use super::store::{Archive, Done, Stored, wait};
+use crate::drive::core::disk::{self, Committed};
+use crate::drive::core::watch::Watch;
+use crate::storage::parts::remove_if_there;
+use crate::{Batch, Loaded, LogRecord, Meta, ScopeId, Snapshot, Stage, Storage, StorageError, StorageFault};
 
-/// What the names of stores end in.
-const STORE: &str = "redb";
-
-/// How many documents the folder may hold, and which it has.
 pub(super) struct Shelf {
     folder: PathBuf,
-    /// A permit for each file that may still be made.
-    room: Arc<Semaphore>,
-    kept: AtomicUsize,
-    counting: Mutex<()>,
+    path: Arc<Path>,
+    documents_max: usize,
+    /// It is opened when it is needed, and again after it has failed.
+    archive: Mutex<Option<Arc<dyn Archive>>>,
+    is_closed: AtomicBool,
+    /// Each open document that is not stored yet holds a clone.
+    promised: Mutex<Arc<()>>,
+    /// Documents that have a file of an earlier release.
+    unmigrated: Watch<BTreeSet<ScopeId>>,
+    migrating: Mutex<()>,
 }
 
 impl Shelf {
     pub(super) fn new(folder: PathBuf, documents_max: usize) -> std::io::Result<Self> {
-        let kept = stores(&folder)?.count();
-        let room = documents_max.saturating_sub(kept).min(Semaphore::MAX_PERMITS);
         Ok(Self {
+            path: file::path_in(&folder).into(),
+            unmigrated: Watch::new(files::list(&folder)?.into_iter().collect()),
             folder,
-            room: Arc::new(Semaphore::new(room)),
-            kept: AtomicUsize::new(kept),
-            counting: Mutex::new(()),
+            documents_max,
+            archive: Mutex::default(),
+            is_closed: AtomicBool::new(false),
+            promised: Mutex::default(),
+            migrating: Mutex::default(),
         })
     }
 
@@ -41,141 +52,203 @@ impl Shelf {
         &self.folder
     }
 
-    fn path_of(&self, document: ScopeId) -> PathBuf {
-        self.folder.join(format!("{document}.{STORE}"))
+    fn named<T>(&self, outcome: Stored<T>) -> Result<T, StorageError> {
+        outcome.map_err(|fault| StorageError::from(fault).at(&*self.path))
+    }
+
+    /// Opens the archive, or makes it.
+    fn archive(&self) -> Stored<Arc<dyn Archive>> {
+        let mut archive = self.archive.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(failed) = archive.take_if(|archive| archive.has_failed()) {
+            failed.close();
+        }
+        match &*archive {
+            Some(open) => Ok(Arc::clone(open)),
+            None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
+            None => Ok(Arc::clone(archive.insert(Arc::new(Sqlite::open(&self.path)?)))),
+        }
+    }
+
+    /// Asks the archive. If there is none yet, none is made, and the answer is the default.
+    fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Archive>) -> Stored<T>) -> Result<T, StorageError> {
+        let is_open = self.archive.lock().unwrap_or_else(PoisonError::into_inner).is_some();
+        if is_open || self.named(file::exists(&self.path))? {
+            self.named(self.archive().and_then(f))
+        } else {
+            Ok(T::default())
+        }
+    }
+
+    pub(super) fn close(&self) {
+        self.is_closed.store(true, Ordering::SeqCst);
+        if let Some(archive) = self.archive.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            archive.close();
+        }
+    }
+
+    pub(super) fn is_archived(&self, document: ScopeId) -> bool {
+        self.ask(|archive| archive.has(document)).unwrap_or(false)
     }
 
     pub(super) fn has(&self, document: ScopeId) -> bool {
-        self.path_of(document).exists()
+        Files::of(&self.folder, document).store.exists() || self.is_archived(document)
     }
 
-    /// How many documents have a file.
-    pub(super) fn len(&self) -> usize {
-        self.kept.load(Ordering::Relaxed)
+    pub(super) fn count(&self) -> Result<usize, StorageError> {
+        Ok(self.ask(|archive| archive.count())? + self.unmigrated.read(BTreeSet::len))
+    }
+
+    pub(super) fn unmigrated(&self) -> BTreeSet<ScopeId> {
+        self.unmigrated.read(Clone::clone)
+    }
+
+    /// Moves the file of an earlier release into the archive, if the document has one.
+    pub(super) fn migrate(&self, document: ScopeId) -> Result<(), StorageError> {
+        let files = Files::of(&self.folder, document);
+        if self.unmigrated.read(|all| all.contains(&document)) || files.store.try_exists()? {
+            let _alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
+            if files.store.try_exists()? {
+                files.migrate(&*self.named(self.archive())?)?;
+            }
+            self.unmigrated.update(|all| all.remove(&document));
+        }
+        Ok(())
     }
 
     /// The store of a document; none if it would be one too many.
     pub(super) fn take(self: &Arc<Self>, document: ScopeId) -> Result<Option<Store>, StorageError> {
-        let path = self.path_of(document);
-        // A marker without its store says that one is missing.
-        if path.try_exists()? || self.folder.join(format!("{document}.{STORE}.marker")).try_exists()? {
-            return Ok(Some(Store::Kept(RedbStorage::open(&path)?)));
-        }
-        let room = match Arc::clone(&self.room).try_acquire_owned() {
-            Ok(room) => room,
-            Err(_) => {
-                self.count_again()?;
-                let Ok(room) = Arc::clone(&self.room).try_acquire_owned() else { return Ok(None) };
-                room
+        self.migrate(document)?;
+        let shelved = self.ask(|archive| Shelved::hold(archive, document))?;
+        let mut store = Store { shelved, document, said: None, room: None, shelf: Arc::clone(self) };
+        if store.shelved.is_none() {
+            // A marker without its store says that one is missing.
+            let old = Files::of(&self.folder, document).store;
+            file::exists(&old).map_err(|fault| StorageError::from(fault).at(old))?;
+            let promised = self.promised.lock().unwrap_or_else(PoisonError::into_inner);
+            if Arc::strong_count(&promised) + self.count()? > self.documents_max {
+                return Ok(None);
             }
-        };
-        Ok(Some(Store::Unmade { path, room: Some(room), said: Batch::default(), shelf: Arc::clone(self) }))
-    }
-
-    /// Documents may have been deleted by hand.
-    fn count_again(&self) -> Result<(), StorageError> {
-        let _one = self.counting.lock().unwrap_or_else(PoisonError::into_inner);
-        let found = stores(&self.folder)?.count();
-        let before = self.kept.load(Ordering::Relaxed);
-        if found < before {
-            self.kept.fetch_sub(before - found, Ordering::Relaxed);
-            self.room.add_permits(before - found);
+            store.room = Some(Arc::clone(&promised));
         }
-        Ok(())
+        Ok(Some(store))
     }
-}
 
-/// The documents in a folder, each with its file.
-pub(super) fn stores(folder: &Path) -> std::io::Result<impl Iterator<Item = PathBuf>> {
-    let paths = std::fs::read_dir(folder)?.filter_map(|entry| entry.ok().map(|entry| entry.path()));
-    Ok(paths.filter(|path| path.extension() == Some(OsStr::new(STORE))))
+    pub(super) fn claims(&self, document: ScopeId) -> Result<Claims, StorageError> {
+        let files = Files::of(&self.folder, document);
+        if let Some(read) = files.read_claims().transpose() {
+            let advised =
+                |error| StorageFault::Damaged(format!("{error}; this file has no edits, and may be moved away"));
+            return read
+                .and_then(|bytes| Claims::decode(&bytes))
+                .map_err(|error| StorageError::from(advised(error)).at(files.claims));
+        }
+        self.ask(|archive| {
+            Ok(archive.claims(document)?.map_or_else(|| Ok(Claims::default()), |bytes| Claims::decode(&bytes))?)
+        })
+    }
+
+    pub(super) fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
+        let old = Files::of(&self.folder, document).claims;
+        match self.archive() {
+            Ok(archive) => archive.set_claims(
+                document,
+                claims,
+                Box::new(move |set| done(set.and_then(|()| Ok(remove_if_there(&old)?)))),
+            ),
+            Err(fault) => done(Err(fault)),
+        }
+    }
 }
 
 /// The store of one document.
-#[allow(clippy::large_enum_variant, reason = "there is one for each open document, and it moves once")]
-pub(super) enum Store {
-    Kept(RedbStorage),
-    /// There is nothing to keep yet but who writes: that alone is worth no file.
-    Unmade {
-        path: PathBuf,
-        room: Option<OwnedSemaphorePermit>,
-        said: Batch,
-        shelf: Arc<Shelf>,
-    },
+pub(super) struct Store {
+    /// `None` while there is nothing to keep but who writes.
+    shelved: Option<Shelved>,
+    document: ScopeId,
+    /// Who writes, until then.
+    said: Option<Meta>,
+    /// Its place among the documents, until then.
+    room: Option<Arc<()>>,
+    shelf: Arc<Shelf>,
 }
 
 /// Whether a batch says more than who writes.
-fn is_worth_a_file(batch: &Batch) -> bool {
+fn is_worth_keeping(batch: &Batch) -> bool {
     let rows = !batch.put.is_empty() || !batch.remove.is_empty() || !batch.log_put.is_empty();
     let dots = !batch.seen.is_empty() || !batch.received.is_empty();
     // What a voter has promised may be about a document without edits.
     rows || dots || matches!(batch.stage, Some(Stage::Put(_))) || !batch.retired.is_empty() || batch.slot.is_some()
 }
 
+impl Store {
+    fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
+        if let Some(shelved) = &mut self.shelved {
+            return shelved.commit(batches, done);
+        }
+        // Without it, the first write has failed.
+        let Some(room) = self.room.take() else { return done(Err(StorageFault::Poisoned)) };
+        batches.insert(0, Batch { meta: self.said.take(), ..Batch::default() });
+        if !batches.iter().any(is_worth_keeping) {
+            // The newest says all.
+            (self.said, self.room) = (batches.into_iter().rev().find_map(|batch| batch.meta), Some(room));
+            return done(Ok(()));
+        }
+        let done: Done<()> = Box::new(move |created| {
+            drop(room);
+            done(created);
+        });
+        match self.shelf.archive() {
+            Ok(archive) => self.shelved = Some(Shelved::create(archive, self.document, batches, done)),
+            Err(fault) => done(Err(fault)),
+        }
+    }
+}
+
+impl disk::Store for Store {
+    fn start_commit(&mut self, batches: Vec<Batch>, done: Committed) {
+        let path = Arc::clone(&self.shelf.path);
+        self.write(
+            batches,
+            Box::new(move |outcome| done(outcome.map_err(|fault| StorageError::from(fault).at(&*path)))),
+        );
+    }
+
+    fn settled(&mut self) -> &mut dyn Storage {
+        // Whoever started that write hears of its failure.
+        let _ = self.shelved.as_ref().map(Shelved::settle);
+        self
+    }
+}
+
 impl Storage for Store {
     fn load(&mut self) -> Result<Loaded, StorageError> {
-        match self {
-            Self::Kept(store) => store.load(),
-            Self::Unmade { .. } => Ok(Loaded::default()),
-        }
+        self.shelf.named(self.shelved.as_mut().map_or_else(|| Ok(Loaded::default()), Shelved::load))
     }
 
     fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
-        let (path, room, said, shelf) = match self {
-            Self::Kept(store) => return store.commit(batches),
-            Self::Unmade { path, room, said, shelf } => (path, room, said, shelf),
-        };
-        if !batches.iter().any(is_worth_a_file) {
-            // The newest says all.
-            if let Some(meta) = batches.iter().rev().find_map(|batch| batch.meta.as_ref()) {
-                said.meta = Some(meta.clone());
-            }
-            return Ok(());
-        }
-        let mut store = RedbStorage::open(&*path)?;
-        let all: Vec<Batch> = std::iter::once(std::mem::take(said)).chain(batches.iter().cloned()).collect();
-        store.commit(&all)?;
-        if let Some(room) = room.take() {
-            room.forget();
-            shelf.kept.fetch_add(1, Ordering::Relaxed);
-        }
-        *self = Self::Kept(store);
-        Ok(())
+        let outcome = wait(|done| self.write(batches.to_vec(), done));
+        self.shelf.named(outcome)
     }
 
     fn records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
-        match self {
-            Self::Kept(store) => store.records(dots, bytes_max),
-            Self::Unmade { .. } => Ok(Vec::new()),
-        }
+        self.shelf.named(self.shelved.as_ref().map_or(Ok(Vec::new()), |shelved| shelved.records(dots, bytes_max)))
     }
 
     fn engine_cursor(&self) -> Result<Option<Vec<u8>>, StorageError> {
-        match self {
-            Self::Kept(store) => store.engine_cursor(),
-            Self::Unmade { .. } => Ok(None),
-        }
+        Ok(self.shelved.as_ref().and_then(Shelved::cursor))
     }
 
     fn set_engine_cursor(&mut self, cursor: &[u8]) -> Result<(), StorageError> {
-        match self {
-            Self::Kept(store) => store.set_engine_cursor(cursor),
-            Self::Unmade { .. } => Ok(()),
-        }
+        self.shelved.iter_mut().for_each(|shelved| shelved.set_cursor(cursor));
+        Ok(())
     }
 
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, StorageError> {
-        match self {
-            Self::Kept(store) => store.snapshot(),
-            Self::Unmade { .. } => Err(StorageFault::Unsupported.into()),
-        }
+        Ok(Box::new(self.shelf.named(self.shelved.as_ref().ok_or(StorageFault::Unsupported)?.content())?))
     }
 
     fn path(&self) -> Option<&Path> {
-        match self {
-            Self::Kept(store) => store.path(),
-            Self::Unmade { path, .. } => Some(path),
-        }
+        Some(&self.shelf.path)
     }
 }
 

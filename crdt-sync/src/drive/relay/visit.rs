@@ -161,7 +161,8 @@ impl Relay {
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
         let (rooms, given, places) = (Arc::clone(&self.rooms), pass.clone(), settings.config.document_sockets_max);
-        let enter = move || rooms.enter(document, name.iter().chain(&given.name), &given, places);
+        let shelf = Arc::clone(&self.shelf);
+        let enter = move || rooms.enter(&shelf, document, name.iter().chain(&given.name), &given, places);
         let place = Arc::new(self.reading.run(enter).await.unwrap_or(Err(Farewell::STORE_FAILED))?);
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });

@@ -71,7 +71,7 @@ fn refuse_existing(path: &Path) -> Result<(), StorageError> {
     )
 }
 
-pub(super) fn remove_if_there(path: &Path) -> io::Result<()> {
+pub(crate) fn remove_if_there(path: &Path) -> io::Result<()> {
     fs::remove_file(path).or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
@@ -115,10 +115,10 @@ impl Moment {
 }
 
 /// A file in the making: under its own name there is always a whole one or none. It goes if it does not get that name.
-pub(super) struct Unnamed(PathBuf);
+pub(crate) struct Unnamed(PathBuf);
 
 impl Unnamed {
-    pub(super) fn beside(path: &Path) -> Self {
+    pub(crate) fn beside(path: &Path) -> Self {
         let named = |number: u32| {
             let mut new = path.as_os_str().to_owned();
             new.push(match number {
@@ -136,13 +136,13 @@ impl Unnamed {
         Self(new)
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.0
     }
 
     /// Fails if there is a file of that name. Unlike a rename, a link never takes the place of what somebody else has
     /// made meanwhile.
-    pub(super) fn take_name(self, path: &Path) -> io::Result<()> {
+    pub(crate) fn take_name(self, path: &Path) -> io::Result<()> {
         match fs::hard_link(&self.0, path) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => return Err(error),
             // Some file systems have no links.

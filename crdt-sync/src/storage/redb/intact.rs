@@ -78,10 +78,7 @@ impl Intact {
 
     /// The entries as data of type `S`.
     pub(super) fn state<S: DotStore>(&self) -> Result<Causal<S>, StorageFault> {
-        let mut state = Causal::<S>::new();
-        for (dot, row) in &self.entries {
-            state.merge(rows::read::<S>(*dot, row, 0).map_err(|error| StorageFault::Foreign(error.to_string()))?);
-        }
+        let mut state = state_of::<S>(&self.entries)?;
         for (own, bytes) in &self.records {
             let record = match Record::<S>::decode(bytes) {
                 Ok(record) => record,
@@ -104,6 +101,15 @@ impl Intact {
         let ends = Dot::new(own.replica, own.first).zip(Dot::new(own.replica, own.last));
         ends.into_iter().flat_map(|(first, last)| self.unsealed.range(first..=last))
     }
+}
+
+/// The entries of these rows. It says nothing of any other dot.
+pub(crate) fn state_of<S: DotStore>(entries: &BTreeMap<Dot, Vec<u8>>) -> Result<Causal<S>, StorageFault> {
+    let mut state = Causal::<S>::new();
+    for (dot, row) in entries {
+        state.merge(rows::read::<S>(*dot, row, 0).map_err(|error| StorageFault::Foreign(error.to_string()))?);
+    }
+    Ok(state)
 }
 
 fn is_other_type(error: &crdt_core::DecodeError) -> bool {

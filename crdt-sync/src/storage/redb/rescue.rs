@@ -18,7 +18,7 @@ use super::tables::Tables;
 use crate::repair::join_frontiers;
 use crate::rows::Rows;
 use crate::storage::StorageFault;
-use crate::{Batch, ScopeId, Storage as _, StorageError};
+use crate::{Batch, Loaded, ScopeId, Storage as _, StorageError};
 
 /// The result of [`RedbStorage::rescue`].
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -87,26 +87,31 @@ impl RedbStorage {
         let mut store = Self::open(path)?;
         let loaded = store.load()?;
         let found = in_store(damaged, || intact_state::<S>(damaged, loaded.meta.as_ref().map(|meta| meta.scope)))?;
-        let lacking = found.live_outside(&loaded.seen);
-        if lacking.is_empty() {
-            return Ok(0);
-        }
-        let mut batch = Batch::rescued(Rows::of(&|dots| found.restrict(dots), &lacking).put, None);
-        batch.frontier =
-            batch.frontier.map(|new| join_frontiers((&loaded.frontier, &loaded.received), (&new, &lacking)));
-        // The feed would lack these changes, so its consumers start anew.
-        batch.feed = loaded.feed.keys().map(|number| (*number, None)).collect();
+        let Some((batch, count)) = salvaged(&found, &loaded) else { return Ok(0) };
         // No replica has checked that this store is not an older copy, so the memo must not vouch for it.
         if let Some(memo) = store.memo.take() {
             memo.forget();
         }
         store.commit(&[batch])?;
-        Ok(lacking.len())
+        Ok(count)
     }
 }
 
+/// A batch with the entries that were found and that a store has not seen, and their number.
+pub(crate) fn salvaged<S: DotStore>(found: &Causal<S>, loaded: &Loaded) -> Option<(Batch, u64)> {
+    let lacking = found.live_outside(&loaded.seen);
+    if lacking.is_empty() {
+        return None;
+    }
+    let mut batch = Batch::rescued(Rows::of(&|dots| found.restrict(dots), &lacking).put, None);
+    batch.frontier = batch.frontier.map(|new| join_frontiers((&loaded.frontier, &loaded.received), (&new, &lacking)));
+    // The feed would lack these changes, so its consumers start anew.
+    batch.feed = loaded.feed.keys().map(|number| (*number, None)).collect();
+    Some((batch, lacking.len()))
+}
+
 /// The intact entries of a damaged file, unless it says that it is of another scope.
-fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) -> Result<Causal<S>, StorageFault> {
+pub(crate) fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) -> Result<Causal<S>, StorageFault> {
     let intact = Intact::of(damaged)?;
     if intact.meta.as_ref().zip(scope).is_some_and(|(meta, scope)| meta.scope != scope) {
         return Err(StorageFault::Foreign("it holds another scope".to_owned()));
@@ -115,7 +120,7 @@ fn intact_state<S: DotStore>(damaged: &Path, scope: Option<ScopeId>) -> Result<C
 }
 
 /// Beside the store, where nothing is yet.
-fn free_name(path: &Path) -> io::Result<PathBuf> {
+pub(crate) fn free_name(path: &Path) -> io::Result<PathBuf> {
     for number in 1_u32.. {
         let mut name = path.as_os_str().to_owned();
         name.push(if number == 1 { ".damaged".to_owned() } else { format!(".damaged-{number}") });

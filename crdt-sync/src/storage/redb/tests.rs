@@ -13,7 +13,7 @@ fn replica(number: u64) -> ReplicaId {
     ReplicaId::from_u128(u128::from(number) + 1)
 }
 
-fn meta(marker: u64) -> Meta {
+pub(crate) fn meta(marker: u64) -> Meta {
     Meta {
         scope: ScopeId::from_bytes([1; 16]),
         replica: replica(0),
@@ -59,7 +59,7 @@ fn own(g: &mut Gen) -> Own {
 }
 
 #[derive(Clone, Debug)]
-struct AnyBatch(Batch);
+pub(crate) struct AnyBatch(pub(crate) Batch);
 
 impl Arbitrary for AnyBatch {
     fn arbitrary(g: &mut Gen) -> Self {

@@ -1,0 +1,197 @@
+//! Copies of all documents of a data folder: backups, restores, and a new store in the place of a damaged one.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::config::RelayConfig;
+use super::kept::{at, look};
+use super::store::content::Content;
+use super::store::files::{self, Files};
+use super::store::sqlite::file;
+use super::store::sqlite::tables::{Tables, Tails};
+use super::store::{Stored, Trust};
+use crate::storage::parts::free_name;
+use crate::{RedbStorage, ScopeId, StorageError, StorageFault};
+
+/// The result of [`RelayConfig::restore`].
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Restored {
+    /// The number of documents that were added.
+    pub added: usize,
+    /// The number of documents that the data folder has already. They were left as they are.
+    pub present: usize,
+}
+
+/// The result of [`RelayConfig::rebuild`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Rebuilt {
+    /// The number of documents that were copied.
+    pub copied: usize,
+    /// The documents that are empty now. [Salvage](super::KeptDocument::salvage) them from `set_aside`.
+    pub damaged: Vec<ScopeId>,
+    /// The new path of the damaged store.
+    pub set_aside: PathBuf,
+}
+
+/// A document on its way from one store to another.
+struct Moved {
+    entries: Vec<Vec<u8>>,
+    claims: Option<Vec<u8>>,
+}
+
+impl Moved {
+    fn read(from: &Tables<'_>, tails: &Tails, document: ScopeId) -> Stored<Self> {
+        Ok(Self { entries: from.replay(document, tails)?.content().encode(), claims: from.claims(document)? })
+    }
+
+    fn of_files(files: &Files) -> Result<Self, StorageError> {
+        let claims = files.whole_claims()?;
+        Ok(Self { entries: Content::without_log(RedbStorage::look(&files.store)?).encode(), claims })
+    }
+
+    fn write(&self, to: &mut Tables<'_>, document: ScopeId) -> Stored<()> {
+        to.create(document, &self.entries, Trust::COPIED)?;
+        to.set_claims(document, self.claims.as_deref())
+    }
+}
+
+impl RelayConfig {
+    /// Writes all documents to a new file, and returns their number. The relay may run meanwhile. The backup has every edit that
+    /// was acknowledged before the call. The file appears under its name only when it is complete.
+    ///
+    /// # Errors
+    /// If a file of that name exists or can't be written, or a document is damaged.
+    pub fn backup(&self, to: impl AsRef<Path>) -> Result<usize, StorageError> {
+        let (path, to) = (file::path_in(&self.data), to.as_ref());
+        if to.exists() {
+            return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
+        }
+        let made = file::make(to, |connection| {
+            let (mut backup, mut unread) = (Tables::write(connection)?, BTreeMap::new());
+            // These first: one that the relay migrates meanwhile is in the store by then.
+            for document in files::list(&self.data).map_err(at(&self.data))? {
+                match Moved::of_files(&Files::of(&self.data, document)) {
+                    Ok(copy) => copy.write(&mut backup, document)?,
+                    Err(error) => _ = unread.insert(document, error),
+                }
+            }
+            if file::exists(&path).map_err(at(&path))? {
+                look(&path, |store, tails| {
+                    for document in whole(store.documents())? {
+                        unread.remove(&document);
+                        if backup.head(document)?.is_some() {
+                            backup.remove(document, to).map_err(at(to))?;
+                        }
+                        Moved::read(store, tails, document)?.write(&mut backup, document).map_err(at(to))?;
+                    }
+                    Ok(())
+                })?;
+            }
+            let count = backup.state.documents as usize;
+            backup.commit()?;
+            unread.into_values().next().map_or(Ok(count), Err)
+        });
+        let (new, count) = made.map_err(at(to))?;
+        new.take_name(to).map(|()| count).map_err(at(to))
+    }
+
+    /// Adds the documents of a backup that the data folder lacks: all, or only the one with this name or id. The relay may run
+    /// meanwhile. Nothing is overwritten; to replace a document, [delete](super::KeptDocument::delete) it first.
+    ///
+    /// Each restored document gets a new writer id. Clients and peers send it the edits that they have made since the backup.
+    ///
+    /// # Errors
+    /// If the backup is damaged or lacks that document, or the store can't be written. Each document is restored whole or not at
+    /// all, so you can call this again.
+    pub fn restore(&self, from: impl AsRef<Path>, only: Option<&str>) -> Result<Restored, StorageError> {
+        let path = file::path_in(&self.data);
+        look(from.as_ref(), |backup, tails| {
+            let mut documents = whole(backup.documents())?;
+            if let Some(called) = only {
+                documents.retain(|id| ScopeId::named(called) == *id || id.to_string() == called);
+                if documents.is_empty() {
+                    return Err(
+                        io::Error::new(io::ErrorKind::NotFound, format!("it has no document `{called}`")).into()
+                    );
+                }
+            }
+            std::fs::create_dir_all(&self.data).map_err(at(&self.data))?;
+            let (connection, mut restored) = (file::connect_or_make(&path).map_err(at(&path))?, Restored::default());
+            for document in documents {
+                let (copy, start) = (Moved::read(backup, tails, document)?, std::time::Instant::now());
+                let mut add = || {
+                    let mut store = Tables::write(&connection)?;
+                    if Files::of(&self.data, document).store.try_exists()? || store.head(document)?.is_some() {
+                        restored.present += 1;
+                        return Ok(());
+                    }
+                    restored.added += 1;
+                    copy.write(&mut store, document).and_then(|()| store.commit())
+                };
+                add().map_err(at(&path))?;
+                // SQLite has no queue of writers. A running relay gets its turn only if the store is free when it looks.
+                std::thread::sleep(start.elapsed());
+            }
+            Ok(restored)
+        })
+    }
+
+    /// Checks the parts of the store that all documents share. [`KeptDocument::check`](super::KeptDocument::check) checks the rest.
+    ///
+    /// # Errors
+    /// If they are damaged, or can't be read.
+    pub fn check_store(&self) -> Result<(), StorageError> {
+        let path = file::path_in(&self.data);
+        if file::exists(&path).map_err(at(&path))? { look(&path, |store, _| Ok(store.check_pages()?)) } else { Ok(()) }
+    }
+
+    /// Replaces a damaged store by a new one with all documents that can be read, and keeps the damaged file under another name.
+    /// Returns `None` and does nothing if [`check_store`](Self::check_store) finds no damage.
+    ///
+    /// A document may lack its newest edits afterwards, as one from a backup does. So each gets a new writer id.
+    ///
+    /// # Errors
+    /// If a relay runs on the store, its first page can't be read, or the new store can't be written.
+    pub fn rebuild(&self) -> Result<Option<Rebuilt>, StorageError> {
+        match self.check_store() {
+            Err(error) if matches!(error.fault(), StorageFault::Damaged(_)) => {}
+            checked => return checked.map(|()| None),
+        }
+        let path = file::path_in(&self.data);
+        rebuild(&path).map(Some).map_err(at(&path))
+    }
+}
+
+/// What was found, if that is all.
+pub(super) fn whole<T>((found, is_all): (T, Stored<()>)) -> Stored<T> {
+    is_all.map(|()| found)
+}
+
+fn rebuild(path: &Path) -> Stored<Rebuilt> {
+    let _lock = file::lock(path)?;
+    let mut rebuilt = Rebuilt { copied: 0, damaged: Vec::new(), set_aside: free_name(path)? };
+    let (new, ()) = file::make(path, |connection| {
+        let old = file::connect_to_damaged(path)?;
+        let (old, mut new) = (Tables::of_damaged(&old)?, Tables::write(connection)?);
+        let (tails, _) = old.tails();
+        for document in old.documents().0 {
+            let content = match old.replay(document, &tails) {
+                Ok(replay) => replay.content(),
+                Err(newer @ StorageFault::Foreign(_)) => return Err(newer),
+                Err(_) => {
+                    rebuilt.damaged.push(document);
+                    Content::default()
+                }
+            };
+            Moved { entries: content.encode(), claims: old.claims(document).unwrap_or(None) }
+                .write(&mut new, document)?;
+        }
+        rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();
+        new.commit()
+    })?;
+    file::replace(path, new, &rebuilt.set_aside)?;
+    Ok(rebuilt)
+}

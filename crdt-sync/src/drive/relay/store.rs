@@ -1,0 +1,116 @@
+//! One store for all documents of a relay.
+//!
+//! ```text
+//! replica ─ batch ─► document.rs ─ entry ─► Archive: sqlite.rs ─► journal ─ sweep ─► chunks
+//!                    numbers and folds      one flush for all     in order of time   by document
+//! ```
+//!
+//! A stored document is a run of numbered entries, each of which holds a batch. To load it is to apply them in order. When they
+//! have doubled in size, they are *folded*: replaced by entries of bounded size that have the same effect. An [`Archive`] keeps
+//! entries as plain bytes, and knows nothing of replicas.
+
+pub(super) mod content;
+pub(super) mod document;
+pub(super) mod entry;
+pub(super) mod files;
+pub(super) mod sqlite;
+#[cfg(test)]
+mod tests;
+
+use std::ops::Range;
+
+use crate::{ScopeId, StorageFault};
+
+pub(super) type Stored<T> = Result<T, StorageFault>;
+
+/// Is called once: when a change is durable, or has failed. It must not block.
+pub(super) type Done<T> = Box<dyn FnOnce(Stored<T>) + Send>;
+
+/// Takes one entry with its number.
+pub(super) type Each<'a> = &'a mut dyn FnMut(u64, &[u8]) -> Stored<()>;
+
+/// Where the entries of many documents are kept. Changes take effect in the order of the calls, each one atomically.
+pub(super) trait Archive: Send + Sync {
+    fn has(&self, document: ScopeId) -> Stored<bool>;
+
+    fn count(&self) -> Stored<usize>;
+
+    /// Makes the caller the only writer of a document, if there is one.
+    fn hold(&self, document: ScopeId, done: Done<Option<Held>>);
+
+    /// Adds a document and holds it. Fails with `InUse` if it exists.
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, done: Done<()>);
+
+    /// Adds entries to a document that the caller holds. The first of them gets the number `first`.
+    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, done: Done<()>);
+
+    fn release(&self, document: ScopeId);
+
+    /// Reads all of these entries in order, or fails.
+    fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()>;
+
+    /// The name of a document and the ids of its users, as bytes.
+    fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>>;
+
+    fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>);
+
+    /// Whether a flush has failed. It is never tried again: all holds have ended, and the archive has to be opened anew.
+    fn has_failed(&self) -> bool;
+
+    /// Writes what waits, and frees the archive for another relay.
+    fn close(&self);
+}
+
+pub(super) struct Held {
+    pub(super) numbers: Range<u64>,
+    pub(super) trust: Trust,
+    /// When that verdict was given; see [`Write::Opening`].
+    pub(super) epoch: u64,
+}
+
+/// Whether the replica of a document may go on under its id.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Trust {
+    Newest,
+    /// It may be an older copy, as after a restart of the computer.
+    Doubted,
+    /// It was copied or put back.
+    Copied {
+        commits_missing: u64,
+    },
+}
+
+impl Trust {
+    pub(super) const COPIED: Self = Self::Copied { commits_missing: 0 };
+
+    /// The verdict on a store that has this marker inside.
+    fn of(loaded: &crate::Loaded, inside: Option<u64>) -> Self {
+        match (loaded.marker == inside, loaded.is_newest) {
+            (true, true) => Self::Newest,
+            (true, false) => Self::Doubted,
+            (false, _) => Self::Copied { commits_missing: loaded.commits_missing },
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Write {
+    Append,
+    /// An append by which a replica has acted on the verdict of this epoch. Until then, each holder gets that verdict again.
+    Opening {
+        epoch: u64,
+    },
+    /// The entries replace all earlier ones.
+    Fold,
+}
+
+/// Starts a change, and blocks until it is done.
+pub(super) fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Stored<T> {
+    let (send, outcome) = std::sync::mpsc::sync_channel(1);
+    start(Box::new(move |done| drop(send.send(done))));
+    outcome.recv().unwrap_or(Err(StorageFault::Poisoned))
+}
+
+fn damaged(document: ScopeId, what: impl std::fmt::Display) -> StorageFault {
+    StorageFault::Damaged(format!("document {document}: {what}; `crdt-relay documents rescue` sets it aside"))
+}

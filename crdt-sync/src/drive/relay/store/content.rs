@@ -1,0 +1,107 @@
+//! What the entries of a document add up to, and the fewest entries that say the same.
+
+use crdt_core::DotSet;
+
+use super::Stored;
+use super::entry::Entry;
+use crate::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage, StorageError};
+
+/// A folded entry ends after so many bytes of rows or records. Damage to one costs no more than that.
+pub(super) const PIECE_BYTES: usize = 64 << 10;
+
+const IN_MEMORY: &str = "a store in memory does not fail";
+
+/// Entries that are being applied.
+#[derive(Default)]
+pub(in crate::drive::relay) struct Replay(MemoryStorage);
+
+impl Replay {
+    pub(in crate::drive::relay) fn take(&mut self, bytes: &[u8]) -> Stored<()> {
+        Entry::decode(bytes).map(|entry| self.apply(entry))
+    }
+
+    pub(super) fn apply(&mut self, Entry { batch, cursor, .. }: Entry) {
+        self.0.commit(&[batch]).expect(IN_MEMORY);
+        cursor.iter().for_each(|cursor| self.0.set_engine_cursor(cursor).expect(IN_MEMORY));
+    }
+
+    pub(in crate::drive::relay) fn loaded(mut self) -> Loaded {
+        self.0.load().expect(IN_MEMORY)
+    }
+
+    pub(in crate::drive::relay) fn content(mut self) -> Content {
+        Content::of(&mut self.0).expect(IN_MEMORY)
+    }
+}
+
+/// All that a store holds of a document.
+#[derive(Default)]
+pub(in crate::drive::relay) struct Content {
+    pub(super) loaded: Loaded,
+    log: Vec<LogRecord>,
+    cursor: Option<Vec<u8>>,
+}
+
+impl Content {
+    pub(super) fn of(store: &mut dyn Storage) -> Result<Self, StorageError> {
+        let (loaded, mut logged) = (store.load()?, DotSet::new());
+        loaded.log.iter().for_each(|entry| _ = logged.insert_run(entry.own.replica, entry.own.first, entry.own.last));
+        let mut log = store.records(&logged, usize::MAX)?;
+        // Peers mostly ask for the newest ones, which then lie together.
+        log.sort_by_key(|record| (record.logged_ms, record.own));
+        Ok(Self { loaded, log, cursor: store.engine_cursor()? })
+    }
+
+    /// Without a log, peers get what they lack by a repair.
+    pub(in crate::drive::relay) fn without_log(loaded: Loaded) -> Self {
+        Self { loaded, ..Self::default() }
+    }
+
+    /// The rows come first and the sets last, as a seen dot without its row means a deletion.
+    pub(super) fn folded(self) -> impl Iterator<Item = Entry> {
+        let Loaded {
+            rows,
+            seen,
+            received,
+            frontier,
+            feed,
+            staged,
+            retired,
+            slot,
+            checkpoints,
+            meta,
+            log: _,
+            marker: _,
+            is_newest: _,
+            commits_missing: _,
+        } = self.loaded;
+        let none = Batch::default;
+        let rows = pieces(rows, |(_, row)| row.len()).map(move |put| Batch { put, ..none() });
+        let staged =
+            pieces(staged, |(_, row)| row.len()).map(move |rows| Batch { stage: Some(Stage::Put(rows)), ..none() });
+        let log = pieces(self.log, |record| record.bytes.len()).map(move |log_put| Batch { log_put, ..none() });
+        let feed = feed.into_iter().map(|(number, row)| (number, Some(row))).collect();
+        let (frontier, checkpoints) = (Some(frontier), Some(checkpoints));
+        let rest = Batch { seen, received, frontier, feed, retired, slot, checkpoints, meta, ..none() };
+        let batches = rows.chain(staged).chain(log).map(|batch| (batch, None)).chain([(rest, self.cursor)]);
+        batches.map(|(batch, cursor)| Entry { is_folded: true, cursor, batch })
+    }
+
+    pub(in crate::drive::relay) fn encode(self) -> Vec<Vec<u8>> {
+        self.folded().map(|entry| entry.encode()).collect()
+    }
+}
+
+fn pieces<T>(items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
+    let mut items = items.into_iter();
+    std::iter::from_fn(move || {
+        let (mut piece, mut bytes) = (Vec::new(), 0);
+        while bytes < PIECE_BYTES
+            && let Some(item) = items.next()
+        {
+            bytes += len(&item);
+            piece.push(item);
+        }
+        (!piece.is_empty()).then_some(piece)
+    })
+}

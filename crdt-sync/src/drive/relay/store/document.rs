@@ -1,0 +1,240 @@
+//! One document in an archive, as the store of its replica.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+use crdt_core::DotSet;
+
+use super::content::{Content, PIECE_BYTES, Replay};
+use super::entry::Entry;
+use super::{Archive, Done, Held, Stored, Trust, Write, wait};
+use crate::drive::core::watch::Watch;
+use crate::storage::parts::write_backup;
+use crate::{Batch, Loaded, LogRecord, Own, ScopeId, Snapshot, StorageError, StorageFault};
+
+/// An open document is not folded for fewer new bytes than this.
+const UNFOLDED_BYTES_MIN: usize = 256 << 10;
+
+/// A document that this relay holds, until this is dropped.
+pub(in crate::drive::relay) struct Shelved {
+    archive: Arc<dyn Archive>,
+    id: ScopeId,
+    numbers: Range<u64>,
+    /// The verdict and its epoch, until the replica has acted on it.
+    verdict: Option<(Trust, u64)>,
+    outline: Outline,
+    flight: Arc<Watch<Flight>>,
+}
+
+/// What is remembered of the entries.
+#[derive(Default)]
+struct Outline {
+    spans: Vec<Span>,
+    folded_bytes: usize,
+    unfolded_bytes: usize,
+    cursor: Option<Vec<u8>>,
+}
+
+/// Some entries in a row, and the dots of the records that they add to the log or drop from it.
+struct Span {
+    numbers: Range<u64>,
+    bytes: usize,
+    logged: DotSet,
+}
+
+/// At most one write is under way. So none follows one that has failed.
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Flight {
+    #[default]
+    Landed,
+    Writing,
+    Failed,
+}
+
+impl Shelved {
+    fn new(archive: Arc<dyn Archive>, id: ScopeId, numbers: Range<u64>, verdict: Option<(Trust, u64)>) -> Self {
+        Self { archive, id, numbers, verdict, outline: Outline::default(), flight: Arc::default() }
+    }
+
+    /// Returns `None` if there is no such document. Call [`load`](Self::load) next.
+    pub(in crate::drive::relay) fn hold(archive: Arc<dyn Archive>, id: ScopeId) -> Stored<Option<Self>> {
+        let held = if archive.has(id)? { wait(|done| archive.hold(id, done))? } else { None };
+        Ok(held.map(|Held { numbers, trust, epoch }| Self::new(archive, id, numbers, Some((trust, epoch)))))
+    }
+
+    pub(in crate::drive::relay) fn create(
+        archive: Arc<dyn Archive>,
+        id: ScopeId,
+        batches: Vec<Batch>,
+        done: Done<()>,
+    ) -> Self {
+        let mut new = Self::new(archive, id, 0..0, None);
+        let entries = new.number(batches.into_iter().map(Entry::of));
+        new.archive.create(id, entries, Trust::Newest, new.take_off(done));
+        new
+    }
+
+    pub(in crate::drive::relay) fn load(&mut self) -> Stored<Loaded> {
+        self.settle()?;
+        let (mut replay, mut outline) = (Replay::default(), Outline::default());
+        self.archive.read(self.id, self.numbers.clone(), &mut |number, bytes| {
+            let entry = Entry::decode(bytes)?;
+            outline.note(number, &entry, bytes.len());
+            replay.apply(entry);
+            Ok(())
+        })?;
+        self.outline = outline;
+        let loaded = replay.loaded();
+        Ok(match self.verdict {
+            None | Some((Trust::Newest, _)) => loaded,
+            Some((Trust::Doubted, _)) => Loaded { is_newest: false, ..loaded },
+            Some((Trust::Copied { commits_missing }, _)) => {
+                Loaded { is_newest: false, marker: None, commits_missing, ..loaded }
+            }
+        })
+    }
+
+    /// Returns without waiting for the flush.
+    pub(in crate::drive::relay) fn commit(&mut self, batches: Vec<Batch>, done: Done<()>) {
+        let verdict = self.verdict.take_if(|_| batches.iter().any(|batch| batch.meta.is_some()));
+        let kind = verdict.map_or(Write::Append, |(_, epoch)| Write::Opening { epoch });
+        self.append(batches.into_iter().map(Entry::of), kind, done);
+    }
+
+    pub(in crate::drive::relay) fn cursor(&self) -> Option<Vec<u8>> {
+        self.outline.cursor.clone()
+    }
+
+    /// Nobody waits for a cursor. If it can't be written, the next commit fails.
+    pub(in crate::drive::relay) fn set_cursor(&mut self, cursor: &[u8]) {
+        self.append([Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }], Write::Append, Box::new(drop));
+    }
+
+    /// Reads only the entries that mention these records. If they are too many, the oldest are taken.
+    pub(in crate::drive::relay) fn records(&self, dots: &DotSet, bytes_max: usize) -> Stored<Vec<LogRecord>> {
+        self.settle()?;
+        let (mut found, mut bytes) = (BTreeMap::<Own, LogRecord>::new(), 0);
+        let spans: Vec<_> =
+            self.outline.spans.iter().filter(|span| !span.logged.intersection(dots).is_empty()).collect();
+        let mut rest = &spans[..];
+        while let Some(span) = rest.split_off_first() {
+            self.archive.read(self.id, span.numbers.clone(), &mut |_, entry| {
+                let Batch { log_put, log_drop, .. } = Entry::decode(entry)?.batch;
+                found.extend(
+                    log_put.into_iter().filter(|record| record.own.touches(dots)).map(|record| (record.own, record)),
+                );
+                log_drop.iter().for_each(|own| drop(found.remove(own)));
+                Ok(())
+            })?;
+            if found.values().map(|record| record.bytes.len()).sum::<usize>() > bytes_max {
+                // That is enough, unless later entries replace or drop some of them.
+                let mut later = DotSet::new();
+                rest.iter().for_each(|span| _ = later.union_with(&span.logged));
+                if !found.keys().any(|own| own.touches(&later)) {
+                    break;
+                }
+            }
+        }
+        let fits = |(index, record): &(usize, LogRecord)| {
+            bytes += record.bytes.len();
+            *index == 0 || bytes <= bytes_max
+        };
+        Ok(found.into_values().enumerate().take_while(fits).map(|(_, record)| record).collect())
+    }
+
+    pub(in crate::drive::relay) fn content(&self) -> Stored<Content> {
+        self.settle()?;
+        let mut replay = Replay::default();
+        self.archive.read(self.id, self.numbers.clone(), &mut |_, bytes| replay.take(bytes))?;
+        Ok(replay.content())
+    }
+
+    /// Waits for the write that is under way.
+    pub(in crate::drive::relay) fn settle(&self) -> Stored<()> {
+        let flight = self.flight.wait(None, |flight| (*flight != Flight::Writing).then_some(*flight));
+        if flight == Some(Flight::Landed) { Ok(()) } else { Err(StorageFault::Poisoned) }
+    }
+
+    fn append(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, done: Done<()>) {
+        if let Err(fault) = self.settle() {
+            return done(Err(fault));
+        }
+        self.write(entries, kind, done);
+        self.fold_above(UNFOLDED_BYTES_MIN);
+    }
+
+    /// A fold reads and writes all, so it waits until the entries have doubled: each byte is then copied twice on average.
+    fn fold_above(&mut self, bytes_min: usize) {
+        if self.outline.unfolded_bytes <= self.outline.folded_bytes.max(bytes_min) || self.settle().is_err() {
+            return;
+        }
+        match self.content() {
+            Ok(content) => {
+                (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
+                self.write(content.folded(), Write::Fold, Box::new(drop));
+            }
+            Err(error) => {
+                tracing::error!(document = %self.id, %error, "a document can't be read back");
+                self.flight.update(|flight| *flight = Flight::Failed);
+            }
+        }
+    }
+
+    fn write(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, done: Done<()>) {
+        let (first, entries) = (self.numbers.end, self.number(entries));
+        self.archive.write(self.id, first, entries, kind, self.take_off(done));
+    }
+
+    fn number(&mut self, entries: impl IntoIterator<Item = Entry>) -> Vec<Vec<u8>> {
+        let encode = |entry: Entry| {
+            let bytes = entry.encode();
+            self.outline.note(self.numbers.end, &entry, bytes.len());
+            self.numbers.end += 1;
+            bytes
+        };
+        entries.into_iter().map(encode).collect()
+    }
+
+    fn take_off(&self, done: Done<()>) -> Done<()> {
+        let flight = Arc::clone(&self.flight);
+        flight.update(|flight| *flight = Flight::Writing);
+        Box::new(move |outcome| {
+            let end = if outcome.is_ok() { Flight::Landed } else { Flight::Failed };
+            done(outcome);
+            flight.update(|flight| *flight = end);
+        })
+    }
+}
+
+impl Drop for Shelved {
+    fn drop(&mut self) {
+        let _ = self.settle();
+        self.fold_above(0);
+        self.archive.release(self.id);
+    }
+}
+
+impl Outline {
+    fn note(&mut self, number: u64, entry: &Entry, bytes: usize) {
+        *(if entry.is_folded { &mut self.folded_bytes } else { &mut self.unfolded_bytes }) += bytes;
+        if entry.cursor.is_some() {
+            self.cursor.clone_from(&entry.cursor);
+        }
+        let open = self.spans.pop_if(|span| span.bytes < PIECE_BYTES);
+        let mut span = open.unwrap_or_else(|| Span { numbers: number..number, bytes: 0, logged: DotSet::new() });
+        (span.numbers.end, span.bytes) = (number + 1, span.bytes + bytes);
+        for own in entry.batch.log_put.iter().map(|record| &record.own).chain(&entry.batch.log_drop) {
+            span.logged.insert_run(own.replica, own.first, own.last);
+        }
+        self.spans.push(span);
+    }
+}
+
+/// The backup of one document's node is a store for one node.
+impl Snapshot for Content {
+    fn save(self: Box<Self>, to: &Path) -> Result<(), StorageError> {
+        write_backup(self.folded().map(|entry| entry.batch), to)
+    }
+}

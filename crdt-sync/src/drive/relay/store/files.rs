@@ -1,0 +1,88 @@
+//! Earlier releases kept each document in a file of its own. This moves such files into the archive.
+//!
+//! A file goes to the folder `migrated` only after its copy is durable and was read back. Nobody opens the copy before that, so
+//! a migration that was cut short can be done again. The file's marker stays: it makes an earlier release refuse the document,
+//! which it would otherwise start empty.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::content::{Content, Replay};
+use super::{Archive, Trust, wait};
+use crate::storage::parts::{remove_if_there, sync_folder_of};
+use crate::{RedbStorage, ScopeId, StorageError};
+
+const MIGRATED: &str = "migrated";
+
+/// Where the files of one document are, or were.
+pub(in crate::drive::relay) struct Files {
+    id: ScopeId,
+    pub(in crate::drive::relay) store: PathBuf,
+    pub(in crate::drive::relay) claims: PathBuf,
+    migrated: PathBuf,
+}
+
+/// The documents that still have a file.
+pub(in crate::drive::relay) fn list(folder: &Path) -> io::Result<Vec<ScopeId>> {
+    let id = |name: &str| {
+        let text = name.strip_suffix(".redb")?;
+        Some(ScopeId::from_bytes(u128::from_str_radix(text, 16).ok()?.to_be_bytes()))
+            .filter(|id| id.to_string() == text)
+    };
+    fs::read_dir(folder)?.filter_map(|file| file.map(|file| id(file.file_name().to_str()?)).transpose()).collect()
+}
+
+impl Files {
+    pub(in crate::drive::relay) fn of(folder: &Path, id: ScopeId) -> Self {
+        let (name, claims) = (format!("{id}.redb"), folder.join(format!("{id}.claims")));
+        Self { id, store: folder.join(&name), claims, migrated: folder.join(MIGRATED).join(name) }
+    }
+
+    pub(in crate::drive::relay) fn read_claims(&self) -> io::Result<Option<Vec<u8>>> {
+        match fs::read(&self.claims) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            bytes => bytes.map(Some),
+        }
+    }
+
+    /// The claims, unless they are broken. Then their file stays, for the operator to move away.
+    pub(in crate::drive::relay) fn whole_claims(&self) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.read_claims()?.filter(|bytes| crate::drive::relay::claims::Claims::decode(bytes).is_ok()))
+    }
+
+    pub(in crate::drive::relay) fn migrate(&self, archive: &dyn Archive) -> Result<(), StorageError> {
+        // While it is open, no other process changes it.
+        let mut old = RedbStorage::open(&self.store)?;
+        let content = Content::of(&mut old)?;
+        let trust = Trust::of(&content.loaded, content.loaded.meta.as_ref().map(|meta| meta.marker));
+        if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
+            tracing::warn!(document = %self.id, commits, "the store lacks commits that it once had");
+        }
+        let entries = content.encode();
+        if !archive.has(self.id)? {
+            wait(|done| archive.create(self.id, entries.clone(), trust, done))?;
+        }
+        let (held, mut copy) = (wait(|done| archive.hold(self.id, done))?, Replay::default());
+        let read = archive.read(self.id, held.map_or(0..0, |held| held.numbers), &mut |_, bytes| copy.take(bytes));
+        archive.release(self.id);
+        if read.map(|()| copy.content().encode())? != entries {
+            let why = "the relay's store has another version of this document: move this file away, and to use it instead, \
+                       delete the document and put the file back";
+            return Err(StorageError::from(io::Error::new(io::ErrorKind::AlreadyExists, why)).at(&self.store));
+        }
+        if let Some(claims) = self.whole_claims()? {
+            wait(|done| archive.set_claims(self.id, claims, done))?;
+            remove_if_there(&self.claims)?;
+        }
+        fs::create_dir_all(self.store.with_file_name(MIGRATED))?;
+        fs::rename(&self.store, &self.migrated)?;
+        Ok(sync_folder_of(&self.store)?)
+    }
+
+    /// Deletes what a migration has left.
+    pub(in crate::drive::relay) fn delete_remains(&self) -> io::Result<()> {
+        [&self.store.with_extension("redb.marker"), &self.claims, &self.migrated]
+            .into_iter()
+            .try_for_each(|path| remove_if_there(path))
+    }
+}

@@ -1,0 +1,119 @@
+//! An archive in one SQLite file.
+//!
+//! One thread writes, and all changes that wait share its next flush. Reads run on the threads that ask. Other processes may read
+//! the file meanwhile, and change documents that the relay does not hold.
+
+pub(in crate::drive::relay) mod file;
+mod rows;
+pub(in crate::drive::relay) mod tables;
+mod writer;
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+
+use rusqlite::Connection;
+
+use self::tables::{Tables, Tails};
+use self::writer::{Change, Job, Queue, Writer};
+use super::{Archive, Done, Each, Held, Stored, Trust, Write};
+use crate::drive::core::watch::Watch;
+use crate::{ScopeId, StorageFault};
+
+pub(in crate::drive::relay) struct Sqlite {
+    path: PathBuf,
+    queue: Arc<Watch<Queue>>,
+    tails: Arc<Watch<Tails>>,
+    /// Connections that nobody reads with at the moment.
+    readers: Watch<Vec<Connection>>,
+    thread: Watch<Option<JoinHandle<()>>>,
+}
+
+impl Sqlite {
+    /// Makes the file if there is none.
+    pub(in crate::drive::relay) fn open(path: &Path) -> Stored<Self> {
+        let (queue, tails) = (Arc::default(), Arc::default());
+        let writer = Writer::open(path, Arc::clone(&queue), Arc::clone(&tails))?;
+        let thread = thread::Builder::new().name("crdt-relay store".to_owned()).spawn(|| writer.run())?;
+        Ok(Self { path: path.to_owned(), queue, tails, readers: Watch::default(), thread: Watch::new(Some(thread)) })
+    }
+
+    fn look<R>(&self, f: impl FnOnce(&Tables<'_>) -> Stored<R>) -> Stored<R> {
+        let connection = self.readers.update(Vec::pop).map_or_else(|| file::connect(&self.path), Ok)?;
+        let answer = f(&Tables::read(&connection)?)?;
+        self.readers.update(|readers| readers.push(connection));
+        Ok(answer)
+    }
+
+    fn submit(&self, document: ScopeId, change: Change, done: Done<Option<Held>>) {
+        if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, done })) {
+            (refused.done)(Err(StorageFault::Poisoned));
+        }
+    }
+
+    fn change(&self, document: ScopeId, change: Change, done: Done<()>) {
+        self.submit(document, change, Box::new(|outcome| done(outcome.map(drop))));
+    }
+}
+
+impl Archive for Sqlite {
+    fn has(&self, document: ScopeId) -> Stored<bool> {
+        self.look(|tables| Ok(tables.head(document)?.is_some()))
+    }
+
+    fn count(&self) -> Stored<usize> {
+        self.look(|tables| Ok(tables.state.documents as usize))
+    }
+
+    fn hold(&self, document: ScopeId, done: Done<Option<Held>>) {
+        self.submit(document, Change::Hold, done);
+    }
+
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, done: Done<()>) {
+        self.change(document, Change::Create(entries, trust), done);
+    }
+
+    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, done: Done<()>) {
+        self.change(document, Change::Write(first, entries, kind), done);
+    }
+
+    fn release(&self, document: ScopeId) {
+        self.submit(document, Change::Release, Box::new(drop));
+    }
+
+    fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
+        // Before the transaction begins: rows that are no longer listed here have been swept by then.
+        let tail = self.tails.read(|tails| tails.of(document).to_vec());
+        self.look(|tables| tables.entries(document, &tail, numbers, each))
+    }
+
+    fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.look(|tables| tables.claims(document))
+    }
+
+    fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
+        self.change(document, Change::Claims(claims), done);
+    }
+
+    fn has_failed(&self) -> bool {
+        self.queue.read(|queue| queue.is_closed)
+    }
+
+    fn close(&self) {
+        // The last connection that closes moves the write-ahead log into the file.
+        self.readers.update(Vec::clear);
+        self.queue.update(|queue| queue.is_closed = true);
+        if let Some(writer) =
+            self.thread.update(Option::take).filter(|writer| writer.thread().id() != thread::current().id())
+        {
+            let _ = writer.join();
+        }
+    }
+}
+
+impl Drop for Sqlite {
+    fn drop(&mut self) {
+        self.close();
+    }
+}

@@ -1,0 +1,367 @@
+//! The tables, in one transaction.
+//!
+//! New entries of all documents go to the end of the journal. It has no index, so a flush writes a few pages however many documents
+//! it serves. A *sweep* moves them to the chunks of their documents, and empties the journal.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::path::Path;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use rusqlite::{Connection, Row, ToSql};
+
+use super::file::{self, broken, fault};
+use super::rows::{self, Head, State};
+use crate::drive::relay::store::content::{PIECE_BYTES, Replay};
+use crate::drive::relay::store::{Each, Stored, Trust, damaged};
+use crate::{ScopeId, StorageFault};
+
+/// Dropping this undoes its changes.
+pub(in crate::drive::relay) struct Tables<'c> {
+    connection: &'c Connection,
+    pub(in crate::drive::relay) state: State,
+}
+
+/// Where the journal has entries of each document.
+#[derive(Default)]
+pub(in crate::drive::relay) struct Tails {
+    rows: BTreeMap<ScopeId, Vec<Journaled>>,
+    pub(super) bytes: usize,
+}
+
+#[derive(Clone, Copy)]
+pub(in crate::drive::relay) struct Journaled {
+    place: u64,
+    number: u64,
+    bytes: usize,
+}
+
+impl Tails {
+    pub(in crate::drive::relay) fn of(&self, document: ScopeId) -> &[Journaled] {
+        self.rows.get(&document).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn add(&mut self, document: ScopeId, row: Journaled) {
+        self.bytes += row.bytes;
+        self.rows.entry(document).or_default().push(row);
+    }
+}
+
+/// A value of another type fails its checksum like any other damage.
+fn blob<'r>(row: &'r Row<'_>, column: usize) -> &'r [u8] {
+    row.get_ref(column).ok().and_then(|value| value.as_blob().ok()).unwrap_or_default()
+}
+
+impl<'c> Tables<'c> {
+    /// The tables as they are now, whatever others write later.
+    pub(in crate::drive::relay) fn read(connection: &'c Connection) -> Stored<Self> {
+        Self::begin(connection, "BEGIN")?.with_state()
+    }
+
+    pub(in crate::drive::relay) fn write(connection: &'c Connection) -> Stored<Self> {
+        Self::begin(connection, "BEGIN IMMEDIATE")?.with_state()
+    }
+
+    /// Reads without the row about the whole store.
+    pub(in crate::drive::relay) fn of_damaged(connection: &'c Connection) -> Stored<Self> {
+        Self::begin(connection, "BEGIN")
+    }
+
+    fn begin(connection: &'c Connection, how: &str) -> Stored<Self> {
+        let tables = Self { connection, state: State::new() };
+        tables.run(how, &[]).map(|()| tables)
+    }
+
+    fn with_state(mut self) -> Stored<Self> {
+        let state = self.one("SELECT bytes FROM state", &[])?.and_then(|bytes| State::decode(&[], &bytes));
+        self.state = state.ok_or_else(|| broken("the row about the whole store was changed"))?;
+        Ok(self)
+    }
+
+    pub(in crate::drive::relay) fn commit(self) -> Stored<()> {
+        self.run("UPDATE state SET bytes = ?", &[&self.state.encode(&[])])?;
+        self.run("COMMIT", &[])
+    }
+
+    fn query(&self, sql: &str, values: &[&dyn ToSql], each: &mut dyn FnMut(&Row<'_>) -> Stored<()>) -> Stored<()> {
+        let mut statement = self.connection.prepare_cached(sql).map_err(fault)?;
+        let mut rows = statement.query(values).map_err(fault)?;
+        while let Some(row) = rows.next().map_err(fault)? {
+            each(row)?;
+        }
+        Ok(())
+    }
+
+    fn run(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<()> {
+        self.query(sql, values, &mut |_| Ok(()))
+    }
+
+    fn one(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<Vec<u8>>> {
+        let mut found = None;
+        self.query(sql, values, &mut |row| {
+            found = Some(blob(row, 0).to_vec());
+            Ok(())
+        })?;
+        Ok(found)
+    }
+}
+
+impl Drop for Tables<'_> {
+    fn drop(&mut self) {
+        if !self.connection.is_autocommit() {
+            let _ = self.run("ROLLBACK", &[]);
+        }
+    }
+}
+
+/// Reading.
+impl Tables<'_> {
+    /// Two tables name each document, so damage to one can't make it look new.
+    pub(in crate::drive::relay) fn head(&self, document: ScopeId) -> Stored<Option<Head>> {
+        let key = document.to_bytes();
+        let row = self.one("SELECT bytes FROM heads WHERE document = ?", &[&key])?;
+        if row.is_none() && self.one("SELECT document FROM chunks WHERE document = ? LIMIT 1", &[&key])?.is_none() {
+            return Ok(None);
+        }
+        row.and_then(|row| Head::decode(&key, &row)).map(Some).ok_or_else(|| damaged(document, "its head was changed"))
+    }
+
+    /// All documents that can be found, and whether the tables could be read to their ends.
+    pub(in crate::drive::relay) fn documents(&self) -> (BTreeSet<ScopeId>, Stored<()>) {
+        let mut all = BTreeSet::new();
+        let mut add = |row: &Row<'_>| {
+            all.extend(blob(row, 0).try_into().map(ScopeId::from_bytes));
+            Ok(())
+        };
+        let heads = self.query("SELECT document FROM heads", &[], &mut add);
+        let chunks = self.query("SELECT DISTINCT document FROM chunks ORDER BY document DESC", &[], &mut add);
+        (all, heads.and(chunks))
+    }
+
+    /// The rows of the journal that can be found, and whether those are all. A lost one may be the newest of any document.
+    pub(in crate::drive::relay) fn tails(&self) -> (Tails, Stored<()>) {
+        let (mut tails, mut last) = (Tails::default(), self.state.swept);
+        let read = self.query("SELECT place, label, length(bytes) FROM journal ORDER BY place", &[], &mut |row| {
+            let [place, bytes] = [0, 2].map(|column| row.get(column).map_or(0, i64::cast_unsigned));
+            if let Some((document, number)) = rows::read_label(place, blob(row, 1)) {
+                last += u64::from(place == last + 1);
+                tails.add(document, Journaled { place, number, bytes: bytes as usize });
+            }
+            Ok(())
+        });
+        (tails, read.and(if last == self.state.last { Ok(()) } else { Err(broken("a row of the journal is lost")) }))
+    }
+
+    /// For a document with entries in the journal, the time is that of the newest row there.
+    pub(in crate::drive::relay) fn size_and_time(&self, document: ScopeId, tails: &Tails) -> Option<(u64, SystemTime)> {
+        let head = self.head(document).ok()??;
+        let newer: u64 =
+            tails.of(document).iter().filter(|row| row.number >= head.next).map(|row| row.bytes as u64).sum();
+        let changed = if newer > 0 { self.state.changed } else { head.changed };
+        Some((head.bytes + newer, UNIX_EPOCH + Duration::from_millis(changed)))
+    }
+
+    pub(super) fn numbers(&self, head: &Head, tail: &[Journaled]) -> Range<u64> {
+        let newest = tail.last().filter(|row| row.place > self.state.swept);
+        head.first..head.next.max(newest.map_or(0, |row| row.number + 1))
+    }
+
+    pub(super) fn entries(
+        &self,
+        document: ScopeId,
+        tail: &[Journaled],
+        numbers: Range<u64>,
+        each: Each<'_>,
+    ) -> Stored<()> {
+        let mut next = numbers.start;
+        self.intact(document, tail, &numbers, &mut |number, entry| {
+            if number == next {
+                next += 1;
+                each(number, entry)?;
+            }
+            Ok(())
+        })?;
+        if next == numbers.end {
+            Ok(())
+        } else {
+            Err(damaged(document, format_args!("its entry {next} is lost or was changed")))
+        }
+    }
+
+    /// A whole document.
+    pub(in crate::drive::relay) fn replay(&self, document: ScopeId, tails: &Tails) -> Stored<Replay> {
+        let head = self.head(document)?.ok_or_else(|| {
+            std::io::Error::new(std::io::ErrorKind::NotFound, format!("it has no document {document}"))
+        })?;
+        let (tail, mut replay) = (tails.of(document), Replay::default());
+        self.entries(document, tail, self.numbers(&head, tail), &mut |_, entry| replay.take(entry))?;
+        Ok(replay)
+    }
+
+    /// The entries of a damaged document that can still be read, in order.
+    pub(in crate::drive::relay) fn remains(&self, document: ScopeId, tails: &Tails) -> Stored<Vec<Vec<u8>>> {
+        let (first, mut found) = (self.head(document).ok().flatten().map_or(0, |head| head.first), BTreeMap::new());
+        let read = self.intact(document, tails.of(document), &(first..u64::MAX / 2), &mut |number, entry| {
+            found.insert(number, entry.to_vec());
+            Ok(())
+        });
+        match read {
+            Ok(()) | Err(StorageFault::Damaged(_)) => Ok(found.into_values().collect()),
+            Err(fault) => Err(fault),
+        }
+    }
+
+    /// Goes on after a row that can't be read, and returns the first error in the end.
+    fn intact(&self, document: ScopeId, tail: &[Journaled], numbers: &Range<u64>, each: Each<'_>) -> Stored<()> {
+        let mut take = |row: &Row<'_>| {
+            let mut wanted = rows::read_chunk(document, blob(row, 0)).filter(|(number, _)| numbers.contains(number));
+            wanted.try_for_each(|(number, entry)| each(number, entry))
+        };
+        let chunks = "SELECT rowid FROM chunks WHERE document = ?1 AND first < ?3
+            AND first >= coalesce((SELECT max(first) FROM chunks WHERE document = ?1 AND first <= ?2), 0) ORDER BY first";
+        let mut places: Vec<(&str, i64)> = Vec::new();
+        let mut outcome = self.query(
+            chunks,
+            &[&document.to_bytes(), &numbers.start.cast_signed(), &numbers.end.cast_signed()],
+            &mut |row| {
+                places.push(("SELECT bytes FROM chunks WHERE rowid = ?", row.get(0).map_err(fault)?));
+                Ok(())
+            },
+        );
+        let tail = tail.iter().filter(|row| numbers.contains(&row.number));
+        places.extend(tail.map(|row| (JOURNALED, row.place.cast_signed())));
+        for (sql, place) in places {
+            outcome = outcome.and(self.query(sql, &[&place], &mut take));
+        }
+        outcome
+    }
+
+    pub(in crate::drive::relay) fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        let key = document.to_bytes();
+        let Some(row) = self.one("SELECT bytes FROM claims WHERE document = ?", &[&key])? else { return Ok(None) };
+        Ok(Some(
+            rows::unseal(&key, &row)
+                .ok_or_else(|| damaged(document, "its name or its users' ids were changed"))?
+                .to_vec(),
+        ))
+    }
+
+    /// Checks SQLite's own structures, in the whole file.
+    pub(in crate::drive::relay) fn check_pages(&self) -> Stored<()> {
+        self.query("PRAGMA integrity_check(1)", &[], &mut |row| match row.get::<_, String>(0).map_err(fault)? {
+            verdict if verdict == "ok" => Ok(()),
+            verdict => Err(broken(verdict)),
+        })
+    }
+}
+
+fn now_ms() -> u64 {
+    UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
+}
+
+const JOURNALED: &str = "SELECT bytes FROM journal WHERE place = ?";
+
+/// Writing.
+impl Tables<'_> {
+    pub(super) fn set_head(&self, document: ScopeId, head: &Head) -> Stored<()> {
+        let key = document.to_bytes();
+        self.run("REPLACE INTO heads VALUES (?, ?)", &[&key, &head.encode(&key)])
+    }
+
+    pub(in crate::drive::relay) fn set_claims(&self, document: ScopeId, claims: Option<&[u8]>) -> Stored<()> {
+        let key = document.to_bytes();
+        match claims {
+            Some(claims) => self.run("REPLACE INTO claims VALUES (?, ?)", &[&key, &rows::seal(&key, claims)]),
+            None => self.run("DELETE FROM claims WHERE document = ?", &[&key]),
+        }
+    }
+
+    /// Adds a document that is not there.
+    pub(in crate::drive::relay) fn create(
+        &mut self,
+        document: ScopeId,
+        entries: &[Vec<u8>],
+        trust: Trust,
+    ) -> Stored<Head> {
+        self.state.documents += 1;
+        self.fold(document, Head { epoch: self.state.epoch_for(trust), ..Head::default() }, 0, entries)
+    }
+
+    /// The journal may keep rows with earlier numbers. They count for nothing.
+    pub(super) fn fold(&self, document: ScopeId, head: Head, first: u64, entries: &[Vec<u8>]) -> Stored<Head> {
+        self.run("DELETE FROM chunks WHERE document = ?", &[&document.to_bytes()])?;
+        let mut head = Head { first, next: first, bytes: 0, ..head };
+        let chunks = (first..).zip(entries).map(|(number, entry)| Ok((number, rows::chunk(document, number, entry))));
+        self.add_chunks(document, &mut head, chunks)?;
+        self.set_head(document, &head).map(|()| head)
+    }
+
+    /// Small ones share a row.
+    fn add_chunks(
+        &self,
+        document: ScopeId,
+        head: &mut Head,
+        chunks: impl Iterator<Item = Stored<(u64, Vec<u8>)>>,
+    ) -> Stored<()> {
+        let (mut chunks, mut row) = (chunks.peekable(), None);
+        while let Some((number, chunk)) = chunks.next().transpose()? {
+            (head.next, head.bytes) = (number + 1, head.bytes + chunk.len() as u64);
+            row.get_or_insert((number.cast_signed(), Vec::new())).1.extend(chunk);
+            if let Some((first, bytes)) =
+                row.take_if(|(_, bytes)| bytes.len() >= PIECE_BYTES || chunks.peek().is_none())
+            {
+                self.run("REPLACE INTO chunks VALUES (?, ?, ?)", &[&document.to_bytes(), &first, &bytes])?;
+            }
+        }
+        head.changed = now_ms();
+        Ok(())
+    }
+
+    pub(super) fn append(&mut self, document: ScopeId, number: u64, entry: &[u8]) -> Stored<Journaled> {
+        (self.state.last, self.state.changed) = (self.state.last + 1, now_ms());
+        let (place, chunk) = (self.state.last, rows::chunk(document, number, entry));
+        self.run(
+            "INSERT INTO journal VALUES (?, ?, ?)",
+            &[&place.cast_signed(), &rows::label(place, document, number), &chunk],
+        )?;
+        Ok(Journaled { place, number, bytes: chunk.len() })
+    }
+
+    /// Entries move with their checksums, unread. So a damaged one stops only its own document.
+    pub(super) fn sweep(&mut self) -> Stored<()> {
+        let (tails, whole) = self.tails();
+        whole?;
+        tails.rows.iter().try_for_each(|(document, tail)| self.move_to_chunks(*document, tail))?;
+        self.state.swept = self.state.last;
+        self.run("DELETE FROM journal", &[])
+    }
+
+    /// The rows stay in the journal until the next sweep, which passes over them.
+    pub(super) fn move_to_chunks(&self, document: ScopeId, tail: &[Journaled]) -> Stored<()> {
+        let found = match self.head(document) {
+            Err(StorageFault::Damaged(_)) => None,
+            head => head?,
+        };
+        let mut head = found.unwrap_or_default();
+        let new: Vec<_> = tail.iter().filter(|row| row.place > self.state.swept && row.number >= head.next).collect();
+        let read =
+            |row: &&Journaled| Ok((row.number, self.one(JOURNALED, &[&row.place.cast_signed()])?.unwrap_or_default()));
+        self.add_chunks(document, &mut head, new.iter().map(read))?;
+        if found.is_some() && !new.is_empty() { self.set_head(document, &head) } else { Ok(()) }
+    }
+
+    /// Deletes the entries of a document, unless a running relay holds it. `path` is that of this store.
+    pub(in crate::drive::relay) fn remove(&mut self, document: ScopeId, path: &Path) -> Stored<()> {
+        match self.head(document) {
+            Ok(None) => return Err(std::io::Error::from(std::io::ErrorKind::NotFound).into()),
+            // A relay takes the lock inside a transaction, too, so this does not get in its way.
+            Ok(Some(head)) if head.holder != 0 && head.holder == self.state.marker => drop(file::lock(path)?),
+            Ok(_) | Err(StorageFault::Damaged(_)) => {}
+            Err(fault) => return Err(fault),
+        }
+        self.sweep()?;
+        self.state.documents = self.state.documents.saturating_sub(1);
+        self.run("DELETE FROM chunks WHERE document = ?", &[&document.to_bytes()])?;
+        self.run("DELETE FROM heads WHERE document = ?", &[&document.to_bytes()])
+    }
+}

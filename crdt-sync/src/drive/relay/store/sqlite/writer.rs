@@ -1,0 +1,185 @@
+//! The thread that writes: all changes that wait, in one transaction.
+
+use std::collections::BTreeSet;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rusqlite::Connection;
+
+use super::file;
+use super::rows::Head;
+use super::tables::{Tables, Tails};
+use crate::drive::core::random::random;
+use crate::drive::core::watch::Watch;
+use crate::drive::relay::store::{Done, Held, Stored, Trust, Write};
+use crate::storage::parts::Witness;
+use crate::{ScopeId, StorageFault};
+
+/// While so many documents change within `LOAD_WINDOW`, flushes begin at least `GATHER` apart. A lone writer never waits.
+const LOAD_DOCUMENTS: usize = 16;
+const LOAD_WINDOW: Duration = Duration::from_millis(50);
+const GATHER: Duration = Duration::from_millis(5);
+/// The journal is swept at this size. All documents wait meanwhile.
+const JOURNAL_BYTES_MAX: usize = 2 << 20;
+
+pub(super) enum Change {
+    Hold,
+    Create(Vec<Vec<u8>>, Trust),
+    Write(u64, Vec<Vec<u8>>, Write),
+    Claims(Vec<u8>),
+    Release,
+}
+
+pub(super) struct Job {
+    pub(super) document: ScopeId,
+    pub(super) change: Change,
+    pub(super) done: Done<Option<Held>>,
+}
+
+/// Each document has at most one write here.
+#[derive(Default)]
+pub(super) struct Queue {
+    jobs: Vec<Job>,
+    pub(super) is_closed: bool,
+}
+
+impl Queue {
+    /// Returns the job if nobody would do it.
+    pub(super) fn push(&mut self, job: Job) -> Option<Job> {
+        self.jobs.push(job);
+        self.jobs.pop_if(|_| self.is_closed)
+    }
+}
+
+/// What one job is told.
+type Answer = Stored<Option<Held>>;
+
+pub(super) struct Writer {
+    connection: Connection,
+    witness: Witness,
+    marker: u64,
+    queue: Arc<Watch<Queue>>,
+    tails: Arc<Watch<Tails>>,
+    _lock: file::Lock,
+}
+
+impl Writer {
+    pub(super) fn open(path: &Path, queue: Arc<Watch<Queue>>, tails: Arc<Watch<Tails>>) -> Stored<Self> {
+        let connection = file::connect_or_make(path)?;
+        let mut tables = Tables::write(&connection)?;
+        let (_lock, mut witness, old) = (file::lock(path)?, Witness::of(path)?, tables.state);
+        let trust = Trust::of(&witness.judge(old.marker, old.commits), Some(old.marker));
+        if let Trust::Copied { commits_missing: commits @ 1.. } = trust {
+            tracing::warn!(path = %path.display(), commits, "the store lacks commits that it once had");
+        }
+        tables.state.judge(trust);
+        tables.sweep()?;
+        // The verdict is durable before the new marker wipes out the evidence.
+        tables.commit()?;
+        let marker = u64::from_le_bytes(random()).max(1);
+        witness.will_be(marker, old.commits)?;
+        let mut writer = Self { connection, witness, marker, queue, tails, _lock };
+        writer.flush(&[]).map(|_| writer)
+    }
+
+    pub(super) fn run(mut self) {
+        let (mut window, mut active, mut was_loaded) = (Instant::now(), BTreeSet::new(), false);
+        loop {
+            let take = |queue: &mut Queue| {
+                (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
+            };
+            let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
+            let start = Instant::now();
+            if start > window + LOAD_WINDOW {
+                (window, was_loaded) = (start, std::mem::take(&mut active).len() >= LOAD_DOCUMENTS);
+            }
+            active.extend(jobs.iter().map(|job| job.document));
+            match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
+                Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
+                Err(fault) => return self.fail(jobs, &fault),
+            }
+            if was_loaded {
+                std::thread::sleep(GATHER.saturating_sub(start.elapsed()));
+            }
+        }
+        // It only saves the next opening some work.
+        let _ = Tables::write(&self.connection).and_then(|mut tables| tables.sweep().and_then(|()| tables.commit()));
+    }
+
+    fn fail(&self, mut jobs: Vec<Job>, error: &StorageFault) {
+        tracing::error!(%error, "a flush failed, so all documents have to be opened again");
+        self.queue.update(|queue| {
+            queue.is_closed = true;
+            jobs.append(&mut queue.jobs);
+        });
+        let reason = if let StorageFault::Io(error) = error { error.to_string() } else { error.to_string() };
+        jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(reason.clone()).into())));
+    }
+
+    fn flush(&mut self, jobs: &[Job]) -> Stored<Vec<Answer>> {
+        let mut tables = Tables::write(&self.connection)?;
+        let commits = tables.state.commits + 1;
+        (tables.state.marker, tables.state.commits) = (self.marker, commits);
+        if jobs.iter().any(|job| matches!(job.change, Change::Hold)) && self.witness.has_clock_jumped() {
+            tables.state.judge(Trust::Doubted);
+        }
+        let answers = jobs.iter().map(|job| self.apply(&mut tables, job)).collect::<Stored<_>>()?;
+        let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX);
+        if is_full {
+            tables.sweep()?;
+        }
+        tables.commit()?;
+        if is_full {
+            self.tails.update(std::mem::take);
+        }
+        self.witness.committed(self.marker, commits)?;
+        metrics::counter!("crdt_relay_flushes").increment(1);
+        Ok(answers)
+    }
+
+    /// The outer error ends the transaction. The inner one refuses this job, which has then changed nothing.
+    fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
+        if let Change::Write(first, entries, Write::Append) = change {
+            return self.append(tables, document, *first, entries).map(|()| Ok(None));
+        }
+        let head = match tables.head(document) {
+            Err(fault @ StorageFault::Damaged(_)) => return Ok(Err(fault)),
+            head => head?,
+        };
+        let tail = || self.tails.read(|tails| tails.of(document).to_vec());
+        match (change, head) {
+            (Change::Create(entries, trust), None) => {
+                let head = tables.create(document, entries, *trust)?;
+                tables.set_head(document, &Head { holder: self.marker, ..head })?;
+            }
+            (Change::Create(..), Some(_)) | (Change::Write(..), None) => return Ok(Err(StorageFault::InUse)),
+            (_, None) => {}
+            (Change::Hold, Some(head)) => {
+                tables.set_head(document, &Head { holder: self.marker, ..head })?;
+                let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);
+                return Ok(Ok(Some(Held { numbers, trust: state.trust(head.epoch), epoch: state.epoch })));
+            }
+            (Change::Write(first, entries, Write::Opening { epoch }), Some(head)) => {
+                tables.set_head(document, &Head { epoch: *epoch, ..head })?;
+                self.append(tables, document, *first, entries)?;
+            }
+            (Change::Write(first, entries, _), Some(head)) => _ = tables.fold(document, head, *first, entries)?,
+            (Change::Claims(claims), Some(_)) => tables.set_claims(document, Some(claims))?,
+            (Change::Release, Some(head)) => {
+                tables.set_head(document, &Head { holder: 0, ..head })?;
+                tables.move_to_chunks(document, &tail())?;
+            }
+        }
+        Ok(Ok(None))
+    }
+
+    fn append(&self, tables: &mut Tables<'_>, document: ScopeId, first: u64, entries: &[Vec<u8>]) -> Stored<()> {
+        for (number, entry) in (first..).zip(entries) {
+            let row = tables.append(document, number, entry)?;
+            self.tails.update(|tails| tails.add(document, row));
+        }
+        Ok(())
+    }
+}
