@@ -123,23 +123,17 @@ mod fault;
 mod feed;
 mod few;
 mod frame;
-mod health;
 mod id;
-mod inbox;
 mod level;
-mod log;
 mod message;
 mod parcel;
-mod peer;
 mod prefix;
 mod record;
 pub mod repair;
 mod replica;
 mod rights;
-mod roster;
 mod rows;
 mod schedule;
-mod session;
 #[cfg(feature = "sim")]
 pub mod sim;
 pub mod sketch;
@@ -161,7 +155,6 @@ pub use fault::{Fault, Faults};
 #[cfg(feature = "feed")]
 pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use frame::{FrameReader, FrameWriter, with_check};
-pub use health::{Health, VotersHealth};
 pub use id::{LinkKind, PeerId, Role, ScopeId};
 pub use level::{Achieved, Guarantees, Level, LevelError};
 pub use message::{
@@ -170,10 +163,11 @@ pub use message::{
 };
 pub use parcel::ParcelError;
 pub use record::{Extension, Own, Payload, Record};
+pub use replica::Standing;
+pub use replica::health::{Health, VotersHealth};
+pub use replica::session::{Session, SessionError};
 pub use replica::{Replica, Transmit, Unsent};
 pub use rights::AskRights;
-pub use roster::Standing;
-pub use session::{Session, SessionError};
 pub use stats::{Stats, Tier, Traffic, Violations};
 pub use storage::{
     Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Opening, Persist, Snapshot, Stage,

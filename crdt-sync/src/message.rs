@@ -128,6 +128,13 @@ pub enum Message<S: DotStore> {
     Heard(crate::Opening),
 }
 
+impl<S: DotStore> Message<S> {
+    /// Whether it may come before the peer has introduced itself.
+    pub(crate) fn is_greeting(&self) -> bool {
+        matches!(self, Self::Open(_) | Self::Refuse(_))
+    }
+}
+
 /// A question about what another replica has on disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ask {

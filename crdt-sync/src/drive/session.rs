@@ -8,7 +8,7 @@ use crdt_core::DotSet;
 
 use super::reading::read;
 use super::{AckError, Answer, Data, Later, Node, NodeError, ReadError};
-use crate::session::last_of;
+use crate::replica::session::last_of;
 use crate::{Ack, Guarantees, Level, Outcome, Receipt, SessionError, Steady, Token};
 
 /// A session: the sequence of reads and edits of one client. The client always sees what it has written and read before,

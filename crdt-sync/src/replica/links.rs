@@ -1,379 +1,204 @@
-//! Links that come up, say who is there, break the rules, and go down.
+//! The links, and what is known of the peer at each. Others may read a [`Peer`], but only this part changes one.
 
-use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+mod frames;
+pub(super) mod peer;
+mod progress;
+mod queue;
 
-use super::Replica;
-use crate::frame::PUSH;
-use crate::peer::{GREET_EVERY, Peer};
-use crate::{Applicant, Event, FrameError, LinkKind, Message, Now, Open, PeerId, Refuse, RefuseReason, Role};
+use std::collections::VecDeque;
 
-// Kinds of frames that a refusal may be about.
-const OPEN: u8 = 0;
-pub(super) const HELLO: u8 = 8;
-pub(super) const CANCEL: u8 = 17;
-const BORROW: u8 = 22;
+use crdt_core::DotStore;
 
-impl<S: DotStore> Replica<S> {
-    /// Reports that a link is up. Use a new [`PeerId`] for each link.
-    pub fn peer_up(&mut self, peer: PeerId, kind: LinkKind, now: Now) {
-        if self.disk.failed {
-            return;
+use self::peer::{GREET_EVERY, Peer, Rank};
+use self::queue::Held;
+use crate::few::Few;
+use crate::{Config, Event, LinkKind, Message, Now, Open, PeerId, RefuseReason, Steady};
+
+pub(super) struct Links<S: DotStore> {
+    peers: Few<PeerId, Peer>,
+    /// A link was up at some time.
+    linked: bool,
+    /// Keys the hash tables of what is read: ids and keys may be chosen to collide.
+    seed: u64,
+    announce_due: Option<Steady>,
+    held: VecDeque<Held<S>>,
+    held_bytes: usize,
+    ready: VecDeque<(PeerId, Message<S>)>,
+    /// The pieces of a frame that are still to be sent, the last one first.
+    pieces: Vec<Transmit>,
+    /// The dictionary of a link that is gone, for a fault.
+    #[cfg(any(test, feature = "sim"))]
+    kept_writer: Option<crate::FrameWriter>,
+}
+
+/// A frame to send.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Transmit {
+    /// The link to send it on.
+    pub peer: PeerId,
+    /// The bytes of one frame, or of one datagram.
+    pub frame: Vec<u8>,
+}
+
+impl<S: DotStore> Links<S> {
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            peers: Few::new(),
+            linked: false,
+            seed,
+            announce_due: None,
+            held: VecDeque::new(),
+            held_bytes: 0,
+            ready: VecDeque::new(),
+            pieces: Vec::new(),
+            #[cfg(any(test, feature = "sim"))]
+            kept_writer: None,
         }
-        if self.peers.len() >= self.config.limits.links_max {
-            self.events.push_back(Event::Close { peer });
-            return;
-        }
-        self.peers.insert(peer, Peer::new(kind, &self.config, self.seed, now.steady));
+    }
+
+    pub(super) fn peers(&self) -> &Few<PeerId, Peer> {
+        &self.peers
+    }
+
+    pub(super) fn get(&self, link: PeerId) -> Option<&Peer> {
+        self.peers.get(&link)
+    }
+
+    pub(super) fn was_linked(&self) -> bool {
+        self.linked
+    }
+
+    pub(super) fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.peers.values().filter_map(Peer::greet_again).chain(self.announce_due).min()
+    }
+
+    /// Changes a peer. Returns the default if its link is down.
+    fn change<R: Default>(&mut self, link: PeerId, f: impl FnOnce(&mut Peer) -> R) -> R {
+        self.peers.get_mut(&link).map(f).unwrap_or_default()
+    }
+
+    pub(super) fn add(&mut self, config: &Config, link: PeerId, kind: LinkKind, now: Now) {
+        self.peers.insert(link, Peer::new(kind, config, self.seed, now.steady));
         self.linked = true;
         #[cfg(any(test, feature = "sim"))]
-        if faulty!(self.config, DictionaryKept)
-            && let (Some(link), Some(writer)) = (self.peers.get_mut(&peer), self.kept_writer.take())
+        if faulty!(config, DictionaryKept)
+            && let Some(writer) = self.kept_writer.take()
         {
-            link.writer = writer;
-        }
-        // What is said of this replica is durable before it is said.
-        self.commit(now);
-        if kind != LinkKind::Hint {
-            let open = self.greeting();
-            self.send(peer, Message::Open(open));
+            self.change(link, |peer| peer.writer = writer);
         }
     }
 
-    /// Reports that a link is down. The replica assumes that frames on their way to the peer are lost.
-    pub fn peer_down(&mut self, peer: PeerId, now: Now) {
-        self.remember_opening(peer);
-        self.repair_peer_down(peer, now);
-        if let Some(gone) = self.peers.remove(&peer) {
-            self.held_bytes -= gone.held;
-            self.held.retain(|held| held.peer != peer);
-            self.fetches.wanted.retain(|_, wanted| wanted.peer != peer);
-            let replica = gone.open.as_ref().map(|open| open.replica);
-            self.forget_asked(peer, replica);
-            self.forget_in_order(peer);
-            self.lose_ways(peer, replica);
-            if replica.is_some() && !self.peers.values().any(Peer::is_open) {
-                self.set_checkpoint_now(now);
-            }
-            #[cfg(any(test, feature = "sim"))]
-            if gone.kind == LinkKind::Stream {
-                self.kept_writer = Some(gone.writer);
-            }
+    pub(super) fn remove(&mut self, link: PeerId) {
+        let Some(gone) = self.peers.remove(&link) else { return };
+        self.held_bytes -= gone.held;
+        self.held.retain(|held| held.peer != link);
+        #[cfg(any(test, feature = "sim"))]
+        if gone.kind == LinkKind::Stream {
+            self.kept_writer = Some(gone.writer);
         }
-    }
-
-    /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
-    /// large or too many. No repair runs on such a link, so the application has to send them by other means.
-    pub fn take_left_out(&mut self, link: PeerId) -> bool {
-        self.peers.get_mut(&link).is_some_and(|peer| core::mem::take(&mut peer.behind))
-    }
-
-    /// Reports how many bytes the driver still has to send on a link. If it is too much, the replica stops sending records
-    /// there, and the peer gets them later through a repair. So a slow peer takes a limited amount of memory.
-    pub fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
-        if let Some(peer) = self.peers.get_mut(&peer) {
-            peer.backlog = bytes;
-        }
-    }
-
-    /// Limits the length of frames on a link, for a proxy or a server that does not accept longer ones.
-    pub fn limit_frames(&mut self, peer: PeerId, bytes_max: usize) {
-        if let Some(peer) = self.peers.get_mut(&peer) {
-            peer.path_bytes_max = bytes_max;
-        }
-    }
-
-    /// Sets the verified certificate of the peer on this link. [`Config::authorise`](crate::Config::authorise) receives it.
-    /// Call this before you pass in the first frame.
-    pub fn set_certificate(&mut self, peer: PeerId, certificate: Vec<u8>) {
-        if let Some(peer) = self.peers.get_mut(&peer) {
-            peer.certificate = Some(certificate);
-        }
-    }
-
-    /// Has the ids of the peer on this link checked. Call this before you pass in the first frame.
-    #[cfg(feature = "relay")]
-    pub(crate) fn set_owners(&mut self, peer: PeerId, owners: std::sync::Arc<dyn crate::peer::Owners>) {
-        if let Some(peer) = self.peers.get_mut(&peer) {
-            peer.owners = Some(owners);
-        }
-    }
-
-    /// Sends a gossip message: membership data of the driver, or presence of the application. It is not stored.
-    pub fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
-        if self.peers.get(&peer).is_some_and(Peer::is_open) {
-            self.send(peer, Message::Gossip(bytes));
-        }
-    }
-
-    pub(super) fn greeting(&self) -> Open {
-        let mut open = Open::new(self.writer.id(), self.instance, &self.config);
-        open.schema = self.schema();
-        open.former = self.former.as_ref().map(|former| former.replica);
-        open
-    }
-
-    /// What both ends have to agree in: what the application said, else that the data is the same kind of container.
-    /// Structs with more fields on one side stay compatible: each keeps what it does not know.
-    fn schema(&self) -> u64 {
-        if self.config.schema == 0 { S::KIND as u64 } else { self.config.schema }
-    }
-
-    /// Says again who is here, under a new id.
-    pub(super) fn introduce_again(&mut self) {
-        let links = self.peers.iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
-        let links: Vec<PeerId> = links.map(|(link, _)| *link).into_vec();
-        for peer in links {
-            let open = self.greeting();
-            self.send(peer, Message::Open(open));
-        }
-    }
-
-    pub(super) fn opened(&mut self, from: PeerId, open: Open, now: Now) {
-        if let Some(reason) = self.objection(from, &open, now) {
-            return self.refuse(from, 0, reason);
-        }
-        let owners = self.peers.get(&from).and_then(|peer| peer.owners.as_ref());
-        if owners.is_some_and(|owners| !owners.claim(open.replica)) {
-            // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
-            let detail = "this id belongs to another user".to_owned();
-            self.send(from, Message::Refuse(Refuse { reason: RefuseReason::RetiredId, kind: OPEN, detail }));
-            return self.close_link(from, RefuseReason::IdInUse);
-        }
-        let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
-        let in_use = open.former.is_some_and(|former| self.is_linked_with_another(former, open.instance));
-        if in_use {
-            self.say_refused(from, OPEN, RefuseReason::Busy);
-        }
-        self.remember_opening(from);
-        self.meet_guarded(&open, now);
-        let Some(peer) = self.peers.get_mut(&from) else { return };
-        let first = peer.open.is_none();
-        let before = peer.open.as_ref().map(|before| before.replica);
-        let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
-        let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
-        let same = before == Some(replica);
-        peer.writer.peer_takes(open.frame_bytes_max);
-        peer.open = Some(open);
-        if !same {
-            // What was known of another replica at this end says nothing of this one.
-            peer.forget();
-        }
-        if !(same && goes_on) {
-            self.meet_opening(from, replica);
-        }
-        if same {
-            return self.greet_if_unheard(from, now);
-        }
-        // One that goes by another name is not two that count.
-        let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);
-        former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
-        let Some(peer) = self.peers.get_mut(&from) else { return };
-        if let Some(member) = peer.member() {
-            self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
-        }
-        self.hear_lent(replica, now);
-        self.events.push_back(Event::PeerOpened { peer: from, replica });
-        self.tell_opening(from);
-        self.ask_newcomer(from, now);
-        if self.roster.retired().contains_key(&replica) {
-            // It may read on; to write, it needs a fresh id.
-            self.say_refused(from, 0, RefuseReason::RetiredId);
-        }
-        let counts = self.peers.get(&from).is_some_and(|peer| peer.kind != LinkKind::Hint);
-        // One side opens the first repair, or both would do the same work.
-        if first && counts && (self.writer.id() > replica) {
-            self.repair_with(from, now);
-        }
-    }
-
-    /// Whether another run than this one writes under that id: this replica itself, or who is linked with it.
-    fn is_linked_with_another(&self, id: ReplicaId, instance: u64) -> bool {
-        let is_other = |open: &Open| open.replica == id && open.instance != instance;
-        id == self.writer.id() || self.peers.iter().any(|(_, peer)| peer.open.as_ref().is_some_and(is_other))
-    }
-
-    /// The other end introduces itself again, so it may not have heard this side's introduction.
-    fn greet_if_unheard(&mut self, to: PeerId, now: Now) {
-        let Some(peer) = self.peers.get_mut(&to) else { return };
-        // After other frames, one greeting may be a copy. More in a row come from a new run, which has heard nothing.
-        let was_heard = core::mem::take(&mut peer.confirmed);
-        if peer.kind == LinkKind::Datagram && !was_heard && now.steady - peer.greeted >= GREET_EVERY {
-            peer.greeted = now.steady;
-            let greeting = self.greeting();
-            self.send(to, Message::Open(greeting));
-            self.tell_opening(to);
-        }
-    }
-
-    /// Introduces this side again where nothing was heard yet.
-    pub(super) fn greet_again(&mut self, now: Now) {
-        let due = |peer: &Peer| peer.greet_again().is_some_and(|due| due <= now.steady);
-        let unheard: Vec<PeerId> = self.peers.iter().filter(|(_, peer)| due(peer)).map(|(id, _)| *id).into_vec();
-        for to in unheard {
-            if let Some(peer) = self.peers.get_mut(&to) {
-                peer.greeted = now.steady;
-            }
-            let greeting = self.greeting();
-            self.send(to, Message::Open(greeting));
-        }
-    }
-
-    /// In what another replica does not fit this one.
-    pub(super) fn misfit(&self, open: &Open) -> Option<RefuseReason> {
-        let (oldest, newest) = open.versions;
-        if oldest > Open::VERSION || newest < Open::VERSION {
-            return Some(RefuseReason::Version);
-        }
-        if open.scope != self.config.scope {
-            return Some(RefuseReason::Forbidden);
-        }
-        if open.mode != self.config.mode {
-            return Some(RefuseReason::Mode);
-        }
-        // One that says nothing holds whatever comes.
-        let differs = open.schema != 0 && open.schema != self.schema();
-        differs.then_some(RefuseReason::Schema)
-    }
-
-    /// What speaks against a peer, if anything does.
-    fn objection(&mut self, from: PeerId, open: &Open, now: Now) -> Option<RefuseReason> {
-        if let Some(reason) = self.misfit(open) {
-            return Some(reason);
-        }
-        // Not `IdInUse`: a true voter with a client's token would give up its id, and its vote with it.
-        if !open.names().all(|id| self.may_go_by(from, id)) {
-            return Some(RefuseReason::Forbidden);
-        }
-        if open.replica == self.writer.id() {
-            // A link to oneself, or a copy of this store.
-            if open.instance != self.instance {
-                self.identity_lost(None, now);
-            }
-            return Some(RefuseReason::IdInUse);
-        }
-        let certificate = self.peers.get(&from).and_then(|peer| peer.certificate.as_deref());
-        let applicant = Applicant { peer: from, open, certificate };
-        let may = self.config.authorise.as_ref().is_none_or(|authorise| authorise.allows(&applicant));
-        (!may).then_some(RefuseReason::Forbidden)
-    }
-
-    pub(super) fn refused(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
-        match refuse.reason {
-            RefuseReason::IdInUse => {
-                let own_link = self.peers.get(&from).and_then(|peer| peer.open.as_ref());
-                // Refused before it said who it is, or by another one under this id.
-                let other = own_link.is_none_or(|open| open.instance != self.instance);
-                if other && self.config.role == Role::Replica {
-                    self.identity_lost(None, now);
-                }
-                self.close_link(from, refuse.reason);
-            }
-            RefuseReason::RetiredId => self.identity_lost(None, now),
-            RefuseReason::Version | RefuseReason::Schema | RefuseReason::Mode | RefuseReason::Forbidden => {
-                self.close_link(from, refuse.reason);
-            }
-            RefuseReason::ReadOnly => {
-                if refuse.kind == BORROW {
-                    self.not_lent(from, refuse.reason);
-                }
-                self.told_to_read(from, now);
-            }
-            // One thing was refused; the link goes on without.
-            RefuseReason::Busy | RefuseReason::Unsupported | RefuseReason::Malformed => match refuse.kind {
-                BORROW => self.not_lent(from, refuse.reason),
-                // A repair that lost one of its frames comes to no end. Records may be a part of one.
-                PUSH | HELLO..=CANCEL => self.drop_repair(from, now),
-                OPEN => {
-                    if let Some(peer) = self.peers.get_mut(&from) {
-                        peer.knows_another = true;
-                    }
-                }
-                _ => {}
-            },
-        }
-    }
-
-    pub(super) fn refuse(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
-        self.say_refused(to, kind, reason);
-        self.close_link(to, reason);
-    }
-
-    pub(super) fn say_refused(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
-        self.send(to, Message::Refuse(Refuse { reason, kind, detail: reason.to_string() }));
-    }
-
-    fn close_link(&mut self, peer: PeerId, reason: RefuseReason) {
-        self.events.push_back(Event::Incompatible { peer, reason });
-        self.end_link(peer);
     }
 
     /// Nothing more is taken from a peer or told to it. What it was told still waits for the disk, perhaps, and the last
     /// of it is mostly why: the link is up until that is out.
-    fn end_link(&mut self, peer: PeerId) {
+    pub(super) fn end_link(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
         if let Some(link) = self.peers.get_mut(&peer) {
             link.closed = true;
             if link.held > 0 {
                 return;
             }
         }
-        self.events.push_back(Event::Close { peer });
+        events.push_back(Event::Close { peer });
     }
 
-    /// Counts a bad frame. The link ends after a few, and at once where nothing that follows could be read.
-    pub(super) fn strike(&mut self, from: PeerId, kind: u8, error: FrameError) -> FrameError {
-        self.stats.frames_refused += 1;
-        self.events.push_back(Event::BadFrame { peer: from, error: error.clone() });
-        let strikes_max = self.config.limits.strikes_max;
-        let Some(peer) = self.peers.get_mut(&from) else { return error };
-        if error == FrameError::Damaged {
-            // The peer did nothing wrong, and whatever it were told would take the same bad way.
-            if peer.reader.is_out_of_step() {
-                self.end_link(from);
-            }
-            return error;
-        }
-        let kind_of_link = peer.kind;
-        // Before the two have agreed on a version, another one is no mistake, and there is none in common.
-        if matches!(error, FrameError::Version(_)) && !peer.is_open() {
-            self.refuse(from, kind, RefuseReason::Version);
-            return error;
-        }
-        // Data can't be skipped as a message can, so nothing gets through until one end is updated.
-        let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
-        if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
-            peer.writer.is_for_outdated = !is_newer;
-            let reason = RefuseReason::Version;
-            self.send(from, Message::Refuse(Refuse { reason, kind, detail: error.to_string() }));
-            self.close_link(from, reason);
-            return error;
-        }
-        // Whoever speaks of what came later does nothing wrong.
-        let reason = match error {
-            FrameError::Unsupported(_) => RefuseReason::Unsupported,
-            _ => RefuseReason::Malformed,
-        };
-        // A hint link has many senders. To close it for the fault of one would cut off all others.
-        peer.strikes += u32::from(reason == RefuseReason::Malformed && kind_of_link != LinkKind::Hint);
-        let over = peer.strikes >= strikes_max || peer.reader.is_out_of_step();
-        // On somebody else's message system everybody would hear it, and have it to refuse.
-        if kind_of_link != LinkKind::Hint {
-            let detail = error.to_string();
-            self.send(from, Message::Refuse(Refuse { reason, kind, detail }));
-        }
-        if over {
-            self.end_link(from);
-        }
-        error
+    pub(super) fn close_link(&mut self, events: &mut VecDeque<Event>, peer: PeerId, reason: RefuseReason) {
+        events.push_back(Event::Incompatible { peer, reason });
+        self.end_link(events, peer);
     }
 
-    pub(super) fn hear(&mut self, from: PeerId, now: Now) {
-        if let Some(member) = self.peers.get(&from).and_then(Peer::member) {
-            self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
-            #[cfg(any(test, feature = "sim"))]
-            if faulty!(self.config, DormantCounts) {
-                self.roster.count_at_once(member);
+    pub(super) fn set_backlog(&mut self, link: PeerId, bytes: usize) {
+        self.change(link, |peer| peer.backlog = bytes);
+    }
+
+    pub(super) fn limit_frames(&mut self, link: PeerId, bytes_max: usize) {
+        self.change(link, |peer| peer.path_bytes_max = bytes_max);
+    }
+
+    /// A rank only ever falls.
+    pub(super) fn limit_rank(&mut self, link: PeerId, rank: Rank) {
+        self.change(link, |peer| peer.rank = peer.rank.min(rank));
+    }
+
+    pub(super) fn set_certificate(&mut self, link: PeerId, certificate: Vec<u8>) {
+        self.change(link, |peer| peer.certificate = Some(certificate));
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn set_owners(&mut self, link: PeerId, owners: std::sync::Arc<dyn peer::Owners>) {
+        self.change(link, |peer| peer.owners = Some(owners));
+    }
+
+    pub(super) fn set_home(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.is_home = true);
+    }
+
+    /// A peer says who it is. Returns what it said before.
+    pub(super) fn note_open(&mut self, link: PeerId, open: Open) -> Option<Open> {
+        let peer = self.peers.get_mut(&link)?;
+        if !peer.is(open.replica) {
+            // What was known of another replica at this end says nothing of this one.
+            peer.forget();
+        }
+        peer.writer.peer_takes(open.frame_bytes_max);
+        peer.open.replace(open)
+    }
+
+    /// The other end introduces itself again, so it may not have heard this side's introduction. Returns whether to repeat that.
+    pub(super) fn note_repeated_open(&mut self, link: PeerId, now: Now) -> bool {
+        let Some(peer) = self.peers.get_mut(&link) else { return false };
+        // After other frames, one greeting may be a copy. More in a row come from a new run, which has heard nothing.
+        let was_heard = core::mem::take(&mut peer.confirmed);
+        let is_due = peer.kind == LinkKind::Datagram && !was_heard && now.steady - peer.greeted >= GREET_EVERY;
+        if is_due {
+            peer.greeted = now.steady;
+        }
+        is_due
+    }
+
+    /// The links on which this side has to introduce itself again, as nothing was heard yet.
+    pub(super) fn take_unheard(&mut self, now: Now) -> Vec<PeerId> {
+        let mut unheard = Vec::new();
+        for (link, peer) in self.peers.iter_mut() {
+            if peer.greet_again().is_some_and(|due| due <= now.steady) {
+                peer.greeted = now.steady;
+                unheard.push(*link);
             }
         }
+        unheard
+    }
+
+    pub(super) fn note_knows_another(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.knows_another = true);
+    }
+
+    /// Returns whether that is news.
+    pub(super) fn note_takes_nothing(&mut self, link: PeerId) -> bool {
+        self.change(link, |peer| !core::mem::replace(&mut peer.takes_nothing, true))
+    }
+
+    /// Sets whether the peer was asked for an id, and returns whether it was before.
+    pub(super) fn set_borrowing(&mut self, link: PeerId, is_borrowing: bool) -> bool {
+        self.change(link, |peer| core::mem::replace(&mut peer.borrowing, is_borrowing))
+    }
+
+    pub(super) fn admits_borrowing(&mut self, link: PeerId, now: Now) -> bool {
+        self.change(link, |peer| peer.borrows.admits(now.steady))
+    }
+
+    pub(super) fn admits_ask_for_rights(&mut self, link: PeerId, now: Now) -> bool {
+        self.change(link, |peer| peer.rights.admits(now.steady))
     }
 }

@@ -13,14 +13,14 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{BoundedCounter, Delta, DotStore, ReplicaId};
+use crdt_core::{BoundedCounter, Causal, Delta, DotStore, ReplicaId};
 
-use super::Replica;
-use super::edit::fits;
-use super::receive::News;
+use super::delivery::ways::Ways;
+use super::links::peer::Peer;
+use super::view::View;
 use crate::few::Few;
-use crate::peer::Peer;
-use crate::{AskRights, Call, Event, FrameError, Message, Now, Outcome, PeerId, Steady};
+use crate::schedule::Draw;
+use crate::{AskRights, Call, Event, Now, Outcome, PeerId, Steady};
 
 /// How often a question may be passed on.
 const HOPS_MAX: u8 = 3;
@@ -32,11 +32,11 @@ const DOUBLED_MAX: usize = 4;
 const SILENT_MAX: usize = 4_096;
 
 /// Counters that somebody here wants to spend from.
-pub(super) struct Gathering<S: DotStore> {
+pub(super) struct Rights<S: DotStore> {
     counters: Vec<Wanted<S>>,
     /// Replicas that did not grant what they were last asked for, each since when. They are asked after all others.
     silent: Few<ReplicaId, Steady>,
-    pub(super) due: Option<Steady>,
+    due: Option<Steady>,
     /// Whether this replica answers for its former ids.
     inherits: bool,
 }
@@ -67,13 +67,13 @@ struct Caller {
     by: Steady,
 }
 
-impl<S: DotStore> Default for Gathering<S> {
+impl<S: DotStore> Default for Rights<S> {
     fn default() -> Self {
         Self { counters: Vec::new(), silent: Few::new(), due: None, inherits: false }
     }
 }
 
-impl<S: DotStore> Gathering<S> {
+impl<S: DotStore> Rights<S> {
     fn find(&mut self, entry: &Delta<S>) -> Option<&mut Wanted<S>> {
         let place = place_of(entry);
         self.counters.iter_mut().find(|wanted| wanted.place == place)
@@ -127,84 +127,86 @@ impl<S: DotStore> Wanted<S> {
     }
 }
 
-impl<S: DotStore> Replica<S> {
-    /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.
-    /// [`Event::Answered`] tells how many are here: by `by` at the latest, and at once if there are enough, or if fewer exist
-    /// anywhere, as far as this replica knows.
-    ///
-    /// The rights that came stay here, also if they are too few. For half a second nobody else gets rights that a
-    /// caller was told of, neither another caller nor another replica, so that they can be spent. A grant only moves
-    /// existing rights between replicas, so the counter never falls below zero.
-    ///
-    /// Costs nothing if the rights are here, and one round trip to a replica that has them if one is linked. Other
-    /// replicas pass the question on, also those that do not know the type of the data. A replica that does not answer
-    /// is asked last from then on.
-    pub fn gather_rights(
+/// What this part reads, and the questions that it wants sent.
+pub(super) struct Context<'a, S: DotStore> {
+    pub(super) view: &'a View<'a>,
+    pub(super) state: &'a Causal<S>,
+    pub(super) ways: &'a Ways,
+    pub(super) draw: &'a mut Draw,
+    pub(super) events: &'a mut VecDeque<Event>,
+    pub(super) actions: Vec<(PeerId, AskRights<S>)>,
+}
+
+impl<S: DotStore> Rights<S> {
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.due
+    }
+
+    pub(super) fn inherits(&self) -> bool {
+        self.inherits
+    }
+
+    pub(super) fn inherit(&mut self) {
+        self.inherits = true;
+    }
+
+    /// Has a call wait for rights of the counter at this entry.
+    pub(super) fn gather(
         &mut self,
+        cx: &mut Context<'_, S>,
+        call: Call,
+        found: Option<Delta<S>>,
         amount: u64,
         by: Steady,
         now: Now,
-        counter: impl FnOnce(&S) -> Option<&BoundedCounter>,
-    ) -> Call {
-        let call = self.calls.next_call();
-        let found = counter(&self.state).and_then(|counter| self.state.rights_entry(counter));
-        let waiting: usize = self.gathering.counters.iter().map(|wanted| wanted.callers.len()).sum();
+    ) {
+        let waiting: usize = self.counters.iter().map(|wanted| wanted.callers.len()).sum();
         let refusal = match &found {
-            _ if self.disk.failed => Some(Outcome::Closed),
-            _ if waiting >= self.config.limits.calls_max => Some(Outcome::Busy),
+            _ if cx.view.has_failed => Some(Outcome::Closed),
+            _ if waiting >= cx.view.config.limits.calls_max => Some(Outcome::Busy),
             // Nobody has ever had any.
             None => Some(Outcome::Rights { here: 0, elsewhere: 0 }),
             Some(_) => None,
         };
         if let Some(outcome) = refusal {
-            self.events.push_back(Event::Answered { call, outcome });
+            cx.events.push_back(Event::Answered { call, outcome });
         } else if let Some(entry) = found {
             let caller = Caller { call, amount, by };
-            match self.gathering.find(&entry) {
+            match self.find(&entry) {
                 Some(wanted) => wanted.callers.push(caller),
                 None => {
                     let callers = vec![caller];
-                    self.gathering.counters.push(Wanted { callers, ..Wanted::new(entry) });
+                    self.counters.push(Wanted { callers, ..Wanted::new(entry) });
                 }
             }
-            self.look_at_rights(now);
+            self.look_at_rights(cx, now);
         }
-        call
-    }
-
-    /// Lets this replica hand out the rights of all ids of its [lineage](ReplicaId::shares_lineage). It
-    /// [inherits](crdt_core::Edit::inherit) those of one counter when another replica asks for them. Only one replica of a lineage may
-    /// run at a time.
-    ///
-    /// [`gather_rights`](Self::gather_rights) then counts these rights as being here. Inherit them in the edit that spends them.
-    pub fn answer_for_former_ids(&mut self) {
-        self.gathering.inherits = true;
     }
 
     /// Whether the rights of an id belong to this replica.
-    fn owns_rights_of(&self, id: ReplicaId) -> bool {
-        id == self.id() || self.gathering.inherits && id.shares_lineage(self.id())
+    pub(super) fn owns_rights_of(&self, view: &View<'_>, id: ReplicaId) -> bool {
+        id == view.id() || self.inherits && id.shares_lineage(view.id())
     }
 
     /// How many rights this replica may use. An heir also counts the rights and debts of its former ids.
-    fn own_rights(&self, counter: &BoundedCounter) -> u64 {
-        if self.gathering.inherits {
-            counter.available_to_all(&|id| self.owns_rights_of(id))
+    fn own_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> u64 {
+        if self.inherits {
+            counter.available_to_all(&|id| self.owns_rights_of(view, id))
         } else {
-            counter.available(self.id())
+            counter.available(view.id())
         }
     }
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.
-    pub(super) fn look_at_rights(&mut self, now: Now) {
-        if self.gathering.counters.is_empty() || self.disk.failed {
+    pub(super) fn look_at_rights(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        if self.counters.is_empty() || cx.view.has_failed {
             return;
         }
-        let mut counters = core::mem::take(&mut self.gathering.counters);
+        let mut counters = core::mem::take(&mut self.counters);
         counters.retain_mut(|wanted| {
             // Most calls are answered at once, and then there is nothing to look for.
             if !wanted.callers.is_empty() {
-                self.look_at_counter(wanted, now);
+                self.look_at_counter(cx, wanted, now);
             }
             !wanted.callers.is_empty() || wanted.is_kept(now.steady)
         });
@@ -212,13 +214,13 @@ impl<S: DotStore> Replica<S> {
             let freed = wanted.kept.front().map(|(until, _)| *until);
             wanted.callers.iter().map(|caller| caller.by).chain(wanted.again).chain(freed)
         });
-        (self.gathering.due, self.gathering.counters) = (due.min(), counters);
+        (self.due, self.counters) = (due.min(), counters);
     }
 
-    fn look_at_counter(&mut self, wanted: &mut Wanted<S>, now: Now) {
-        let me = self.id();
-        let counter = self.state.rights_counter(&wanted.entry);
-        let (here, elsewhere) = counter.map_or((0, 0), |counter| self.count_rights(counter));
+    fn look_at_counter(&mut self, cx: &mut Context<'_, S>, wanted: &mut Wanted<S>, now: Now) {
+        let me = cx.view.id();
+        let counter = cx.state.rights_counter(&wanted.entry);
+        let (here, elsewhere) = counter.map_or((0, 0), |counter| self.count_rights(cx.view, counter));
         let (all, came) = (here.saturating_add(elsewhere), here > wanted.here);
         let kept = wanted.kept_of(here, now.steady);
         let (mut left, mut missing, mut gave_up) = (here.saturating_sub(kept), 0_u64, false);
@@ -233,14 +235,14 @@ impl<S: DotStore> Replica<S> {
                 return true;
             }
             gave_up |= !is_here;
-            self.events.push_back(Event::Answered { call: caller.call, outcome });
+            cx.events.push_back(Event::Answered { call: caller.call, outcome });
             false
         });
         let is_due = wanted.again.is_none_or(|again| again <= now.steady);
         if came {
             // So there is a new question, and whoever they came from answers.
             (wanted.questions, wanted.again, wanted.last) = (0, None, None);
-            let silent = &mut self.gathering.silent;
+            let silent = &mut self.silent;
             wanted.asked.retain(|of, granted| {
                 let is_silent = counter.is_none_or(|counter| counter.granted_by(*of, me) <= *granted);
                 if !is_silent {
@@ -251,26 +253,26 @@ impl<S: DotStore> Replica<S> {
         } else if (is_due || gave_up)
             && let Some(last) = wanted.last.take()
         {
-            if self.gathering.silent.len() >= SILENT_MAX {
-                self.gathering.silent.clear();
+            if self.silent.len() >= SILENT_MAX {
+                self.silent.clear();
             }
-            self.gathering.silent.insert(last, now.steady);
+            self.silent.insert(last, now.steady);
         }
         let amount = missing.saturating_sub(left).min(elsewhere);
         if amount == 0 {
             wanted.again = None;
         } else if came || is_due {
-            wanted.again = self.ask_for_rights(wanted, amount, now);
+            wanted.again = self.ask_for_rights(cx, wanted, amount, now);
         }
     }
 
     /// How many rights are here, and how many others have. What retired replicas had is lost.
-    fn count_rights(&self, counter: &BoundedCounter) -> (u64, u64) {
-        let (here, retired) = (self.own_rights(counter), self.roster.retired());
+    fn count_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> (u64, u64) {
+        let (here, retired) = (self.own_rights(view, counter), view.roster.retired());
         let all = u64::try_from(counter.value()).unwrap_or(u64::MAX);
         let mut elsewhere = all.saturating_sub(here);
         if !retired.is_empty() {
-            let lost = counter.holders().filter(|(id, _)| !self.owns_rights_of(*id) && retired.contains_key(id));
+            let lost = counter.holders().filter(|(id, _)| !self.owns_rights_of(view, *id) && retired.contains_key(id));
             elsewhere = lost.fold(elsewhere, |left, (_, amount)| left.saturating_sub(amount));
         }
         (here, elsewhere)
@@ -278,118 +280,92 @@ impl<S: DotStore> Replica<S> {
 
     /// Asks one of those that have rights: who did not answer comes last, and of the others who is linked comes first, and then
     /// who has most. Returns when the next one is due; none if nobody could be asked.
-    fn ask_for_rights(&mut self, wanted: &mut Wanted<S>, amount: u64, now: Now) -> Option<Steady> {
-        let to = self.id();
+    fn ask_for_rights(
+        &mut self,
+        cx: &mut Context<'_, S>,
+        wanted: &mut Wanted<S>,
+        amount: u64,
+        now: Now,
+    ) -> Option<Steady> {
+        let to = cx.view.id();
         // What comes to the id of a moment, or to one that is given up, is lost with it.
-        let stays = self.former.is_none() && !self.frozen;
-        let counter = self.state.rights_counter(&wanted.entry).filter(|_| stays)?;
+        let stays = cx.view.identity.former().is_none() && !cx.view.identity.is_frozen();
+        let counter = cx.state.rights_counter(&wanted.entry).filter(|_| stays)?;
         let mut linked = Few::new();
-        self.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
+        cx.view.peers.values().filter_map(Peer::member).for_each(|id| linked.insert(id, ()));
         let rank = |(id, amount): &(ReplicaId, u64)| {
-            let silent = self.gathering.silent.get(id).copied();
-            (silent, !linked.contains_key(id), !self.ways.contains_key(id), Reverse(*amount))
+            let silent = self.silent.get(id).copied();
+            (silent, !linked.contains_key(id), cx.ways.get(*id).is_none(), Reverse(*amount))
         };
-        let holders =
-            counter.holders().filter(|(id, _)| !self.owns_rights_of(*id) && !self.roster.retired().contains_key(id));
+        let holders = counter
+            .holders()
+            .filter(|(id, _)| !self.owns_rights_of(cx.view, *id) && !cx.view.roster.retired().contains_key(id));
         let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
         let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
-        let link = self.way_to(of, None)?;
+        let link = self.way_to(cx, of, None)?;
         let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
-        self.send(link, Message::AskRights(Box::new(ask)));
+        cx.actions.push((link, ask));
         wanted.asked.insert(of, granted);
         wanted.last = Some(of);
         // Longer only where all were asked.
         let doubled = (wanted.questions / holders.len()).min(DOUBLED_MAX);
         wanted.questions += 1;
-        Some(now.steady + self.config.timing.ask_again * (1 << doubled))
+        Some(now.steady + cx.view.config.timing.ask_again * (1 << doubled))
     }
 
     /// The link by which a replica can be reached: its own, its heir's, the one by which its edits come, or any.
-    fn way_to(&mut self, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
-        let links = self.partners(|link, peer| Some(link) != but && Self::takes_part(peer) && peer.member().is_some());
-        let is_there = |link: &&PeerId| self.peers.get(link).is_some_and(|peer| peer.is(replica));
-        let is_way = |link: &&PeerId| self.ways.get(&replica) == Some(*link);
-        let is_heir =
-            |link: &&PeerId| self.peers.get(link).and_then(Peer::member).is_some_and(|id| id.shares_lineage(replica));
+    fn way_to(&mut self, cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
+        let links = cx.view.partners(|link, peer| Some(link) != but && peer.takes_part() && peer.member().is_some());
+        let is_there = |link: &&PeerId| cx.view.peers.get(link).is_some_and(|peer| peer.is(replica));
+        let is_way = |link: &&PeerId| cx.ways.get(replica) == Some(**link);
+        let is_heir = |link: &&PeerId| {
+            cx.view.peers.get(link).and_then(Peer::member).is_some_and(|id| id.shares_lineage(replica))
+        };
         let tests: [&dyn Fn(&&PeerId) -> bool; 3] = [&is_there, &is_heir, &is_way];
         let found = tests.iter().find_map(|fits| links.iter().find(fits)).copied();
         // Another one each time, as most of them may lead nowhere.
-        found.or_else(|| links.get(self.draw.below(links.len())).copied())
+        found.or_else(|| links.get(cx.draw.below(links.len())).copied())
     }
 
-    /// A replica wants rights: of this one, or of somebody who may be reached from here.
-    pub(super) fn take_ask_for_rights(&mut self, from: PeerId, ask: AskRights<S>, now: Now) -> Result<(), FrameError> {
-        self.check_jump(ask.entry.own())?;
-        let Some(peer) = self.peers.get_mut(&from) else { return Ok(()) };
-        // Each asks for itself. Who passes a question on has seen to that.
-        let is_its_own = ask.hops > 0 || peer.is(ask.to);
-        let is_lost = self.roster.retired().contains_key(&ask.to);
-        if !is_its_own || is_lost || !peer.rights.admits(now.steady) || self.state.rights_counter(&ask.entry).is_none()
+    /// Passes on a question that is meant for another replica.
+    pub(super) fn forward(&mut self, cx: &mut Context<'_, S>, from: PeerId, ask: AskRights<S>) {
+        if ask.hops < HOPS_MAX
+            && let Some(link) = self.way_to(cx, ask.of, Some(from))
+            && cx.view.has_room(link)
         {
-            return Ok(());
+            cx.actions.push((link, AskRights { hops: ask.hops + 1, ..ask }));
         }
-        if self.owns_rights_of(ask.of) {
-            // The present id grants, so only the move tells a new question to a former id from a repeated one.
-            let has_inherited = self.gathering.inherits && self.move_rights(&ask, None, now);
-            if has_inherited || ask.of == self.id() {
-                self.grant_rights(&ask, now);
-            }
-        } else if ask.hops < HOPS_MAX
-            && let Some(link) = self.way_to(ask.of, Some(from))
-            && self.has_room(link)
-        {
-            self.send(link, Message::AskRights(Box::new(AskRights { hops: ask.hops + 1, ..ask })));
-        }
-        Ok(())
     }
 
-    fn grant_rights(&mut self, ask: &AskRights<S>, now: Now) {
-        let Some(counter) = self.state.rights_counter(&ask.entry) else { return };
+    /// How many rights the asker is to get.
+    pub(super) fn grantable(
+        &mut self,
+        view: &View<'_>,
+        state: &Causal<S>,
+        ask: &AskRights<S>,
+        now: Now,
+    ) -> Option<u64> {
+        let counter = state.rights_counter(&ask.entry)?;
         // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
-        let Some(on_the_way) = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted) else { return };
+        let on_the_way = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted)?;
         // Subtract the debts of former ids, even if inheriting them failed.
-        let available = counter.available(self.id()).min(self.own_rights(counter));
-        let spare = self.spare_rights(ask, available, now);
-        let amount = ask.amount.saturating_sub(on_the_way).min(spare);
-        if amount > 0 {
-            self.move_rights(ask, Some(amount), now);
-        }
+        let available = counter.available(view.id()).min(self.own_rights(view, counter));
+        let spare = self.spare_rights(view, ask, available, now);
+        Some(ask.amount.saturating_sub(on_the_way).min(spare))
     }
 
-    /// Grants so many rights to the asker. Without an amount, it inherits. Returns whether any rights moved.
-    fn move_rights(&mut self, ask: &AskRights<S>, granted: Option<u64>, now: Now) -> bool {
-        if self.check_editable().and_then(|()| self.check_window()).is_err() {
-            return false;
-        }
-        // Each new receiver makes the row longer for ever. Half of the room stays for what this replica has to write itself.
-        let bytes_max = self.entry_bytes_max().min(self.config.limits.record_bytes_max) / 2;
-        let allow = |delta: &Delta<S>| {
-            if fits(delta, bytes_max) { Ok(()) } else { Err(crdt_core::EditError::TooLarge) }
-        };
-        let made = match granted {
-            Some(amount) => self.state.grant_rights(&mut self.writer, &ask.entry, ask.to, amount, allow),
-            None => self.state.inherit_rights(&mut self.writer, &ask.entry, &|id| ask.of.shares_lineage(id), allow),
-        };
-        let delta = match made {
-            Ok(delta) if !delta.is_empty() => delta,
-            _ => return false,
-        };
-        if let Some(wanted) = self.gathering.find(&ask.entry) {
+    pub(super) fn note_granted(&mut self, entry: &Delta<S>, amount: u64) {
+        if let Some(wanted) = self.find(entry) {
             // No caller has spent these.
-            wanted.here = wanted.here.saturating_sub(granted.unwrap_or(0));
+            wanted.here = wanted.here.saturating_sub(amount);
         }
-        let received = delta.own().clone();
-        self.take_in(delta, now);
-        self.commit(now);
-        self.tell(News { received, changes: Vec::new() });
-        true
     }
 
     /// How many rights nobody here needs more than the one who asks.
-    fn spare_rights(&mut self, ask: &AskRights<S>, available: u64, now: Now) -> u64 {
-        let me = self.id();
-        let Some(wanted) = self.gathering.find(&ask.entry) else { return available };
+    fn spare_rights(&mut self, view: &View<'_>, ask: &AskRights<S>, available: u64, now: Now) -> u64 {
+        let me = view.id();
+        let Some(wanted) = self.find(&ask.entry) else { return available };
         // Of two that wait for each other's rights one gives way, or neither would ever have enough.
         if !wanted.callers.is_empty() && ask.to < me {
             return 0;

@@ -11,7 +11,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::cursor::Cursor;
 use super::pieces::Pieces;
-use crate::inbox::{Inbox, missing_cause};
+use crate::replica::{Inbox, missing_cause};
 use crate::{Config, Record};
 
 pub(super) struct Ledger<S: DotStore> {

@@ -10,7 +10,7 @@ use super::access::{Access, Pass};
 use super::claims::{self, Claims, User};
 use super::farewell::Farewell;
 use crate::ScopeId;
-use crate::peer::Owners;
+use crate::replica::Owners;
 
 /// Readers leave one of so many places to writers.
 const FOR_WRITERS: usize = 4;

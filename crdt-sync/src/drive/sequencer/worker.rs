@@ -133,7 +133,7 @@ impl<S: Data> Worker<S> {
             // After a crash, this node would use the dots of edits again that were not on its disk.
             Later::new(self.core.reach(ticket)).wait().map_err(SequencerError::unavailable)?;
         }
-        if !self.with(|replica, _| replica.let_out(&entry.record))? {
+        if !self.with(|replica, now| replica.let_out(&entry.record, now))? {
             return Ok(());
         }
         let sent = Instant::now();

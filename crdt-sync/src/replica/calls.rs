@@ -1,0 +1,348 @@
+//! Calls that wait: for edits to arrive, for others to answer, and for their deadline.
+//!
+//! ```text
+//!   wait_for, ask, acknowledge ──► waiting ──► Event::Answered, once, by the deadline at the latest
+//!                                    ▲
+//!         an edit arrives ───────────┤   by the dot that is watched for it
+//!         another replica answers ───┤   (ask.rs)
+//!         the disk has flushed ──────┘
+//! ```
+//! What is missing for a call is a gap like any other: it is asked for, of one replica after the other (timers.rs).
+
+mod achieved;
+mod age;
+pub(super) mod answer;
+mod ask;
+mod pass;
+mod window;
+
+use std::collections::VecDeque;
+
+use crdt_core::small::{Nested as _, Sort as _};
+use crdt_core::{Dot, DotSet, ReplicaId};
+
+use self::age::Age;
+use self::answer::Asked;
+use self::pass::PassedOn;
+use self::window::Window;
+use super::view::View;
+use crate::few::Few;
+use crate::schedule::Draw;
+use crate::{Ack, Answer, Ask, Call, Config, Event, Level, Now, Outcome, PeerId, Steady, Token};
+
+/// All questions that have no answer yet: those of the application, and those of peers.
+#[derive(Default)]
+pub(super) struct Calls {
+    /// The number of the next call.
+    next: u64,
+    waiting: Few<Call, Box<Waiting>>,
+    /// For each call that lacks edits one dot of them, so that what arrives finds its calls without a look at all.
+    watched: Few<(Dot, Call), ()>,
+    /// Calls for which something has come since they were last looked at.
+    woken: Vec<Call>,
+    /// Nothing is due before.
+    due: Option<Steady>,
+    /// What each voter said last.
+    ages: Few<ReplicaId, Age>,
+    /// Questions of peers.
+    asked: Few<(PeerId, u64), Asked>,
+    /// When voters are asked next without a reader who waits for it.
+    fresh_due: Option<Steady>,
+    /// When they were last asked for that, and by which call.
+    round: Option<(Steady, Call)>,
+    /// Somebody came during that round who may need a newer one.
+    came_late: bool,
+    /// All that every other voter had at that time is here.
+    covered: Option<Steady>,
+    /// By how many milliseconds the wall clock was ahead of the steady one, at the least; see `notice_sleep`.
+    wall_ahead: Option<u64>,
+    window: Window,
+}
+
+struct Waiting {
+    /// What is answered was true then; none if the machine has slept since.
+    asked: Option<Steady>,
+    by: Steady,
+    /// When others are asked again.
+    again: Option<Steady>,
+    /// Dots that have to be here; for an acknowledgement, elsewhere.
+    need: DotSet,
+    aim: Aim,
+    /// The links on which it was asked, and whether that was of use.
+    told: Few<PeerId, bool>,
+    watched: Option<Dot>,
+}
+
+/// When a call has its answer.
+enum Aim {
+    /// All that is needed is here, and the level is met, but for what is confirmed after the read.
+    Read { level: Level, token: Option<Token>, heard: Vec<ReplicaId> },
+    /// Enough others have it.
+    Acked { ack: Ack, by: Vec<ReplicaId> },
+    /// All voters have said what they have. Nobody waits for that by itself.
+    Fresh { heard: Vec<ReplicaId> },
+    /// Voters have answered a question that a peer has passed to this replica for them.
+    PassedOn(PassedOn),
+    /// Its time has come.
+    #[cfg_attr(not(feature = "drive"), allow(dead_code, reason = "only nodes wait for nothing else"))]
+    Time,
+}
+
+/// What this part reads, and where its actions go.
+pub(super) struct Context<'a> {
+    pub(super) view: &'a View<'a>,
+    /// The dots of own edits that can still be issued again.
+    pub(super) reissuable: &'a dyn Fn() -> DotSet,
+    pub(super) draw: &'a mut Draw,
+    pub(super) events: &'a mut VecDeque<Event>,
+    pub(super) actions: Vec<Action>,
+}
+
+/// A message to send.
+pub(super) enum Action {
+    Ask(PeerId, Ask),
+    Answer(PeerId, Answer),
+}
+
+impl Calls {
+    /// Each run of a replica starts its numbers at another place. Otherwise an answer to the run before, such as a late
+    /// datagram, would confirm a new call.
+    pub(super) fn new(config: &Config, instance: u64, now: Steady) -> Self {
+        // 26 random bits, in a number that takes four bytes in a frame.
+        let next = 1 << 27 | instance >> 38;
+        Self { next, due: config.keep_fresh.map(|_| now), ..Self::default() }
+    }
+
+    /// A name that no other call and no proposal has.
+    pub(super) fn next_call(&mut self) -> Call {
+        self.next += 1;
+        Call(self.next - 1)
+    }
+
+    /// The name that the next call gets.
+    fn upcoming(&self) -> Call {
+        Call(self.next)
+    }
+
+    /// Dots that calls lack, or have: the caller knows.
+    pub(super) fn needs(&self) -> DotSet {
+        let mut needs = DotSet::new();
+        for waiting in self.waiting.values().filter(|waiting| matches!(waiting.aim, Aim::Read { .. })) {
+            needs.union_with(&waiting.need);
+        }
+        self.ages.values().for_each(|age| {
+            age.each_awaited(|frontier| {
+                needs.union_with(frontier);
+            })
+        });
+        needs
+    }
+
+    /// Edits have arrived.
+    pub(super) fn arrived(&mut self, dots: &DotSet) {
+        if self.watched.len() == 0 {
+            return;
+        }
+        for (replica, first, last) in dots.runs() {
+            let (Some(first), Some(last)) = (Dot::new(replica, first), Dot::new(replica, last)) else { continue };
+            let found = self.watched.range(&(first, Call(0)), &(last, Call(u64::MAX)));
+            self.woken.extend(found.iter().map(|((_, call), ())| *call));
+        }
+    }
+
+    fn watch(&mut self, call: Call, waiting: &mut Waiting, dot: Option<Dot>) {
+        if waiting.watched == dot {
+            return;
+        }
+        if let Some(before) = waiting.watched.take() {
+            self.watched.remove(&(before, call));
+        }
+        if let Some(dot) = dot {
+            self.watched.insert((dot, call), ());
+        }
+        waiting.watched = dot;
+    }
+
+    /// More is stable than before, or others count.
+    pub(super) fn wake_active(&mut self) {
+        let active = |aim: &Aim| matches!(aim, Aim::Acked { ack: Ack::Active, .. });
+        let waiting = self.waiting.iter().filter(|(_, waiting)| active(&waiting.aim));
+        self.woken.extend(waiting.map(|(call, _)| *call));
+    }
+
+    /// The dots of own edits are final now, so peers can be asked for them at once.
+    pub(super) fn ask_for_acknowledgements(&mut self) {
+        for waiting in self.waiting.values_mut().filter(|waiting| matches!(waiting.aim, Aim::Acked { .. })) {
+            (waiting.again, self.due) = (Some(Steady(0)), Some(Steady(0)));
+        }
+    }
+
+    /// Something is due then.
+    fn wake_at(&mut self, at: Steady) {
+        self.due = Some(self.due.map_or(at, |due| due.min(at)));
+    }
+}
+
+impl Calls {
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.due
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.asked.len() + self.waiting.len() == 0
+    }
+
+    pub(super) fn is_waiting(&self, call: Call) -> bool {
+        self.waiting.contains_key(&call)
+    }
+
+    pub(super) fn cancel(&mut self, call: Call) {
+        if let Some(mut waiting) = self.waiting.remove(&call) {
+            self.watch(call, &mut waiting, None);
+        }
+    }
+
+    #[cfg(feature = "drive")]
+    pub(super) fn begin_alarm(&mut self, cx: &mut Context<'_>, by: Steady, now: Now) -> Call {
+        self.call(cx, DotSet::new(), Aim::Time, by, now)
+    }
+
+    pub(super) fn begin_ack(&mut self, cx: &mut Context<'_>, need: DotSet, ack: Ack, by: Steady, now: Now) -> Call {
+        self.call(cx, need, Aim::Acked { ack, by: Vec::new() }, by, now)
+    }
+
+    /// `counts` says whether this replica belongs to a quorum for that level.
+    pub(super) fn begin_read(
+        &mut self,
+        cx: &mut Context<'_>,
+        need: DotSet,
+        (level, token): (Level, Option<Token>),
+        counts: bool,
+        by: Steady,
+        now: Now,
+    ) -> Call {
+        let heard = if counts { vec![cx.view.id()] } else { Vec::new() };
+        let call = self.call(cx, need, Aim::Read { level, token, heard }, by, now);
+        if self.is_waiting(call) {
+            if level.age().is_some() {
+                self.ask_for_ages(cx, now);
+                self.repeat(cx.view, call, now);
+            }
+            self.ask_others(cx, call, now);
+        }
+        call
+    }
+
+    /// Takes in a call, and answers it if it can.
+    fn call(&mut self, cx: &mut Context<'_>, need: DotSet, aim: Aim, by: Steady, now: Now) -> Call {
+        self.notice_sleep(now);
+        let call = self.next_call();
+        let refusal = if cx.view.has_failed {
+            Some(Outcome::Closed)
+        } else if self.waiting.len() >= cx.view.config.limits.calls_max || self.is_too_long(cx.view, &need, &aim) {
+            Some(Outcome::Busy)
+        } else {
+            None
+        };
+        if let Some(outcome) = refusal {
+            self.end_call(cx, call, &aim, outcome);
+            return call;
+        }
+        let told = Few::new();
+        let waiting = Waiting { asked: Some(now.steady), by, again: None, need, aim, told, watched: None };
+        self.waiting.insert(call, Box::new(waiting));
+        self.wake_at(by);
+        self.look_at(cx, call, now);
+        call
+    }
+
+    /// Whether others would refuse the question, and in the end the link.
+    fn is_too_long(&self, view: &View<'_>, need: &DotSet, aim: &Aim) -> bool {
+        matches!(aim, Aim::Acked { .. }) && need.run_count() > view.config.limits.ask_dots_max
+    }
+
+    fn end_call(&mut self, cx: &mut Context<'_>, call: Call, aim: &Aim, outcome: Outcome) {
+        match aim {
+            Aim::Fresh { .. } => {}
+            Aim::PassedOn(passed) => self.end_passing(cx, passed, &outcome),
+            _ if self.window.takes(call, &outcome) => {}
+            _ => cx.events.push_back(Event::Answered { call, outcome }),
+        }
+    }
+
+    /// Looks at all calls for which something has come.
+    pub(super) fn look_at_woken(&mut self, cx: &mut Context<'_>, now: Now) {
+        self.look_at_ages(cx.view);
+        let mut woken = core::mem::take(&mut self.woken);
+        woken.order();
+        woken.dedup();
+        woken.into_iter().for_each(|call| self.look_at(cx, call, now));
+        self.ask_for_latecomers(cx, now);
+    }
+
+    /// Answers a call, if there is an answer or the time is over.
+    fn look_at(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
+        let Some(mut waiting) = self.waiting.remove(&call) else { return };
+        let mut outcome = self.outcome(cx.view, &waiting, now);
+        if outcome.is_none() && waiting.by <= now.steady {
+            outcome = Some(self.failure(cx.view, &waiting, now));
+            if faulty!(cx.view.config, RetiredDotAwaitedForEver)
+                && matches!(outcome, Some(Outcome::NotYet { retired: true, .. }))
+            {
+                waiting.by = Steady(u64::MAX);
+                outcome = None;
+            }
+        }
+        let missing = match (&outcome, &waiting.aim) {
+            (None, Aim::Read { .. }) => first_missing(&waiting.need, cx.view.received),
+            _ => None,
+        };
+        self.watch(call, &mut waiting, missing);
+        match outcome {
+            Some(outcome) => self.end_call(cx, call, &waiting.aim, outcome),
+            None => self.waiting.insert(call, waiting),
+        }
+    }
+
+    /// Runs what is due of all calls.
+    pub(super) fn calls_timeout(&mut self, cx: &mut Context<'_>, now: Now) {
+        if self.due.is_none_or(|due| due > now.steady) {
+            return;
+        }
+        self.keep_fresh(cx, now);
+        self.answer_late(cx, now);
+        let is_due = |waiting: &Waiting| waiting.by <= now.steady || waiting.again.is_some_and(|at| at <= now.steady);
+        let due: Vec<Call> =
+            self.waiting.iter().filter(|(_, waiting)| is_due(waiting)).map(|(call, _)| *call).into_vec();
+        for call in due {
+            self.look_at(cx, call, now);
+            self.ask_again(cx, call, now);
+        }
+        let waiting = self.waiting.values().through(|waiting| [Some(waiting.by), waiting.again]).flatten();
+        let asked = self.asked.values().map(|asked| asked.by);
+        self.due = waiting.chain(asked).chain(self.fresh_due).min();
+    }
+
+    /// Own edits have other dots. No peer was asked for the old ones (`ask.rs`), so no late answer can pass for one about the new.
+    pub(super) fn follow_reissued(&mut self, renamed: &dyn Fn(DotSet) -> DotSet) {
+        for call in self.waiting.values_mut().filter(|call| matches!(call.aim, Aim::Acked { .. })) {
+            call.need = renamed(core::mem::take(&mut call.need));
+        }
+        self.ask_for_acknowledgements();
+    }
+
+    /// The store has failed: nothing will be answered any more.
+    pub(super) fn close_calls(&mut self, cx: &mut Context<'_>) {
+        let calls = core::mem::take(self);
+        (self.next, self.window) = (calls.next, calls.window);
+        for (call, waiting) in calls.waiting.iter() {
+            self.end_call(cx, *call, &waiting.aim, Outcome::Closed);
+        }
+    }
+}
+
+/// One of the dots that are not there.
+fn first_missing(need: &DotSet, received: &DotSet) -> Option<Dot> {
+    let missing = need.difference(received);
+    missing.runs().next().and_then(|(replica, first, _)| Dot::new(replica, first))
+}

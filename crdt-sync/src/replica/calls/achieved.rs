@@ -1,0 +1,114 @@
+//! What this replica can vouch for: the level of a read, and the answer to a call.
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, ReplicaId};
+
+use super::{Aim, Calls, Waiting};
+use crate::replica::view::View;
+use crate::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
+
+impl Calls {
+    #[cfg_attr(not(crdt_small), inline(always))]
+    pub(crate) fn achieved(&self, view: &View<'_>, token: Option<&Token>, now: Now) -> Achieved {
+        let is_here = |dots: Option<&DotSet>| {
+            let inclusion = view.config.mode == Mode::Causal && dots.is_none_or(|dots| dots.is_subset(view.received));
+            inclusion || faulty!(view.config, AchievedIsAsked)
+        };
+        let (reads, writes) = (is_here(token.map(Token::reads)), is_here(token.map(Token::writes)));
+        let is_closed = view.is_closed && view.config.mode == Mode::Causal;
+        let has = |known: &DotSet| view.frontier.is_subset(known);
+        let committed = || {
+            let voters = view.config.voters.as_ref()?;
+            // A voter with later commits may have lost its vote by them.
+            let counts = |known: &DotSet| has(known) && known.last(view.voting.group()) <= view.slot();
+            let others =
+                view.roster.active().filter(|(id, known)| voters.contains(*id) && !view.is_me(*id) && counts(known));
+            let me = usize::from(view.votes() && has(view.on_disk));
+            Some(view.voting.is_quorum(others.count() + me))
+        };
+        Achieved {
+            guarantees: Guarantees {
+                read_your_writes: writes,
+                monotonic_reads: reads,
+                monotonic_writes: writes,
+                writes_follow_reads: reads,
+            },
+            age: self.age(view, now),
+            quorum: Vec::new(),
+            linearizable: false,
+            committed: is_closed && committed().unwrap_or(false),
+            stable: is_closed && view.all_have(view.frontier),
+        }
+    }
+
+    /// Whether all of these are here.
+    fn has(&self, view: &View<'_>, need: &DotSet) -> bool {
+        if faulty!(view.config, StrictTest) {
+            return need.runs().all(|(replica, _, last)| last < view.received.last(replica));
+        }
+        need.is_subset(view.received)
+    }
+
+    /// The answer to a call, if all that it asks for is the case.
+    pub(super) fn outcome(&self, view: &View<'_>, waiting: &Waiting, now: Now) -> Option<Outcome> {
+        match &waiting.aim {
+            Aim::Read { level, token, heard } => {
+                let is_young = || level.age().is_none_or(|most| self.age(view, now).is_some_and(|age| age <= most));
+                let is_heard = !level.asks_quorum() || view.voting.is_quorum(heard.len());
+                let met = is_heard && self.has(view, &waiting.need) && is_young();
+                met.then(|| {
+                    let quorum = if level.asks_quorum() { heard.clone() } else { Vec::new() };
+                    let linearizable = level.is_linearizable();
+                    Outcome::Here(Achieved { quorum, linearizable, ..self.achieved(view, token.as_ref(), now) })
+                })
+            }
+            Aim::Acked { ack, by } => {
+                let enough = match ack {
+                    Ack::Majority => view.voting.is_quorum(by.len()),
+                    Ack::All if view.voting.is_sealed() => false,
+                    Ack::All => view.config.voters.as_ref().is_some_and(|voters| by.len() >= voters.ids().len()),
+                    Ack::Peers(count) => by.len() >= *count,
+                    Ack::Active => view.all_have(&waiting.need),
+                };
+                enough.then(|| Outcome::Acked(receipt(waiting, *ack, by)))
+            }
+            Aim::Fresh { heard } => {
+                let others = view.config.voters.iter().through(|voters| voters.ids()).filter(|id| !view.is_me(**id));
+                let all = others.count() <= heard.len();
+                all.then(|| Outcome::Here(Achieved::default()))
+            }
+            Aim::PassedOn(passed) => passed.to.is_empty().then(|| Outcome::Here(Achieved::default())),
+            Aim::Time => None,
+        }
+    }
+
+    /// The answer to a call whose time is over.
+    pub(super) fn failure(&self, view: &View<'_>, waiting: &Waiting, now: Now) -> Outcome {
+        match &waiting.aim {
+            Aim::Acked { ack, by } => Outcome::Unknown(receipt(waiting, *ack, by)),
+            Aim::Fresh { .. } | Aim::PassedOn(_) => Outcome::Busy,
+            Aim::Time => Outcome::Here(self.achieved(view, None, now)),
+            Aim::Read { level, token, heard } => {
+                let mut best = self.achieved(view, token.as_ref(), now);
+                if faulty!(view.config, FallbackUnlabelled) {
+                    best.guarantees = best.guarantees.and(level.guarantees());
+                }
+                if level.asks_quorum() && !view.voting.is_quorum(heard.len()) {
+                    return Outcome::NoMajority { heard: heard.clone(), of: view.majority(), best };
+                }
+                if !self.has(view, &waiting.need) {
+                    let missing = waiting.need.difference(view.received);
+                    let ended = |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
+                    let retired = missing.runs().any(|(replica, _, last)| ended(replica, last));
+                    return Outcome::NotYet { missing, retired, best };
+                }
+                let (by, age) = self.oldest(view, now).unwrap_or((view.id(), None));
+                Outcome::TooOld { age, by, best }
+            }
+        }
+    }
+}
+
+fn receipt(waiting: &Waiting, ack: Ack, by: &[ReplicaId]) -> Receipt {
+    Receipt { dots: waiting.need.clone(), ack, by: by.to_vec() }
+}

@@ -1,0 +1,198 @@
+//! How old the data here may be. Rounds of questions to all voters tell: once all that they answer is here, the data is no
+//! older than the question.
+
+use core::time::Duration;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, ReplicaId};
+
+use super::answer::WITHIN_MS_MAX;
+use super::{Aim, Calls, Context, Waiting};
+use crate::replica::view::View;
+use crate::{Call, Now, Steady};
+
+/// Steady clocks run at slightly different rates: of ten thousand seconds one is added.
+const DRIFT: u32 = 10_000;
+/// A wall clock that gains so much on the steady one tells that the machine slept.
+const SLEPT_MS: u64 = 1_000;
+
+/// How new the data here is, compared with one voter.
+#[derive(Default)]
+pub(super) struct Age {
+    /// All that the voter had at that time is here.
+    pub(super) covered: Option<Steady>,
+    /// What it had at two later times, and has not arrived. The first of them stays until it has: or an answer that comes
+    /// every moment would never be reached.
+    awaited: [Option<(Steady, DotSet)>; 2],
+}
+
+impl Age {
+    pub(super) fn each_awaited(&self, mut each: impl FnMut(&DotSet)) {
+        self.awaited.iter().flatten().for_each(|(_, frontier)| each(frontier));
+    }
+
+    /// The voter has said what it had at that time, or later.
+    pub(super) fn learn(&mut self, at: Steady, frontier: DotSet) {
+        let place = usize::from(self.awaited[0].is_some());
+        if self.awaited[place].as_ref().is_none_or(|(before, _)| *before < at) {
+            self.awaited[place] = Some((at, frontier));
+        }
+    }
+
+    /// Stops waiting for what the voter has told of.
+    pub(super) fn give_up(&mut self) {
+        self.awaited = Default::default();
+    }
+
+    /// Looks whether what it waits for has arrived.
+    fn advance(&mut self, received: &DotSet) -> bool {
+        let before = self.covered;
+        for awaited in &mut self.awaited {
+            if let Some((at, _)) = awaited.take_if(|(_, frontier)| frontier.is_subset(received)) {
+                self.covered = self.covered.max(Some(at));
+            }
+        }
+        if self.awaited[0].is_none() {
+            self.awaited.swap(0, 1);
+        }
+        self.covered != before
+    }
+}
+
+impl Calls {
+    /// How old the data here may be: everything that any voter had so long ago is here. None if a voter was never heard.
+    #[inline]
+    pub(super) fn age(&self, view: &View<'_>, now: Now) -> Option<Duration> {
+        view.config.voters.as_ref()?;
+        let (_, age) = self.oldest(view, now)?;
+        age
+    }
+
+    /// The voter that was silent for the longest time, and since when; none without voters.
+    pub(super) fn oldest(&self, view: &View<'_>, now: Now) -> Option<(ReplicaId, Option<Duration>)> {
+        let slept = self.has_slept(now);
+        let ages = view.config.voters.as_ref()?.ids().iter().map(|voter| {
+            let age = if view.is_me(*voter) {
+                Some(Duration::ZERO)
+            } else {
+                let covered = self.ages.get(voter).and_then(|age| age.covered).filter(|_| !slept);
+                // A millisecond may have begun before the one reading, and end after the other.
+                covered.map(|at| now.steady - at).map(|age| age + age / DRIFT + Duration::from_millis(1))
+            };
+            (*voter, age)
+        });
+        let heard = ages.filter(|(_, age)| age.is_some() || !faulty!(view.config, SilentVoterSkipped));
+        // Never is older than any time.
+        heard.max_by_key(|(_, age)| (age.is_none(), *age))
+    }
+
+    /// Whether the machine has slept and nobody has noticed yet. Many steady clocks stand still then.
+    fn has_slept(&self, now: Now) -> bool {
+        self.wall_ahead.is_some_and(|before| wall_ahead(now).saturating_sub(before) > SLEPT_MS)
+    }
+
+    /// Forgets all ages if the machine has slept: nobody knows how much older they are. A wall clock that was set forward
+    /// looks the same, and costs one more question.
+    pub(crate) fn notice_sleep(&mut self, now: Now) {
+        let slept = self.has_slept(now);
+        let before = self.wall_ahead.filter(|_| !slept);
+        self.wall_ahead = Some(before.map_or(wall_ahead(now), |before| before.min(wall_ahead(now))));
+        if slept {
+            self.ages.clear();
+            (self.round, self.fresh_due, self.covered) = (None, None, None);
+            self.waiting.retain(|_, waiting| !matches!(waiting.aim, Aim::Fresh { .. }));
+            self.waiting.values_mut().for_each(|waiting| waiting.asked = None);
+            self.wake_at(now.steady);
+        }
+    }
+
+    /// Notes which of the voters' edits have arrived, and wakes those who wait for that.
+    pub(super) fn look_at_ages(&mut self, view: &View<'_>) {
+        let mut moved = false;
+        for age in self.ages.values_mut().filter(|age| age.awaited[0].is_some()) {
+            moved |= age.advance(view.received);
+        }
+        if !moved {
+            return;
+        }
+        // The data is as old as the slowest voter says: what the others say helps nobody.
+        let voters = view.config.voters.iter().through(|voters| voters.ids()).filter(|voter| !view.is_me(**voter));
+        let covered = voters.map(|voter| self.ages.get(voter).and_then(|age| age.covered)).min().flatten();
+        if core::mem::replace(&mut self.covered, covered) < covered {
+            let waiting = self.waiting.iter().filter(|(_, waiting)| is_bounded(waiting));
+            self.woken.extend(waiting.map(|(call, _)| *call));
+        }
+    }
+
+    /// Asks all voters what they have, for somebody who reads. Whoever comes while they are being asked waits for the same
+    /// answers: with a voter that is dead, each reader would else cost a round.
+    pub(super) fn ask_for_ages(&mut self, cx: &mut Context<'_>, now: Now) {
+        let is_open = |(asked, call): (Steady, Call)| {
+            now.steady < asked + cx.view.config.timing.ask_again && self.waiting.contains_key(&call)
+        };
+        if self.round.is_some_and(is_open) {
+            self.came_late = true;
+        } else {
+            self.begin_round(cx, now);
+        }
+    }
+
+    fn begin_round(&mut self, cx: &mut Context<'_>, now: Now) {
+        if self.round.is_some_and(|(asked, _)| asked == now.steady) {
+            return;
+        }
+        let by = self.end_of_round(cx.view, now);
+        let call = self.call(cx, DotSet::new(), Aim::Fresh { heard: Vec::new() }, by, now);
+        self.round = Some((now.steady, call));
+        self.came_late = false;
+        self.ask_others(cx, call, now);
+    }
+
+    /// Until when a new round waits for its answers. One at a time waits as long as anybody has a use for them, so a slow line
+    /// brings them, too. Further ones end soon: with a silent voter they would pile up, here and at a home.
+    fn end_of_round(&self, view: &View<'_>, now: Now) -> Steady {
+        let soon = now.steady + 8 * view.config.timing.ask_again;
+        let mut by = soon.max(now.steady + view.config.keep_fresh.unwrap_or_default());
+        for waiting in self.waiting.values() {
+            if is_bounded(waiting) {
+                by = by.max(waiting.by);
+            } else if matches!(waiting.aim, Aim::Fresh { .. }) && waiting.by > soon {
+                return soon;
+            }
+        }
+        by.min(Steady(now.steady.0.saturating_add(WITHIN_MS_MAX.into())))
+    }
+
+    /// Asks once more when a round is over whose answers were too old for somebody who came after it had begun.
+    pub(super) fn ask_for_latecomers(&mut self, cx: &mut Context<'_>, now: Now) {
+        let is_over = |(_, call)| !self.waiting.contains_key(&call);
+        if self.came_late && self.round.is_some_and(is_over) {
+            self.came_late = false;
+            if self.waiting.values().any(|waiting| is_bounded(waiting)) {
+                self.begin_round(cx, now);
+            }
+        }
+    }
+
+    /// Asks voters before anybody wants to know, if the configuration says so.
+    pub(super) fn keep_fresh(&mut self, cx: &mut Context<'_>, now: Now) {
+        let Some(most) = cx.view.config.keep_fresh.filter(|_| cx.view.config.voters.is_some()) else { return };
+        if self.fresh_due.is_some_and(|due| due > now.steady) {
+            return;
+        }
+        // Twice in that time, so that one answer may be lost; and not all replicas in step.
+        let wait = cx.draw.between(most * 9 / 20, most * 11 / 20).max(Duration::from_millis(1));
+        self.fresh_due = Some(now.steady + wait);
+        self.wake_at(now.steady + wait);
+        self.begin_round(cx, now);
+    }
+}
+
+/// Whether a call waits for newer data.
+pub(super) fn is_bounded(waiting: &Waiting) -> bool {
+    matches!(waiting.aim, Aim::Read { level, .. } if level.age().is_some())
+}
+
+fn wall_ahead(now: Now) -> u64 {
+    now.wall.0.saturating_sub(now.steady.0)
+}

@@ -1,0 +1,79 @@
+//! Answers to the questions of peers. A question waits here until the disk has what it names.
+
+use core::time::Duration;
+
+use crdt_core::DotSet;
+use crdt_core::small::Nested as _;
+
+use super::{Action, Aim, Calls, Context};
+use crate::replica::view::View;
+use crate::{Ack, Answer, Ask, Now, PeerId, Steady, Verdict};
+
+/// A question of a peer waits no longer than this.
+pub(super) const WITHIN_MS_MAX: u32 = 60_000;
+/// So many questions of one peer wait at the same time.
+pub(super) const ASKED_PER_LINK_MAX: usize = 64;
+
+/// A question of a peer that waits for the disk, or for an edit.
+pub(super) struct Asked {
+    pub(super) by: Steady,
+    ask: Ask,
+}
+
+impl Calls {
+    pub(crate) fn has_on_disk(&self, view: &View<'_>, need: &DotSet) -> bool {
+        let here = if faulty!(view.config, AnsweredBeforeDisk) { view.received } else { view.on_disk };
+        need.is_subset(here)
+    }
+
+    /// Lets a question wait, if there is room.
+    pub(crate) fn keep_question(&mut self, cx: &mut Context<'_>, from: PeerId, ask: Ask, now: Now) {
+        let (all, of_link) = (&self.asked, |key: &(PeerId, u64)| key.0 == from);
+        let is_full = all.len() >= cx.view.calls_max_for(from)
+            || all.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
+        if is_full && !all.contains_key(&(from, ask.call)) {
+            return cx.actions.push(Action::Answer(
+                from,
+                Answer { call: ask.call, of: None, verdict: Verdict::Busy, frontier: DotSet::new() },
+            ));
+        }
+        let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());
+        self.wake_at(by);
+        self.asked.insert((from, ask.call), Asked { by, ask });
+    }
+
+    /// The questions whose edits are on disk by now.
+    pub(crate) fn take_answerable(&mut self, view: &View<'_>) -> Vec<(PeerId, Ask)> {
+        let ready = self.asked.iter().filter(|(_, asked)| self.has_on_disk(view, &asked.ask.need));
+        let ready = ready.map(|(key, _)| *key).into_vec();
+        ready.iter().filter_map(|key| Some((key.0, self.asked.remove(key)?.ask))).into_vec()
+    }
+
+    /// Counts this voter for the edits that it has on disk.
+    pub(crate) fn acknowledge_here(&mut self, cx: &mut Context<'_>, now: Now) {
+        if !cx.view.votes() {
+            return;
+        }
+        let me = cx.view.id();
+        let mut voted = Vec::new();
+        for (call, waiting) in self.waiting.iter_mut() {
+            let Aim::Acked { ack: Ack::Majority | Ack::All, by } = &mut waiting.aim else { continue };
+            if !by.contains(&me) && waiting.need.is_subset(cx.view.on_disk) {
+                by.push(me);
+                voted.push(*call);
+            }
+        }
+        voted.into_iter().for_each(|call| self.look_at(cx, call, now));
+    }
+
+    /// Tells peers whose time is over that it is.
+    pub(super) fn answer_late(&mut self, cx: &mut Context<'_>, now: Now) {
+        let late = self.asked.iter().filter(|(_, asked)| asked.by <= now.steady);
+        let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).into_vec();
+        for (from, call) in late {
+            self.asked.remove(&(from, call));
+            cx.actions
+                .push(Action::Answer(from, Answer { call, of: None, verdict: Verdict::Late, frontier: DotSet::new() }));
+        }
+    }
+}

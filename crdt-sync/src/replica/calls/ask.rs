@@ -1,0 +1,229 @@
+//! What others are asked: whether they have an edit on disk, and what the newest edit is that they have.
+//!
+//! ```text
+//!   acknowledge   Ask { need }          ──► voters    ◄── Answer (yes), once it is on disk there
+//!   quorum        Ask { tell }          ──► voters    ◄── Answer (newest dots) of a majority: wait until all of that is here
+//!   bounded       the same, of all voters: how long ago was it asked?
+//! ```
+//! Questions and answers name a few dots each. Edits themselves take the same way as always: by push and repair.
+
+use crdt_core::small::Nested as _;
+use crdt_core::{Dot, DotSet, ReplicaId};
+
+use super::age::{Age, is_bounded};
+use super::answer::WITHIN_MS_MAX;
+use super::{Action, Aim, Calls, Context, Waiting};
+use crate::replica::links::peer::{Peer, Rank};
+use crate::replica::view::View;
+use crate::{Ack, Answer, Ask, Call, LinkKind, Now, Open, PeerId, Verdict};
+
+impl Calls {
+    /// Puts a call's question to everybody whom it is for, and who was not asked yet.
+    pub(crate) fn ask_others(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
+        let Some(waiting) = self.waiting.get(&call) else { return };
+        let Some(to_voters) = asks_voters(waiting) else { return };
+        let is_acked = matches!(waiting.aim, Aim::Acked { .. });
+        let to_voters = to_voters && !faulty!(cx.view.config, NonVoterCounted);
+        let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
+        let voters = cx.view.config.voters.as_ref().filter(|_| to_voters && passed.is_none());
+        if voters.is_some() && cx.view.voting.is_sealed() {
+            // The end of the change asks again.
+            return;
+        }
+        let far = voters.map_or_else(Vec::new, |voters| cx.view.far_voters(voters));
+        let is_asked = |peer: &Peer| match (&peer.open, passed, voters) {
+            (Some(open), ..) if open.features & Open::ASKS == 0 => false,
+            (Some(open), Some(passed), _) => passed.to.contains(&open.replica) && peer.rank == Rank::Server,
+            (Some(open), _, Some(voters)) => voters.contains(open.replica) || peer.is_home && !far.is_empty(),
+            _ => peer.member().is_some(),
+        };
+        let links = cx.view.partners(|link, peer| is_asked(peer) && !waiting.told.contains_key(&link));
+        let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
+        let ask = Ask {
+            call: call.0,
+            voters: voters.and(cx.view.voting.electorate()).map(crate::Electorate::stamp),
+            within_ms: within.min(WITHIN_MS_MAX),
+            need: if is_acked { waiting.need.clone() } else { DotSet::new() },
+            tell: !is_acked,
+            slot: matches!(waiting.aim, Aim::Read { level, .. } if level.is_linearizable()),
+            pass_to: Vec::new(),
+        };
+        let ask = match passed {
+            Some(passed) => Ask { call: ask.call, within_ms: ask.within_ms, ..passed.ask.clone() },
+            None => ask,
+        };
+        self.repeat(cx.view, call, now);
+        // Where it names more than is here, it may be what a client made up, and the ids in it those of others.
+        if !ask.need.is_subset(cx.view.received) {
+            return;
+        }
+        // A peer may have other edits under dots that can still be issued again, and would say yes.
+        if (cx.reissuable)().runs().any(|(id, first, _)| ask.need.last(id) >= first) {
+            return;
+        }
+        if let Some(waiting) = self.waiting.get_mut(&call) {
+            links.iter().for_each(|link| waiting.told.insert(*link, false));
+        }
+        for link in links {
+            let is_home = cx.view.peers.get(&link).is_some_and(|peer| peer.is_home);
+            let pass_to = if is_home { far.clone() } else { Vec::new() };
+            cx.actions.push(Action::Ask(link, Ask { pass_to, ..ask.clone() }));
+            if faulty!(cx.view.config, AckIsSent) && is_acked {
+                self.count_answer(
+                    cx,
+                    link,
+                    &Answer { call: call.0, of: None, verdict: Verdict::Yes, frontier: DotSet::new() },
+                    now,
+                );
+            }
+        }
+    }
+
+    /// Asks again where a question or its answer may have been lost, or was answered with no; and whoever has come since.
+    pub(super) fn ask_again(&mut self, cx: &mut Context<'_>, call: Call, now: Now) {
+        let Some(waiting) = self.waiting.get_mut(&call) else { return };
+        if waiting.again.is_none_or(|again| again > now.steady) {
+            return;
+        }
+        let peers = cx.view.peers;
+        let is_sure = |link: &PeerId| peers.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream);
+        waiting.told.retain(|link, helped| *helped || is_sure(link));
+        waiting.again = None;
+        if is_bounded(waiting) {
+            self.ask_for_ages(cx, now);
+            self.repeat(cx.view, call, now);
+        }
+        self.ask_others(cx, call, now);
+    }
+
+    /// Has a call asked again after a while.
+    pub(super) fn repeat(&mut self, view: &View<'_>, call: Call, now: Now) {
+        let again = now.steady + view.config.timing.ask_again;
+        if let Some(waiting) = self.waiting.get_mut(&call) {
+            waiting.again = Some(again);
+            self.wake_at(again);
+        }
+    }
+
+    /// Somebody has introduced itself: what waits is asked of it, too.
+    pub(crate) fn ask_newcomer(&mut self, cx: &mut Context<'_>, link: PeerId, now: Now) {
+        // It may have been asked under an id without a vote, and a home does not say no for itself.
+        for waiting in self.waiting.values_mut() {
+            waiting.told.retain(|told, helped| *helped || *told != link);
+        }
+        let calls: Vec<Call> = self.waiting.iter().map(|(call, _)| *call).into_vec();
+        calls.into_iter().for_each(|call| self.ask_others(cx, call, now));
+    }
+
+    /// Has the calls that wait ask the present voters. An earlier answer still counts if its voter stays: the voter gave it
+    /// during the call, and before the next seal.
+    ///
+    /// This replica `counts` for a quorum if it has the `open` slot. What it has said before does not if it `is_doubted`.
+    pub(crate) fn ask_anew(&mut self, view: &View<'_>, counts: bool, open: Option<Dot>, is_doubted: bool, now: Now) {
+        let (me, doubted) = (counts.then(|| view.id()), is_doubted.then(|| view.id()));
+        let Some(voters) = &view.config.voters else { return };
+        for waiting in self.waiting.values_mut() {
+            if let (Aim::Read { heard, level, .. }, Some(me)) = (&mut waiting.aim, me)
+                && !heard.contains(&me)
+            {
+                heard.push(me);
+                waiting.need.extend(open.filter(|_| level.is_linearizable()));
+            }
+            if let Aim::Read { heard, .. }
+            | Aim::Fresh { heard }
+            | Aim::Acked { ack: Ack::Majority | Ack::All, by: heard } = &mut waiting.aim
+            {
+                heard.retain(|id| voters.contains(*id) && Some(*id) != doubted);
+                waiting.told.clear();
+                waiting.again = Some(now.steady);
+            }
+        }
+        self.covered = None;
+        self.wake_at(now.steady);
+    }
+
+    /// A link is down: nobody waits there for an answer. What a voter said last may be lost with it, so it is not asked for
+    /// any longer; when the voter comes back, it says so again.
+    pub(crate) fn forget_asked(&mut self, view: &View<'_>, peer: PeerId, replica: Option<ReplicaId>) {
+        if replica.is_some() {
+            let linked: Vec<ReplicaId> = view.linked_replicas().into_vec();
+            // Those that were heard through a home were not linked, either.
+            let gone = self.ages.iter_mut().filter(|(voter, _)| !linked.contains(voter));
+            gone.for_each(|(_, age)| age.give_up());
+        }
+        self.stop_passing(peer);
+        self.wake_active();
+        self.asked.retain(|(from, _), _| *from != peer);
+        self.waiting.values_mut().for_each(|waiting| _ = waiting.told.remove(&peer));
+    }
+
+    /// The answer of a peer. One to a call that has ended says nothing any more. Returns whether it names the newest edits.
+    pub(crate) fn count_answer(&mut self, cx: &mut Context<'_>, from: PeerId, answer: &Answer, now: Now) -> bool {
+        let Some(peer) = cx.view.peers.get(&from) else { return false };
+        let sender = peer.open.as_ref().map(|open| open.replica);
+        let speaker = if answer.of.is_some() { answer.of.filter(|_| peer.is_home) } else { sender };
+        let Some(replica) = speaker else { return false };
+        let is_voter = cx.view.config.voters.as_ref().is_some_and(|voters| voters.contains(replica));
+        let counts = is_voter || faulty!(cx.view.config, NonVoterCounted);
+        let (call, majority) = (Call(answer.call), cx.view.majority());
+        let first_only = faulty!(cx.view.config, FirstAnswerOnly);
+        let from_arrival = faulty!(cx.view.config, AgeFromAnswer);
+        let Some(waiting) = self.waiting.get_mut(&call) else { return false };
+        // A no is no answer: it is asked again after a while.
+        if answer.verdict != Verdict::Yes {
+            waiting.told.remove(&from);
+            return false;
+        }
+        // What a home passes on counts also where it has said no for itself.
+        if answer.of.is_none() {
+            let Some(helped) = waiting.told.get_mut(&from).filter(|helped| !**helped) else { return false };
+            *helped = true;
+        }
+        let asked = if from_arrival { Some(now.steady) } else { waiting.asked };
+        let (mut is_told, mut passed_on) = (!matches!(waiting.aim, Aim::Acked { .. }), None);
+        match &mut waiting.aim {
+            Aim::Acked { ack, by } => {
+                if !by.contains(&replica) && (counts || matches!(ack, Ack::Peers(_))) {
+                    by.push(replica);
+                }
+            }
+            Aim::Read { heard, .. } => {
+                // Who answers after a majority has, says more than was asked for.
+                if counts && heard.len() < majority && !heard.contains(&replica) {
+                    heard.push(replica);
+                    if !first_only || waiting.need.is_empty() {
+                        waiting.need.union_with(&answer.frontier);
+                    }
+                }
+            }
+            Aim::Fresh { heard } => {
+                if !heard.contains(&replica) {
+                    heard.push(replica);
+                }
+            }
+            Aim::PassedOn(passed) => {
+                is_told = passed.ask.tell;
+                passed_on = Some(passed.answered(replica, answer));
+            }
+            Aim::Time => {}
+        }
+        if let Some((to, answer)) = passed_on {
+            cx.actions.push(Action::Answer(to, answer));
+        }
+        if let Some(asked) = asked.filter(|_| is_told && is_voter) {
+            self.ages.get_or_insert_with(replica, Age::default).learn(asked, answer.frontier.clone());
+        }
+        self.woken.push(call);
+        is_told
+    }
+}
+
+/// Whether a call asks voters, or anybody; none if it asks nobody.
+fn asks_voters(waiting: &Waiting) -> Option<bool> {
+    match &waiting.aim {
+        Aim::Acked { ack: Ack::Majority | Ack::All, .. } | Aim::Fresh { .. } | Aim::PassedOn(_) => Some(true),
+        Aim::Acked { ack: Ack::Peers(_), .. } => Some(false),
+        Aim::Acked { ack: Ack::Active, .. } | Aim::Time => None,
+        Aim::Read { level, .. } => level.asks_quorum().then_some(true),
+    }
+}

@@ -1,0 +1,89 @@
+//! Questions to voters that a home passes on, for pages that are linked with nobody else.
+//!
+//! ```text
+//!   page ── Ask { pass_to } ──► home ── Ask ─────► each of these voters
+//!   page ◄── Answer { of } ──── home ◄── Answer ──
+//! ```
+//! The answer of each voter goes back as it is. So a page counts votes, and waits for edits, as if it were linked with all
+//! of them. A home needs no voters in its own configuration for this.
+
+use core::time::Duration;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, ReplicaId};
+
+use super::answer::{ASKED_PER_LINK_MAX, WITHIN_MS_MAX};
+use super::{Action, Aim, Calls, Context};
+use crate::replica::view::View;
+use crate::{Answer, Ask, Call, Now, Outcome, PeerId, Verdict, Voters};
+
+/// A voter that has answered through a home counts as reached for this long.
+const LATELY: Duration = Duration::from_secs(10);
+
+/// A question of a peer that others answer.
+pub(super) struct PassedOn {
+    /// The link of whoever asks.
+    from: PeerId,
+    /// The question as it came.
+    pub(super) ask: Ask,
+    /// The voters that have not answered yet.
+    pub(super) to: Vec<ReplicaId>,
+}
+
+impl PassedOn {
+    /// A voter has answered; this is what its answer is for whoever asks.
+    pub(super) fn answered(&mut self, voter: ReplicaId, answer: &Answer) -> (PeerId, Answer) {
+        self.to.retain(|other| *other != voter);
+        (self.from, Answer { call: self.ask.call, of: Some(voter), ..answer.clone() })
+    }
+}
+
+impl Calls {
+    /// The voters that are not linked, and have not answered lately through a linked home.
+    pub(crate) fn unreached_voters(&self, view: &View<'_>, voters: &Voters, now: Now) -> Vec<ReplicaId> {
+        let mut far = view.far_voters(voters);
+        if view.peers.values().any(|peer| peer.is_home) {
+            let lately = LATELY.max(view.config.keep_fresh.unwrap_or_default());
+            let heard = |voter: &ReplicaId| self.ages.get(voter).and_then(|age| age.covered);
+            far.retain(|voter| heard(voter).is_none_or(|at| now.steady - at > lately));
+        }
+        far
+    }
+
+    /// Puts a peer's question to others. If it comes again, answers may have been lost: then all are asked again.
+    pub(crate) fn ask_for_peer(&mut self, cx: &mut Context<'_>, from: PeerId, ask: &Ask, now: Now) {
+        let others = self.passed_for(from);
+        let same = others.iter().find(|(_, name)| *name == ask.call);
+        same.into_iter().for_each(|(call, _)| self.cancel(*call));
+        let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
+        let is_full = self.waiting.len() >= cx.view.calls_max_for(from);
+        if is_full || others.len() - usize::from(same.is_some()) >= ASKED_PER_LINK_MAX {
+            return self.end_passing(cx, &passed, &Outcome::Busy);
+        }
+        let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());
+        let call = self.call(cx, DotSet::new(), Aim::PassedOn(passed), by, now);
+        self.ask_others(cx, call, now);
+    }
+
+    /// The questions that are passed on for a link, each with its name there.
+    fn passed_for(&self, link: PeerId) -> Vec<(Call, u64)> {
+        let all = self.waiting.iter().filter_map(|(call, waiting)| match &waiting.aim {
+            Aim::PassedOn(passed) if passed.from == link => Some((*call, passed.ask.call)),
+            _ => None,
+        });
+        all.into_vec()
+    }
+
+    /// Nobody waits there any more.
+    pub(super) fn stop_passing(&mut self, from: PeerId) {
+        self.passed_for(from).into_iter().for_each(|(call, _)| self.cancel(call));
+    }
+
+    /// Not all have answered: whoever asks may ask again, if it still has time.
+    pub(super) fn end_passing(&mut self, cx: &mut Context<'_>, passed: &PassedOn, outcome: &Outcome) {
+        if *outcome == Outcome::Busy {
+            let busy = Answer { call: passed.ask.call, of: None, verdict: Verdict::Busy, frontier: DotSet::new() };
+            cx.actions.push(Action::Answer(passed.from, busy));
+        }
+    }
+}

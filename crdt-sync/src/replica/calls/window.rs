@@ -1,0 +1,87 @@
+//! How far a replica's own edits may run ahead of the others.
+
+use core::time::Duration;
+
+use crdt_core::small::{Nested as _, Sort as _};
+use crdt_core::{Dot, DotSet};
+
+use super::{Calls, Context};
+use crate::replica::view::View;
+use crate::{Ack, Call, EditError, Now, Outcome};
+
+/// The build for JavaScript has a window of its own, which never cuts a batch of writes in half.
+const IS_KEPT: bool = cfg!(not(crdt_small));
+/// A question that most voters have not answered in this time makes way for a new one.
+const ASKED_FOR: Duration = Duration::from_secs(60);
+
+/// What is known from voters behind a home. They say nothing unless they are asked.
+#[derive(Default)]
+pub(super) struct Window {
+    /// The own edits that most voters have confirmed.
+    confirmed: DotSet,
+    /// The question that they have not answered yet.
+    asked: Option<Call>,
+}
+
+impl Window {
+    /// Takes the answer to a call, and says whether the call was the window's own.
+    pub(super) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
+        let is_own = IS_KEPT && self.asked.take_if(|asked| *asked == call).is_some();
+        if is_own && let Outcome::Acked(receipt) = outcome {
+            for (writer, _, last) in receipt.dots.runs() {
+                self.confirmed.insert_run(writer, 1, last);
+            }
+        }
+        is_own
+    }
+}
+
+impl Calls {
+    #[inline]
+    pub(crate) fn check_window(&self, view: &View<'_>) -> Result<(), EditError> {
+        let Some(window) = view.config.window.filter(|_| IS_KEPT) else { return Ok(()) };
+        let unacked = self.unacked(view);
+        if unacked < window { Ok(()) } else { Err(EditError::WindowFull { unacked }) }
+    }
+
+    /// Begins a call for the voters to confirm new edits if some of them are behind a home, one question at a time.
+    pub(crate) fn move_window(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
+        if !IS_KEPT || cx.view.config.window.is_none() || self.window.asked.is_some() {
+            return None;
+        }
+        let voters = cx.view.config.voters.as_ref()?;
+        if !cx.view.peers.values().any(|peer| peer.is_home) || cx.view.far_voters(voters).is_empty() {
+            return None;
+        }
+        let new = cx.view.written().intersection(cx.view.on_disk).difference(&self.window.confirmed);
+        if new.is_empty() {
+            return None;
+        }
+        let need = new.runs().filter_map(|(writer, ..)| Dot::new(writer, new.last(writer))).collect();
+        // The call may end at once.
+        self.window.asked = Some(self.upcoming());
+        Some(self.begin_ack(cx, need, Ack::Majority, now.steady + ASKED_FOR, now))
+    }
+
+    /// How many own edits a majority of the voters is not known to have on disk; without voters, how many the active
+    /// replica has not that lags most.
+    fn unacked(&self, view: &View<'_>) -> u64 {
+        let own = view.written().difference(&self.window.confirmed);
+        let lacking = |known: &DotSet| own.difference(known).len();
+        let Some(voters) = &view.config.voters else {
+            return view
+                .roster
+                .active()
+                .filter(|(id, _)| *id != view.id())
+                .map(|(_, known)| lacking(known))
+                .max()
+                .unwrap_or(0);
+        };
+        let others = view.roster.active().filter(|(id, _)| voters.contains(*id) && !view.is_me(*id));
+        let mut each: Vec<u64> = others.map(|(_, known)| lacking(known)).into_vec();
+        each.extend(view.votes().then(|| lacking(view.on_disk)));
+        // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
+        each.order();
+        each.get(voters.majority() - 1).copied().unwrap_or_else(|| own.len())
+    }
+}

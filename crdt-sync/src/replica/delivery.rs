@@ -1,0 +1,98 @@
+//! Delivery: records on their way in and out, the edits that are missing, and the repairs that bring them.
+
+mod fetches;
+mod gaps;
+pub(super) mod inbox;
+mod rounds;
+pub(super) mod ways;
+mod withheld;
+
+use std::sync::Arc;
+
+use crdt_core::{DotSet, DotStore};
+
+use self::fetches::Fetches;
+use self::gaps::Gaps;
+use self::inbox::Inbox;
+use self::rounds::Rounds;
+use self::ways::Ways;
+use self::withheld::Withheld;
+use super::links::peer::Peer;
+use super::view::View;
+use crate::repair::Repairs;
+use crate::{Config, Loaded, Now, PeerId, Record, Steady};
+
+/// A record, and the link that it came by.
+pub(super) type Outgoing<S> = (Arc<Record<S>>, Option<PeerId>);
+
+/// The pieces of delivery. Each keeps its own state private, and none changes another.
+pub(super) struct Delivery<S: DotStore> {
+    pub(super) inbox: Inbox<S>,
+    pub(super) outbox: Outbox<S>,
+    pub(super) gaps: Gaps,
+    pub(super) ways: Ways,
+    pub(super) fetches: Fetches<S>,
+    pub(super) repairs: Repairs<S>,
+    pub(super) rounds: Rounds,
+    pub(super) withheld: Withheld,
+}
+
+impl<S: DotStore> Delivery<S> {
+    pub(super) fn open(loaded: &Loaded, config: &Config, seed: u64, now: Now) -> Self {
+        let mut repairs = Repairs::new(seed);
+        repairs.restore(&loaded.staged, config, now);
+        Self {
+            inbox: Inbox::new(),
+            outbox: Outbox { records: Vec::new(), mended: DotSet::new() },
+            gaps: Gaps::default(),
+            ways: Ways::default(),
+            fetches: Fetches::new(),
+            repairs,
+            rounds: Rounds::new(config, now),
+            withheld: Withheld::default(),
+        }
+    }
+
+    pub(super) fn due(&self, view: &View<'_>) -> Option<Steady> {
+        let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due());
+        [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().min()
+    }
+}
+
+/// What peers are to be told of with the next batch.
+pub(super) struct Outbox<S: DotStore> {
+    records: Vec<Outgoing<S>>,
+    /// Dots that no record carries, such as those of a repair. They are only announced.
+    mended: DotSet,
+}
+
+impl<S: DotStore> Outbox<S> {
+    pub(super) fn has_records(&self) -> bool {
+        !self.records.is_empty()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.records.is_empty() && self.mended.is_empty()
+    }
+
+    pub(super) fn push(&mut self, record: Arc<Record<S>>, origin: Option<PeerId>) {
+        self.records.push((record, origin));
+    }
+
+    pub(super) fn announce(&mut self, dots: &DotSet) {
+        self.mended.union_with(dots);
+    }
+
+    /// Returns the records, and all dots.
+    pub(super) fn take(&mut self) -> (Vec<Outgoing<S>>, DotSet) {
+        for (record, _) in &self.records {
+            self.mended.insert_run(record.own.replica, record.own.first, record.own.last);
+        }
+        (core::mem::take(&mut self.records), core::mem::take(&mut self.mended))
+    }
+
+    pub(super) fn withdraw(&mut self, records: &DotSet, dots: &DotSet) {
+        self.records.retain(|(record, _)| !record.own.touches(records));
+        self.mended.subtract(dots);
+    }
+}

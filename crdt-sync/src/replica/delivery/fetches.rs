@@ -1,0 +1,58 @@
+//! Records that have to come from the disk before they can be sent.
+
+use std::collections::VecDeque;
+
+use crdt_core::{DotSet, DotStore};
+
+use crate::few::Few;
+use crate::{Config, Fetch, Message, PeerId};
+
+pub(crate) struct Fetches<S: DotStore> {
+    next: u64,
+    asked: VecDeque<Fetch>,
+    wanted: Few<u64, Wanted<S>>,
+}
+
+/// For whom records are fetched, and what is sent after them.
+pub(crate) struct Wanted<S: DotStore> {
+    pub(crate) peer: PeerId,
+    pub(crate) dots: DotSet,
+    pub(crate) then: Option<Message<S>>,
+}
+
+impl<S: DotStore> Fetches<S> {
+    pub(super) fn new() -> Self {
+        Self { next: 0, asked: VecDeque::new(), wanted: Few::new() }
+    }
+
+    /// Has records read from the disk, to push them to a peer; `then` follows them.
+    pub(crate) fn fetch_for(&mut self, config: &Config, peer: PeerId, dots: DotSet, then: Option<Message<S>>) {
+        // Each that waits costs memory: one question per link, which is asked again, and its newest repair.
+        let (is_question, wanted) = (then.is_none(), &mut self.wanted);
+        if is_question && wanted.values().any(|wanted| wanted.peer == peer && wanted.then.is_none()) {
+            return;
+        }
+        wanted.retain(|_, wanted| is_question || wanted.peer != peer || wanted.then.is_none());
+        let id = self.next;
+        self.next += 1;
+        let bytes_max = if then.is_some() { config.limits.part_bytes_max } else { config.limits.want_bytes_max };
+        self.asked.push_back(Fetch { id, dots: dots.clone(), bytes_max });
+        self.wanted.insert(id, Wanted { peer, dots, then });
+    }
+
+    pub(crate) fn poll(&mut self) -> Option<Fetch> {
+        self.asked.pop_front()
+    }
+
+    pub(crate) fn take(&mut self, id: u64) -> Option<Wanted<S>> {
+        self.wanted.remove(&id)
+    }
+
+    pub(crate) fn forget(&mut self, link: PeerId) {
+        self.wanted.retain(|_, wanted| wanted.peer != link);
+    }
+
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.wanted.retain(|_, wanted| wanted.dots.is_disjoint(dots));
+    }
+}

@@ -1,0 +1,93 @@
+//! Missing edits. Most are on their way along another path, so they are asked for only after a while.
+
+use crdt_core::DotSet;
+
+use crate::replica::view::View;
+use crate::{Config, Now, PeerId, Steady};
+
+/// Looks for one gap in a row after which a repair is opened instead of asking on.
+const LOOKS_MAX: usize = 4;
+
+/// Dots that exist elsewhere and are missing here.
+#[derive(Default)]
+pub(crate) struct Gaps {
+    /// Dots that peers said to have since it was last looked, as far as they were missing then.
+    heard: DotSet,
+    /// Those that were already missing at the last look.
+    ripe: DotSet,
+    due: Option<Steady>,
+    /// How often in a row a look found some of the same.
+    looks: usize,
+}
+
+impl Gaps {
+    pub(crate) fn due(&self) -> Option<Steady> {
+        self.due
+    }
+
+    /// These dots exist, and may be missing.
+    pub(crate) fn hear(&mut self, dots: &DotSet) {
+        self.heard.union_with(dots);
+    }
+
+    /// Whether a wait may have to begin. To look at all links costs as much as all peers have said, so it takes a reason.
+    pub(crate) fn take_reason(&mut self, received: &DotSet, has_parked: bool) -> bool {
+        let heard = core::mem::take(&mut self.heard);
+        self.due.is_none() && (has_parked || !heard.is_subset(received))
+    }
+
+    pub(crate) fn wait_for(&mut self, missing: DotSet, until: Steady) {
+        self.due = (!missing.is_empty()).then_some(until);
+        self.ripe = missing;
+    }
+
+    /// Returns what has been missing since the last look, and whether it is time for a repair.
+    pub(crate) fn look(&mut self, config: &Config, missing: &DotSet, now: Now) -> (DotSet, bool) {
+        let wanted = self.ripe.intersection(missing);
+        let gives_up = !wanted.is_empty() && self.looks >= LOOKS_MAX;
+        self.looks = if wanted.is_empty() || gives_up { 0 } else { self.looks + 1 };
+        self.wait_for(missing.clone(), now.steady + config.timing.want_next_after * (1 << self.looks));
+        (wanted, gives_up)
+    }
+
+    /// Whom to ask for what: each dot one holder, another one each time. Calls wait for `needs`.
+    pub(crate) fn share_out(
+        &self,
+        view: &View<'_>,
+        mut wanted: DotSet,
+        parked: &DotSet,
+        needs: &DotSet,
+    ) -> Vec<(PeerId, DotSet)> {
+        let mut holders = view.partners(|_, _| true);
+        let turn = self.looks % holders.len().max(1);
+        holders.rotate_left(turn);
+        let holders = holders.iter().filter_map(|link| Some((*link, view.peers.get(link)?)));
+        let mut unclaimed = holders.clone().fold(wanted.clone(), |left, (_, peer)| left.difference(&peer.acked));
+        // Who has what a call waits for may not have said so yet: whoever's turn it is may know.
+        let mut needed = needs.intersection(&unclaimed);
+        let mut parts = Vec::new();
+        for (holder, peer) in holders {
+            let mut part = wanted.intersection(&peer.acked);
+            part.union_with(&core::mem::take(&mut needed));
+            if !peer.acked.is_disjoint(parked) {
+                // Nobody said to have these, but who has what waits for them has them too.
+                part.union_with(&core::mem::take(&mut unclaimed));
+            }
+            let part = first_runs(&part, view.config.limits.want_runs_max);
+            if !part.is_empty() {
+                wanted = wanted.difference(&part);
+                parts.push((holder, part));
+            }
+        }
+        parts
+    }
+}
+
+/// At most so many runs of a set.
+fn first_runs(dots: &DotSet, runs_max: usize) -> DotSet {
+    let mut first = DotSet::new();
+    for (replica, from, to) in dots.runs().take(runs_max) {
+        first.insert_run(replica, from, to);
+    }
+    first
+}

@@ -1,0 +1,61 @@
+//! By which link each writer's records come.
+//!
+//! A record spreads along every link at first, and reaches most replicas several times. Each replica keeps the link that
+//! was first as this writer's *way*, and asks the others not to push records of that writer any more. So the ways of each
+//! writer become a tree (Leitão, Pereira, Rodrigues 2007). One tree for all writers would not do: where several of them
+//! write at once, what one asks for cuts the ways of another, and a record that is only announced takes a tenth of a
+//! second more.
+
+use crdt_core::ReplicaId;
+use crdt_core::small::Nested as _;
+
+use crate::few::Few;
+use crate::replica::links::peer::WAYS_MAX;
+use crate::replica::view::View;
+use crate::{LinkKind, PeerId};
+
+#[derive(Default)]
+pub(crate) struct Ways {
+    ways: Few<ReplicaId, PeerId>,
+}
+
+impl Ways {
+    pub(crate) fn get(&self, writer: ReplicaId) -> Option<PeerId> {
+        self.ways.get(&writer).copied()
+    }
+
+    /// Whether the records of this writer come by another link than this one, which just brought one.
+    pub(crate) fn has_another_way(&mut self, view: &View<'_>, writer: ReplicaId, from: PeerId) -> bool {
+        let Some(peer) = view.peers.get(&from) else { return false };
+        // Nobody is at the end of a hint who could stop.
+        // Commits have no writer to whom a way could lead: they come from whoever leads.
+        if peer.kind == LinkKind::Hint || writer == view.voting.group() {
+            return false;
+        }
+        let leads_there = |way: PeerId| view.peers.get(&way).is_some_and(|peer| peer.is(writer));
+        let is_better = match self.ways.get(&writer) {
+            None => true,
+            // No way is shorter than a link to the writer itself.
+            Some(way) => peer.is(writer) && !leads_there(*way),
+        };
+        if is_better {
+            self.take_way(writer, from);
+        }
+        self.ways.get(&writer) != Some(&from)
+    }
+
+    pub(crate) fn take_way(&mut self, writer: ReplicaId, by: PeerId) {
+        if self.ways.len() >= WAYS_MAX && !self.ways.contains_key(&writer) {
+            self.ways.clear();
+        }
+        self.ways.insert(writer, by);
+    }
+
+    /// A link to `end` is down. Returns the writers that need another way. One that led to the writer itself has no substitute.
+    pub(crate) fn lose(&mut self, by: PeerId, end: Option<ReplicaId>) -> Vec<ReplicaId> {
+        let lost = self.ways.iter().filter(|(writer, way)| **way == by && end != Some(**writer));
+        let lost = lost.map(|(writer, _)| *writer).into_vec();
+        self.ways.retain(|_, way| *way != by);
+        lost
+    }
+}

@@ -1,0 +1,158 @@
+//! Takes each input through the parts, one file for each kind of input. It has no state of its own.
+//!
+//! This file lends a part what it reads, and then applies its actions in order.
+
+/// The [`View`] of a replica. Not a method, as a later part is borrowed beside it.
+macro_rules! view {
+    ($replica:expr) => {
+        view!(
+            $replica.config,
+            $replica.state,
+            $replica.roster,
+            $replica.identity,
+            $replica.journal,
+            $replica.links,
+            $replica.voting
+        )
+    };
+    ($config:expr, $state:expr, $roster:expr, $identity:expr, $journal:expr, $links:expr, $voting:expr) => {
+        $crate::replica::view::View {
+            config: &$config,
+            roster: &$roster,
+            identity: &$identity,
+            voting: &$voting,
+            peers: $links.peers(),
+            seen: $state.seen(),
+            received: $journal.received(),
+            on_disk: $journal.durably_received(),
+            frontier: $journal.frontier(),
+            is_closed: $journal.is_closed(),
+            has_rows: $journal.has_rows(),
+            has_failed: $journal.has_failed(),
+        }
+    };
+}
+
+mod admit;
+mod ask;
+mod carry;
+mod commit;
+mod connect;
+mod edit;
+#[cfg(feature = "drive")]
+mod hint;
+mod ids;
+mod mend;
+mod open;
+mod propose;
+mod receive;
+mod screen;
+#[cfg(feature = "drive")]
+mod sequenced;
+mod spread;
+mod timers;
+
+use crdt_core::DotStore;
+
+use super::Replica;
+use super::calls::Calls;
+use super::order::Order;
+use super::rescue::Rescue;
+use super::rights::Rights;
+use super::view::View;
+use super::{calls, order, rescue, rights};
+use crate::{Event, Message, Now, Outcome, PeerId};
+
+impl<S: DotStore> Replica<S> {
+    #[inline]
+    pub(super) fn view(&self) -> View<'_> {
+        view!(self)
+    }
+
+    /// Sends a message once all it may show is durable.
+    fn send(&mut self, to: PeerId, message: Message<S>) {
+        self.links.enqueue(&self.config, &self.journal, self.identity.id(), to, message);
+    }
+
+    fn with_rescue<R>(&mut self, f: impl FnOnce(&mut Rescue<S>, &mut rescue::Context<'_, S>) -> R) -> R {
+        let (view, state, log) = (&view!(self), &self.state, self.journal.log());
+        let mut cx =
+            rescue::Context { view, state, log, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
+        let (answer, actions) = (f(&mut self.rescue, &mut cx), cx.actions);
+        self.act_for_rescue(actions);
+        answer
+    }
+
+    fn act_for_rescue(&mut self, actions: Vec<rescue::Action<S>>) {
+        for action in actions {
+            match action {
+                rescue::Action::Send(to, message) => self.send(to, message),
+                rescue::Action::SaveMeta => self.journal.save_meta(),
+                rescue::Action::SaveMetaFirst => self.journal.save_meta_first(),
+                rescue::Action::AskForAcknowledgements => self.calls.ask_for_acknowledgements(),
+                rescue::Action::ReleaseProposals => self.order.release_proposals(),
+            }
+        }
+    }
+
+    fn with_order<R>(&mut self, now: Now, f: impl FnOnce(&mut Order<S>, &mut order::Context<'_, S>) -> R) -> R {
+        let (view, log, draw) = (&view!(self), self.journal.log(), &mut self.draw);
+        let (reissuable, next_call) = (&|| self.rescue.reissuable(&self.state), &mut || self.calls.next_call());
+        let mut cx = order::Context { view, log, reissuable, next_call, draw, actions: Vec::new() };
+        let (answer, actions) = (f(&mut self.order, &mut cx), cx.actions);
+        self.act_for_order(actions, now);
+        answer
+    }
+
+    fn act_for_order(&mut self, actions: Vec<order::Action<S>>, now: Now) {
+        for action in actions {
+            match action {
+                order::Action::SendIfRoom(to, _) if !self.view().has_room(to) => {}
+                order::Action::Send(to, message) | order::Action::SendIfRoom(to, message) => self.send(to, message),
+                order::Action::Answer(call, outcome) => self.events.push_back(Event::Answered { call, outcome }),
+                order::Action::NoMajority(call) => {
+                    let mut heard = self.view().linked_voters();
+                    heard.extend(Some(self.id()).filter(|_| self.votes()));
+                    let outcome =
+                        Outcome::NoMajority { heard, of: self.view().majority(), best: self.achieved(None, now) };
+                    self.events.push_back(Event::Answered { call, outcome });
+                }
+                order::Action::SaveVote(row) => self.journal.save_vote(Some(row)),
+                order::Action::WriteVote(row) => {
+                    self.journal.save_vote(row);
+                    self.order.note_written(self.journal.next_ticket());
+                    self.commit(now);
+                }
+                order::Action::KeepDots => self.with_rescue(Rescue::keep_dots),
+            }
+        }
+    }
+
+    fn with_calls<R>(&mut self, f: impl FnOnce(&mut Calls, &mut calls::Context<'_>) -> R) -> R {
+        let (view, reissuable) = (&view!(self), &|| self.rescue.reissuable(&self.state));
+        let mut cx =
+            calls::Context { view, reissuable, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
+        let (answer, actions) = (f(&mut self.calls, &mut cx), cx.actions);
+        self.act_for_calls(actions);
+        answer
+    }
+
+    fn act_for_calls(&mut self, actions: Vec<calls::Action>) {
+        for action in actions {
+            match action {
+                calls::Action::Ask(to, ask) => self.send(to, Message::Ask(ask)),
+                calls::Action::Answer(to, answer) => self.send(to, Message::Answer(answer)),
+            }
+        }
+    }
+
+    fn with_rights(&mut self, f: impl FnOnce(&mut Rights<S>, &mut rights::Context<'_, S>)) {
+        let (view, state, ways) = (&view!(self), &self.state, &self.delivery.ways);
+        let mut cx =
+            rights::Context { view, state, ways, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
+        f(&mut self.rights, &mut cx);
+        for (to, ask) in cx.actions {
+            self.send(to, Message::AskRights(Box::new(ask)));
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! What each rank of a link may cause. `docs/security.md` has the table.
+//!
+//! Honest clients carry the edits of others, commits too. So a client may name whatever is here. But it is no source for the
+//! *reserved* ids: those of the voters and of the commits. A message that names a dot of these which is not here is withheld.
+//! If the dot exists, a server brings it, and a repair with the client makes up for the message.
+//!
+//! The server takes nothing that a reader says about the data, and tells it so at once. A reader with edits of its own differs
+//! from the server for as long as it has them. Both know that, so neither opens repairs for the sake of those edits.
+
+use std::sync::Arc;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+
+use super::connect::HELLO;
+use crate::repair::RepairAction;
+use crate::replica::Replica;
+use crate::replica::links::peer::Rank;
+use crate::{
+    Answer, CancelReason, Electorate, Event, Fate, Message, Now, Payload, PeerId, Record, RefuseReason, RepairId,
+    SlotMessage, SummaryOf,
+};
+
+/// An honest client proposes one commit at a time, and passes on those of its other tabs.
+const PROPOSALS_OF_WRITER_MAX: usize = 16;
+
+impl<S: DotStore> Replica<S> {
+    /// Makes the peer on this link read-only: it receives all edits, and this replica accepts none of its own. The peer
+    /// is told and reports [`Event::ReadOnly`]. Call this after [`peer_up`](Self::peer_up) and before the peer's first
+    /// frame.
+    pub fn limit_to_reading(&mut self, peer: PeerId, now: Now) {
+        if self.links.get(peer).is_none() {
+            return;
+        }
+        self.links.limit_rank(peer, Rank::Reader);
+        self.delivery.repairs.make_one_way(peer, now.steady);
+        self.say_refused(peer, 0, RefuseReason::ReadOnly);
+    }
+
+    /// The other end takes none of this replica's edits.
+    pub(super) fn told_to_read(&mut self, from: PeerId, now: Now) {
+        if !self.links.note_takes_nothing(from) {
+            return;
+        }
+        self.delivery.repairs.make_one_way(from, now.steady);
+        self.events.push_back(Event::ReadOnly { peer: from });
+        self.with_order(now, |order, cx| order.take_back_proposals(cx, from, now));
+        // The other end never opens a repair with a reader.
+        self.repair_with(from, now);
+    }
+
+    /// Makes the peer on this link a client that may write. It can change all data, and propose commits. It cannot vote, change
+    /// the [voters](crate::Config::voters), or speak in the name of a voter or of a commit. Call this after
+    /// [`peer_up`](Self::peer_up) and before the peer's first frame.
+    ///
+    /// A peer for which you call neither this nor [`limit_to_reading`](Self::limit_to_reading) is trusted as a server.
+    pub fn limit_to_writing(&mut self, peer: PeerId) {
+        self.links.limit_rank(peer, Rank::Writer);
+    }
+
+    /// Protects an id from readers and writers like that of a voter. Call this for each voter that was added by a change: this
+    /// replica may meet a client before it has heard of that change.
+    pub fn reserve_id(&mut self, id: ReplicaId) {
+        self.voting.reserve(id);
+    }
+
+    /// Whether a delta has another entry under a reserved dot, or removes a step of a change of the voters.
+    fn tampers(&self, delta: &Delta<S>) -> bool {
+        let rewrites = || self.state.equivocations(delta).into_iter().any(|dot| self.view().is_reserved(dot.replica()));
+        self.voting.has_order() && (Electorate::is_removed_by(delta, &self.state, self.voting.group()) || rewrites())
+    }
+
+    /// Returns what may be handled of a message. It has no arm for "all others", so each new kind needs a decision.
+    pub(super) fn admit(&mut self, from: PeerId, kind: u8, message: Message<S>, now: Now) -> Option<Message<S>> {
+        use SlotMessage::{Accept, Accepted, Prepare, Promise, Propose, Proposed};
+        let reads = match self.view().rank(from) {
+            Rank::Server => return Some(message),
+            rank => rank == Rank::Reader,
+        };
+        match message {
+            // Their handlers ask `may_go_by` or `credible`.
+            Message::Open(_) | Message::Ask(_) => Some(message),
+            // These concern the sender's own link, or are presence.
+            Message::Want(_)
+            | Message::Prune(_)
+            | Message::Graft(_)
+            | Message::Same(_)
+            | Message::More { .. }
+            | Message::Done { .. }
+            | Message::Cancel { .. }
+            | Message::Write(_)
+            | Message::Written(_)
+            | Message::Gossip(_) => Some(message),
+            Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
+            Message::Refuse(ref refuse) => {
+                (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)
+            }
+            Message::Lent { .. }
+            | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
+                None
+            }
+            Message::Heard(heard) => self.view().may_witness(from, heard.replica).then_some(message),
+
+            // A repair with a reader ends before the reader's part.
+            Message::Hello(_) if reads => Some(message),
+            Message::Push(records) if reads && records.iter().all(|one| one.own.is_within(self.journal.received())) => {
+                None
+            }
+            Message::Push(_) | Message::Borrow | Message::Slot(Propose { .. }) | Message::AskRights(_) if reads => {
+                self.say_refused(from, kind, RefuseReason::ReadOnly);
+                None
+            }
+            Message::Summary(_)
+            | Message::Entries { .. }
+            | Message::Cells { .. }
+            | Message::LiveSet { .. }
+            | Message::Finish(_)
+                if reads =>
+            {
+                self.drop_repair(from, now);
+                self.say_refused(from, kind, RefuseReason::ReadOnly);
+                None
+            }
+            _ if reads => None,
+
+            Message::NotInLog(_)
+            | Message::Cells { .. }
+            | Message::LiveSet { .. }
+            | Message::Borrow
+            | Message::Return { .. }
+            | Message::AskRights(_) => Some(message),
+            Message::Push(records) => self.admit_records(from, kind, records, now).map(Message::Push),
+            Message::Slot(Propose { call, ref value, .. }) => {
+                self.admit_proposal(from, kind, call, value, now).then_some(message)
+            }
+            Message::Hello(ref hello) => {
+                let unvouched = self.view().unvouched(hello.summary.as_deref().map(named_in).into_iter().flatten());
+                self.admit_in_repair(from, hello.repair, unvouched, now).then_some(message)
+            }
+            Message::Summary(ref summary) => self
+                .admit_in_repair(from, summary.repair, self.view().unvouched(named_in(summary)), now)
+                .then_some(message),
+            // The entries of a cut repair are kept for the next one, which may be with a server.
+            Message::Entries { repair, ref entries, .. } => {
+                self.admit_delta(from, repair, entries, &DotSet::new(), now).then_some(message)
+            }
+            // `admit_action` sees what it leads to.
+            Message::Finish(_) => Some(message),
+            Message::Known(rows) => {
+                let rows = rows.iter().filter(|(id, _)| !self.view().is_reserved(*id));
+                Some(Message::Known(
+                    rows.map(|(id, has)| (*id, self.view().credible(from, has).into_owned())).into_vec(),
+                ))
+            }
+            Message::Retirements(mut rows) => {
+                rows.retain(|(id, _)| !self.view().is_reserved(*id));
+                Some(Message::Retirements(rows))
+            }
+            Message::Answer(answer) => {
+                let frontier = self.view().credible(from, &answer.frontier).into_owned();
+                answer.of.is_none().then_some(Message::Answer(Answer { frontier, ..answer }))
+            }
+        }
+    }
+
+    fn admit_records(
+        &mut self,
+        from: PeerId,
+        kind: u8,
+        mut records: Vec<Arc<Record<S>>>,
+        now: Now,
+    ) -> Option<Vec<Arc<Record<S>>>> {
+        if !self.voting.has_order() {
+            return Some(records);
+        }
+        let (mut unvouched, mut tampers) = (DotSet::new(), false);
+        records.retain(|record| {
+            if self.view().is_reserved(record.own.replica) {
+                unvouched.union_with(&self.view().unvouched([&record.own.to_dot_set()]));
+                return false;
+            }
+            match &record.payload {
+                Payload::Edit(delta) => tampers |= self.tampers(delta),
+                // A repair brings its dot without the retirement.
+                Payload::Retire { replica, .. } if self.view().is_reserved(*replica) => return false,
+                Payload::Retire { .. } => {}
+            }
+            let causes = self.view().unvouched_causes(record);
+            unvouched.union_with(&causes);
+            causes.is_empty()
+        });
+        if tampers {
+            self.refuse(from, kind, RefuseReason::Forbidden);
+            return None;
+        }
+        self.delivery.withheld.withhold(from, unvouched, now);
+        Some(records)
+    }
+
+    fn admit_proposal(&mut self, from: PeerId, kind: u8, call: u64, record: &Record<S>, now: Now) -> bool {
+        let Payload::Edit(delta) = &record.payload else { return false };
+        if Electorate::is_written_by(delta) || Electorate::is_removed_by(delta, &self.state, self.voting.group()) {
+            self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Dropped }));
+            self.refuse(from, kind, RefuseReason::Forbidden);
+            return false;
+        }
+        // One that cannot be decided would keep its place for a minute, here and at the leader.
+        let is_early = record.own.first > self.view().slot() + 1 || !record.after.is_subset(self.journal.received());
+        let is_greedy = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
+        let waits =
+            self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now) || is_early || is_greedy;
+        if waits {
+            self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
+        }
+        !waits
+    }
+
+    /// Whether a step of a repair may be carried out. If not, that repair has ended.
+    pub(super) fn admit_action(&mut self, action: &RepairAction<S>, now: Now) -> bool {
+        match action {
+            RepairAction::Commit { peer, repair, delta, received, .. } if self.view().rank(*peer) != Rank::Server => {
+                self.admit_delta(*peer, *repair, delta, received, now)
+            }
+            _ => true,
+        }
+    }
+
+    fn admit_delta(&mut self, from: PeerId, repair: RepairId, delta: &Delta<S>, received: &DotSet, now: Now) -> bool {
+        if self.tampers(delta) {
+            self.drop_repair(from, now);
+            self.refuse(from, HELLO, RefuseReason::Forbidden);
+            return false;
+        }
+        self.admit_in_repair(from, repair, self.view().unvouched([delta.own(), delta.retired(), received]), now)
+    }
+
+    fn admit_in_repair(&mut self, from: PeerId, repair: RepairId, unvouched: DotSet, now: Now) -> bool {
+        let is_withheld = self.delivery.withheld.withhold(from, unvouched, now);
+        if is_withheld {
+            self.send(from, Message::Cancel { repair, reason: CancelReason::Busy });
+            self.drop_repair(from, now);
+        }
+        !is_withheld
+    }
+
+    /// Opens a repair with each writer whose dots have arrived, and reports those that have waited for long.
+    pub(super) fn look_at_withheld(&mut self, now: Now) {
+        for peer in self.delivery.withheld.links() {
+            if self.delivery.withheld.look(&view!(self), &mut self.events, peer, now) {
+                self.repair_with(peer, now);
+            }
+        }
+    }
+
+    /// The voters have changed. A client may have come under the id of a new one.
+    pub(super) fn refuse_impostors(&mut self) {
+        for link in self.view().partners(|link, peer| !peer.names().all(|id| self.view().may_go_by(link, id))) {
+            self.refuse(link, 0, RefuseReason::Forbidden);
+        }
+    }
+}
+
+fn named_in(summary: &SummaryOf) -> [&DotSet; 2] {
+    [&summary.received, &summary.ahead]
+}

@@ -1,0 +1,329 @@
+//! Levels, acknowledgements and tokens: the questions of the application and of peers.
+
+use crdt_core::{Delta, Dot, DotSet, DotStore};
+
+use crate::replica::Replica;
+use crate::strong::DECIDES;
+use crate::{
+    Achieved, Ack, Answer, Ask, Call, EditError, FrameError, Guarantees, Level, LevelError, Message, Mode, Now,
+    Payload, PeerId, Steady, Ticket, Token, TokenError, Verdict,
+};
+
+impl<S: DotStore> Replica<S> {
+    /// Waits until this replica has received these dots. [`Event::Answered`](crate::Event::Answered) says so: at once if they are here, and at
+    /// `by` at the latest. Meanwhile the replica asks its peers for them.
+    ///
+    /// A waiting call takes some 200 bytes, and adds nothing to the cost of edits that it does not wait for.
+    pub fn wait_for(&mut self, need: &DotSet, by: Steady, now: Now) -> Call {
+        self.read_at(need.clone(), (Level::eventual(), None), false, by, now)
+    }
+
+    fn read_at(&mut self, need: DotSet, aim: (Level, Option<Token>), counts: bool, by: Steady, now: Now) -> Call {
+        let need = self.rescue.with_reissued(self.journal.received(), need);
+        let lacking = (!need.is_subset(self.journal.received())).then(|| need.clone());
+        let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts, by, now));
+        if let Some(lacking) = lacking.filter(|_| self.calls.is_waiting(call)) {
+            // A gap of which nobody has said anything yet.
+            self.delivery.gaps.hear(&lacking);
+            self.notice_gaps(now);
+        }
+        call
+    }
+
+    /// Ends a call for which nobody waits any more. There is no [`Event::Answered`](crate::Event::Answered) for it, unless that was out already.
+    pub fn cancel(&mut self, call: Call) {
+        self.calls.cancel(call);
+        self.order.cancel_proposal(call);
+        self.rights.cancel(call);
+    }
+
+    /// A call that is answered at that time, for those who have no clock.
+    #[cfg(feature = "drive")]
+    pub(crate) fn wake_at(&mut self, by: Steady, now: Now) -> Call {
+        self.with_calls(|calls, cx| calls.begin_alarm(cx, by, now))
+    }
+
+    /// Looks at all calls for which something has come. At the end of each input, so that an answer is about the state
+    /// that its reader finds.
+    pub(super) fn look_at_calls(&mut self, now: Now) {
+        self.look_at_order(now);
+        if DECIDES {
+            self.look_at_change(now);
+        }
+        self.with_rights(|rights, cx| rights.look_at_rights(cx, now));
+        self.look_at_withheld(now);
+        if !self.journal.has_disk() {
+            self.confirm_here(now);
+        }
+        self.with_calls(|calls, cx| calls.look_at_woken(cx, now));
+        if let Some(call) = self.with_calls(|calls, cx| calls.move_window(cx, now)) {
+            self.confirm_here(now);
+            self.with_calls(|calls, cx| calls.ask_others(cx, call, now));
+        }
+    }
+
+    /// Requests a consistency level. [`Event::Answered`](crate::Event::Answered) reports when a read here meets the
+    /// level. The event arrives no later than `by`. Read at that moment, before the next input. The token is that of
+    /// the client for whom you read, if there is one.
+    ///
+    /// If the level is [committed](Level::committed) or [stable](Level::stable), what was read must be confirmed before it
+    /// is shown: [`acknowledge`](Self::acknowledge) the [`newest`](Self::newest) dots after the read.
+    ///
+    /// Costs nothing if the level is met already. Otherwise one round trip to each voter, some 70 bytes.
+    ///
+    /// # Errors
+    /// If this replica can never answer at that level.
+    pub fn ask(&mut self, level: &Level, token: Option<&Token>, by: Steady, now: Now) -> Result<Call, LevelError> {
+        self.check_level(level)?;
+        let mut need = DotSet::new();
+        let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
+            level.guarantees();
+        if let Some(token) = token {
+            // An edit may follow the read.
+            let parts = [
+                (read_your_writes || monotonic_writes, token.writes()),
+                (monotonic_reads || writes_follow_reads, token.reads()),
+            ];
+            parts.into_iter().filter(|(wanted, _)| *wanted).for_each(|(_, dots)| _ = need.union_with(dots));
+        }
+        let knows = if level.is_linearizable() {
+            self.order.knows_order(&self.view())
+        } else {
+            self.order.knows_edits(&self.view())
+        };
+        need.extend(self.order.open_slot(&self.view()).filter(|_| knows && level.is_linearizable()));
+        Ok(self.read_at(need, (*level, token.cloned()), knows, by, now))
+    }
+
+    /// Asks others to confirm that they have these dots on disk, and so everything that the edits were based on.
+    /// [`Event::Answered`](crate::Event::Answered) brings the [`Receipt`](crate::Receipt), by `by` at the latest. Right
+    /// after an edit, [`newest`](Self::newest) is the dot to ask for.
+    ///
+    /// The replica first closes the open record. The call then takes one round trip, a flush at the other replicas, and
+    /// about 60 bytes for each replica that is asked. Where very many replicas have written at the same time, the
+    /// receipt names one dot that covers them all; see [`fold`](Self::fold).
+    ///
+    /// # Errors
+    /// If it needs voters, and there are none.
+    pub fn acknowledge(&mut self, dots: &DotSet, ack: Ack, by: Steady, now: Now) -> Result<Call, LevelError> {
+        if matches!(ack, Ack::Majority | Ack::All) && self.config.voters.is_none() {
+            return Err(LevelError::NoVoters);
+        }
+        self.commit(now);
+        let dots = &self.rescue.with_reissued(self.journal.received(), dots.clone());
+        let is_long = dots.run_count() > self.config.limits.ask_dots_max;
+        let need = if is_long { self.in_few_dots(dots.clone(), now) } else { dots.clone() };
+        let call = self.with_calls(|calls, cx| calls.begin_ack(cx, need, ack, by, now));
+        self.confirm_here(now);
+        self.with_calls(|calls, cx| calls.ask_others(cx, call, now));
+        Ok(call)
+    }
+
+    /// The answer of a peer. One to a call that has ended says nothing any more.
+    pub(super) fn take_answer(&mut self, from: PeerId, answer: Answer, now: Now) -> Result<(), FrameError> {
+        self.view().check_jump(&answer.frontier)?;
+        if DECIDES && self.order.take_handover(&view!(self), from, &answer)
+            || self.with_calls(|calls, cx| calls.count_answer(cx, from, &answer, now))
+        {
+            self.check_identity(&answer.frontier, now);
+            if answer.of.is_none() {
+                self.note_peer_has(from, &answer.frontier, now);
+            }
+            self.notice_gaps(now);
+        }
+        Ok(())
+    }
+
+    /// A question of a peer.
+    pub(super) fn take_ask(&mut self, from: PeerId, ask: Ask, now: Now) -> Result<(), FrameError> {
+        self.view().check_jump(&ask.need)?;
+        if !ask.pass_to.is_empty() {
+            self.with_calls(|calls, cx| calls.ask_for_peer(cx, from, &ask, now));
+        }
+        let refusal = match ask.voters {
+            stamp if self.view().is_for_others(stamp) => Some(Verdict::OtherVoters),
+            // Only the handover asks for a sealed revision.
+            Some(_) if self.order.would_stay_in_doubt(&self.view()) => Some(Verdict::NoVote),
+            Some(_) if self.view().is_successor() => None,
+            Some(_) if !self.order.knows_edits(&self.view()) || ask.slot && !self.order.knows_order(&self.view()) => {
+                Some(Verdict::NoVote)
+            }
+            // Nothing that it has outlasts it.
+            None if !self.journal.has_disk() && !ask.need.is_empty() => Some(Verdict::NoVote),
+            _ => None,
+        };
+        if let Some(verdict) = refusal {
+            // Those to whom it is passed on may say yes.
+            if ask.pass_to.is_empty() {
+                self.send(from, Message::Answer(Answer { call: ask.call, of: None, verdict, frontier: DotSet::new() }));
+            }
+            return Ok(());
+        }
+        let mut asked = ask.clone();
+        // Nobody can send that yet, so it is no gap.
+        asked.need.extend(self.order.open_slot(&self.view()).filter(|_| ask.slot));
+        if self.calls.has_on_disk(&self.view(), &asked.need) {
+            self.answer_peer(from, &asked, now);
+            return Ok(());
+        }
+        let named = self.view().credible(from, &ask.need);
+        self.check_identity(&named, now);
+        self.delivery.gaps.hear(&named);
+        self.notice_gaps(now);
+        self.with_calls(|calls, cx| calls.keep_question(cx, from, asked, now));
+        Ok(())
+    }
+
+    fn answer_peer(&mut self, to: PeerId, asked: &Ask, now: Now) {
+        let (call, mut frontier) = (asked.call, DotSet::new());
+        // The voters may have changed while the question waited.
+        if self.view().is_for_others(asked.voters) {
+            return self.send(to, Message::Answer(Answer { call, of: None, verdict: Verdict::OtherVoters, frontier }));
+        }
+        if asked.tell {
+            // What is in the open record is acknowledged to nobody.
+            self.journal.move_frontier();
+            frontier = self.in_few_dots(self.journal.frontier().clone(), now);
+        }
+        let fits = frontier.run_count() <= self.config.limits.ask_dots_max;
+        let (verdict, frontier) = if fits { (Verdict::Yes, frontier) } else { (Verdict::Busy, DotSet::new()) };
+        self.send(to, Message::Answer(Answer { call, of: None, verdict, frontier }));
+    }
+
+    /// Answers what waited for the disk: questions of peers, and one's own vote.
+    pub(super) fn confirm_here(&mut self, now: Now) {
+        for (from, ask) in self.calls.take_answerable(&view!(self)) {
+            self.answer_peer(from, &ask, now);
+        }
+        self.with_calls(|calls, cx| calls.acknowledge_here(cx, now));
+    }
+
+    /// What a read gets at this moment, for the client with this token. Asks nobody.
+    #[must_use]
+    #[cfg_attr(not(crdt_small), inline(always))]
+    pub fn achieved(&self, token: Option<&Token>, now: Now) -> Achieved {
+        self.calls.achieved(&self.view(), token, now)
+    }
+
+    #[inline]
+    pub(crate) fn check_level(&self, level: &Level) -> Result<(), LevelError> {
+        let of_voters = if self.is_sequenced() { level.beside_order(false) } else { *level };
+        if of_voters.needs_voters() && self.config.voters.is_none() {
+            return Err(LevelError::NoVoters);
+        }
+        let is_ordered = self.config.mode == Mode::Causal || *level == Level::eventual();
+        if is_ordered { Ok(()) } else { Err(LevelError::NeedsCausal) }
+    }
+
+    /// Whether this replica has a vote. One whose identity is in doubt may have forgotten what it acknowledged.
+    #[must_use]
+    pub fn votes(&self) -> bool {
+        self.view().votes()
+    }
+
+    /// Refuses an edit where [`window`](crate::Config::window) others wait for their acknowledgement.
+    pub(crate) fn check_window(&self) -> Result<(), EditError> {
+        self.calls.check_window(&self.view())
+    }
+
+    /// The fewest dots that cover everything that is here: every received edit is one of them, or a cause of one. Right
+    /// after an edit it is the last dot of that edit.
+    ///
+    /// In other modes than [`Causal`](crate::Mode::Causal) a dot covers nothing but itself.
+    pub fn newest(&mut self) -> DotSet {
+        if faulty!(self.config, VersionBeforeValue) {
+            return self.journal.frontier().clone();
+        }
+        self.journal.newest()
+    }
+
+    /// The same as [`newest`](Self::newest), if everything here may be shown without a wait for the disk.
+    #[cfg(feature = "drive")]
+    #[inline]
+    pub(crate) fn newest_if_durable(&self) -> Option<&DotSet> {
+        let is_closed = self.journal.is_closed();
+        let is_durable = !self.journal.has_disk() || self.shown_with() <= self.journal.durable_ticket();
+        (is_closed && is_durable && !self.journal.has_failed()).then_some(self.journal.frontier())
+    }
+
+    /// A token for somebody who has read everything that is here. Hand it out once the ticket is
+    /// [durable](crate::Event::Durable): a crash must not take back what the token says.
+    ///
+    /// If more replicas than [`token_dots_max`](crate::Limits::token_dots_max) have written at the same time, it makes an
+    /// edit that changes nothing, whose one dot covers them all; see [`fold`](Self::fold).
+    ///
+    /// # Errors
+    /// In other modes than [`Causal`](crate::Mode::Causal), where a few dots do not say what is here.
+    pub fn token(&mut self, now: Now) -> Result<(Token, Ticket), LevelError> {
+        self.check_level(&Level::session())?;
+        let token = Token::of(self.config.scope, &self.newest(), &DotSet::new());
+        Ok((self.shorten(token, now), self.shown_with()))
+    }
+
+    /// The same token in few dots, if they are many: one edit covers all that is here. That is made seldom, but always
+    /// where the token would be longer than anybody reads.
+    pub(crate) fn shorten(&mut self, token: Token, now: Now) -> Token {
+        let count = |dots: &DotSet| dots.intersection(self.journal.received()).run_count();
+        let most = count(token.reads()).max(count(token.writes()));
+        let is_due = most > self.config.limits.token_dots_max && self.journal.may_fold(now);
+        if most < 2 || !is_due && token.encode().len() <= Token::BYTES_MAX {
+            return token;
+        }
+        let Ok((dot, _)) = self.fold(now) else { return token };
+        self.journal.note_folded(&self.config, now);
+        let cover = |dots: &DotSet| {
+            let mut few = dots.difference(self.journal.received());
+            if few != *dots {
+                few.insert(dot);
+            }
+            few
+        };
+        Token::of(token.scope(), &cover(token.reads()), &cover(token.writes()))
+    }
+
+    /// The ticket that has to be durable before anything of the present state is shown outside of this process. It is
+    /// that of all edits so far, made here or elsewhere.
+    #[must_use]
+    pub fn shown_with(&self) -> Ticket {
+        if faulty!(self.config, TokenBeforeDisk) { self.journal.durable_ticket() } else { self.journal.ticket_so_far() }
+    }
+
+    /// Whether a token may be used here.
+    ///
+    /// # Errors
+    /// If it is about another scope, or names what cannot exist.
+    pub fn check_token(&self, token: &Token) -> Result<(), TokenError> {
+        let (expected, found) = (self.config.scope, token.scope());
+        if expected != found {
+            return Err(TokenError::OtherScope { expected, found });
+        }
+        self.view().check_jump(&token.dots()).map_err(|_| TokenError::Corrupt)
+    }
+
+    /// One dot instead of these, if they are many and all of them are here.
+    pub(crate) fn in_few_dots(&mut self, dots: DotSet, now: Now) -> DotSet {
+        let (count, limits) = (dots.run_count(), &self.config.limits);
+        // Where many replicas fold at once, their dots are many again: not at once.
+        let may = self.journal.may_fold(now) || count > limits.ask_dots_max;
+        if count <= limits.token_dots_max || !may || !dots.is_subset(self.journal.received()) {
+            return dots;
+        }
+        let Ok((dot, _)) = self.fold(now) else { return dots };
+        self.journal.note_folded(&self.config, now);
+        [dot].into_iter().collect()
+    }
+
+    /// Makes an edit that changes nothing. Its dot covers everything that is here: whoever has that dot has all the rest.
+    /// It is written and sent like any other edit, in some 20 bytes.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit).
+    pub fn fold(&mut self, now: Now) -> Result<(Dot, Ticket), EditError> {
+        self.check_editable()?;
+        let own = self.mark(now);
+        let delta = Delta::retiring(own.to_dot_set(), DotSet::new());
+        self.write_record(own, Payload::Edit(delta), now);
+        self.commit(now);
+        Ok((own.last_dot(), self.journal.last_ticket()))
+    }
+}

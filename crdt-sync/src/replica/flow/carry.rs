@@ -1,0 +1,256 @@
+//! Parcels: synchronisation without a link, for example through files.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::receive::News;
+use crate::parcel::{Kind, Unpacked, pack, unpack};
+use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
+use crate::replica::Replica;
+use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
+use crate::replica::rescue::Rescue;
+use crate::replica::rescue::screen::Shown;
+use crate::{Message, Now, ParcelError, Record, Ticket};
+
+/// Bytes of a row of the table of retired replicas: an id, its place in the dictionary, a counter.
+const RETIREMENT_BYTES: usize = 32;
+
+impl<S: DotStore> Replica<S> {
+    /// Exports a request: bytes that say what this replica has. A peer answers them with [`export`](Self::export), and
+    /// [`import`](Self::import) accepts the answer, at any later time. Send the bytes only once the ticket is durable.
+    ///
+    /// The request takes a few bytes for each replica that ever wrote, whatever the size of the state. Up to 32 entries of
+    /// about 20 bytes each help to notice a store that was restored from an older copy.
+    ///
+    /// # Errors
+    /// If the store has failed, or the request would not fit a frame.
+    pub fn export_request(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        self.close_for_parcel(now)?;
+        // The peer may have other edits under dots that can still be issued again. Its answer should bring them.
+        let doubted = self.rescue.reissuable(&self.state);
+        let summary = self.with_view(None, now, |_, view| ask(&doubted, view));
+        let messages = core::iter::once(summary);
+        let messages =
+            messages.chain(self.rescue.openings_for_parcel(&self.view(), &[]).into_iter().map(Message::Heard));
+        let bytes = pack(Kind::Request, self.label(), messages.collect(), u32::MAX, &self.config)?;
+        Ok((bytes, self.journal.last_ticket()))
+    }
+
+    /// Exports a parcel with everything that the sender of this request lacks, including removals. Send the bytes only
+    /// once the ticket is durable.
+    ///
+    /// The parcel holds either the missing records, or the missing entries and at most one bit for each edit that both
+    /// replicas know. A replica that has learnt nothing in between answers the same request with the same bytes. The replica does not assume that the
+    /// peer ever receives the parcel.
+    ///
+    /// # Errors
+    /// If the bytes are not a valid request for this replica's data, or the parcel would be larger than
+    /// [`staged_bytes_max`](crate::Limits::staged_bytes_max). Nothing has changed.
+    pub fn export(&mut self, request: &[u8], now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        self.close_for_parcel(now)?;
+        let Unpacked { open, mut messages } = self.unpack(Kind::Request, request)?;
+        let (Some((Message::Summary(summary), _)), None) = (messages.next::<S>()?, messages.next::<S>()?) else {
+            return Err(ParcelError::Contradictory);
+        };
+        let asked = self.with_view(None, now, |_, view| Asked::read(*summary, view));
+        let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
+        // A replica that was put back hears of its own dots here.
+        self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
+        self.check_identity(asked.received(), now);
+        self.with_rescue(|rescue, cx| rescue.check_unshown(cx, asked.received()));
+        // Whoever asks may be allowed only to read. So nothing that it says of others is kept.
+        messages.openings.iter().for_each(|opening| self.judge_opening(*opening, now));
+        let ids = [open.replica, open.former.unwrap_or(open.replica)];
+        self.answer(&asked, &ids, self.config.limits.staged_bytes_max, open.frame_bytes_max, now)
+    }
+
+    /// Exports all data as a parcel that any peer can import, without a request.
+    ///
+    /// # Errors
+    /// As [`export`](Self::export).
+    pub fn export_all(&mut self, now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        self.close_for_parcel(now)?;
+        self.answer(&Asked::nothing(), &[], self.config.limits.staged_bytes_max, u32::MAX, now)
+    }
+
+    /// Exports a parcel for every peer that has received these dots. It gives up once its entries have more than `bytes_max`.
+    #[cfg(feature = "drive")]
+    pub(crate) fn export_since(
+        &mut self,
+        base: &DotSet,
+        bytes_max: usize,
+        now: Now,
+    ) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        self.close_for_parcel(now)?;
+        self.answer(&Asked::having(base), &[], bytes_max, u32::MAX, now)
+    }
+
+    /// Imports a parcel that a peer made with [`export`](Self::export) or [`export_all`](Self::export_all). Afterwards
+    /// this replica has everything that the peer had. The import is atomic: all or nothing.
+    ///
+    /// Returns the dots that are new here; importing a parcel again changes nothing and returns none. The data is on
+    /// disk once the ticket is durable.
+    ///
+    /// The parcel may be old. Data that was removed here meanwhile stays removed. Connected peers receive the new
+    /// edits, too.
+    ///
+    /// # Errors
+    /// If the bytes are not a valid parcel for this replica; see [`ParcelError`]. The data has not changed.
+    pub fn import(&mut self, parcel: &[u8], now: Now) -> Result<(DotSet, Ticket), ParcelError> {
+        self.close_for_parcel(now)?;
+        let mut unpacked = self.unpack(Kind::Answer, parcel)?;
+        let carried = self.with_view(None, now, |_, view| read(&mut unpacked.messages, view))?;
+        if self.screen_parcel(&carried, &unpacked.messages.openings, now) {
+            // It was read against the old dots.
+            return self.import(parcel, now);
+        }
+        let Carried { received, frontier, news, retirements } = carried;
+        let fresh = received.difference(self.journal.received());
+        self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
+        match news {
+            CarriedNews::Records(records) => {
+                self.check_records(&records, &received)?;
+                self.take_records(records, now);
+            }
+            CarriedNews::Merge(None) => return Err(ParcelError::Gap),
+            CarriedNews::Merge(Some(delta)) => self.take_told(Cow::Owned(delta), &received, &frontier, None, now),
+        }
+        self.check_identity(&received, now);
+        self.take_carried_openings(unpacked.open.replica, &unpacked.messages.openings, now);
+        retirements.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
+        self.take_retirements(retirements);
+        self.notice_gaps(now);
+        self.commit(now);
+        self.look_at_calls(now);
+        Ok((fresh, self.journal.last_ticket()))
+    }
+
+    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::Opening], now: Now) -> bool {
+        let (records, entries) = match &carried.news {
+            CarriedNews::Records(records) => (&records[..], None),
+            CarriedNews::Merge(entries) => (&[][..], entries.as_ref()),
+        };
+        self.screen_carried(&Shown { dots: &carried.received, records, entries, openings }, now)
+    }
+
+    fn close_for_parcel(&mut self, now: Now) -> Result<(), ParcelError> {
+        if self.journal.has_failed() {
+            return Err(ParcelError::StoreFailed);
+        }
+        self.commit(now);
+        Ok(())
+    }
+
+    /// Who packs. What differs from run to run is left out.
+    fn label(&self) -> crate::Open {
+        crate::Open { instance: 0, ..self.greeting() }
+    }
+
+    fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
+        let unpacked = unpack::<S>(kind, bytes, self.links.seed(), &self.config)?;
+        self.misfit(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
+    }
+
+    /// Reads only the openings of a parcel whose dots are all here. They may name other edits there.
+    #[cfg(feature = "engine")]
+    pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
+        let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
+        messages.next::<S>()?;
+        self.take_carried_openings(open.replica, &messages.openings, now);
+        Ok(())
+    }
+
+    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::Opening], now: Now) {
+        openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
+        self.with_rescue(Rescue::remember_openings);
+    }
+
+    /// `asker` has the present and the former id of the replica that has asked, if one has.
+    fn answer(
+        &mut self,
+        asked: &Asked,
+        asker: &[ReplicaId],
+        bytes_max: usize,
+        frame_bytes_max: u32,
+        now: Now,
+    ) -> Result<(Vec<u8>, Ticket), ParcelError> {
+        // A replica that asks for its own edits may have been put back. Records show best whether it has other ones.
+        let lacks_own = |id: &ReplicaId| self.journal.received().last(*id) > asked.received().last(*id);
+        let wants_records = asker.iter().any(lacks_own);
+        let mut pack = |wants_records| self.pack_answer(asked, asker, wants_records, (bytes_max, frame_bytes_max), now);
+        let bytes = match pack(wants_records) {
+            Err(ParcelError::TooLarge { .. }) if wants_records => pack(false),
+            packed => packed,
+        }?;
+        self.with_rescue(Rescue::show);
+        self.commit(now);
+        Ok((bytes, self.journal.last_ticket()))
+    }
+
+    fn pack_answer(
+        &mut self,
+        asked: &Asked,
+        asker: &[ReplicaId],
+        wants_records: bool,
+        (bytes_max, frame_bytes_max): (usize, u32),
+        now: Now,
+    ) -> Result<Vec<u8>, ParcelError> {
+        let frame = self.config.limits.frame_bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
+        let lacking = self.journal.received().difference(asked.received());
+        let records = self.in_causal_order(&lacking, asked.received()).map(|records| self.in_frames(records, frame));
+        let is_proof = wants_records && records.is_some();
+        let told = self.with_view(None, now, |_, view| {
+            let view = crate::repair::View { frame_bytes_max: frame, ..*view };
+            tell(asked, |_| records, is_proof, bytes_max, &view)
+        });
+        let mut messages = told.map_err(|reason| ParcelError::of(reason, &self.config))?;
+        let rows: Vec<_> = self.retired().into_vec();
+        let parts = rows.chunks((frame / 2 / RETIREMENT_BYTES).max(1)).map(|part| Message::Retirements(part.to_vec()));
+        messages.extend(parts);
+        // A message system carries many small parcels for all. Its readers have seen the postmarks themselves.
+        let is_passed_on = !asker.is_empty() || asked.received().is_empty();
+        let others = if is_passed_on { self.rescue.openings_for_parcel(&self.view(), asker) } else { Vec::new() };
+        let own = self.rescue.postmark(&self.view(), self.journal.received().last(self.id()));
+        messages.splice(..0, own.into_iter().chain(others).map(Message::Heard));
+        pack(Kind::Answer, self.label(), messages, frame_bytes_max, &self.config)
+    }
+
+    /// The records of these dots, each after what it was made on, where all of them are in memory.
+    fn in_causal_order(&self, dots: &DotSet, received: &DotSet) -> Option<Vec<Arc<Record<S>>>> {
+        let found = self.journal.log().find(dots);
+        let here = found.missing.is_empty() && found.on_disk.is_empty();
+        here.then(|| in_causal_order(found.records, received.clone(), self.config.mode)).flatten()
+    }
+
+    /// Whether these records, one after the other, bring all that was received there.
+    fn check_records(&self, records: &[Arc<Record<S>>], all: &DotSet) -> Result<(), ParcelError> {
+        let mut received = self.journal.received().clone();
+        for record in records {
+            self.view().check_record(record)?;
+            if !record.own.is_within(all) {
+                return Err(ParcelError::Contradictory);
+            }
+            if missing_cause(record, &received, self.config.mode).is_some() {
+                return Err(ParcelError::Gap);
+            }
+            received.insert_run(record.own.replica, record.own.first, record.own.last);
+        }
+        if all.is_subset(&received) { Ok(()) } else { Err(ParcelError::Gap) }
+    }
+
+    fn take_records(&mut self, records: Vec<Arc<Record<S>>>, now: Now) {
+        let mut news = News::default();
+        for record in records {
+            if record.own.is_within(self.journal.received()) {
+                self.stats.records_repeated += 1;
+                self.compare_repeated(&record, &mut news);
+            } else if !self.delivery.inbox.holds(record.own) {
+                self.take_fresh(record, None, &mut news, now);
+            }
+        }
+        self.tell(news);
+    }
+}

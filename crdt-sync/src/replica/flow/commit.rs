@@ -1,0 +1,179 @@
+//! Closes records, makes batches, and hears from the disk.
+
+use std::sync::Arc;
+
+use crdt_core::{DotStore, ReplicaId};
+
+use crate::replica::Replica;
+use crate::replica::calls::Calls;
+use crate::{Event, Now, Own, Payload, PeerId, Record, Steady, Ticket};
+#[cfg(feature = "feed")]
+use crate::{Feed, FeedCursor, FeedError};
+
+impl<S: DotStore> Replica<S> {
+    /// Closes the open record: what it says, and what it was made on.
+    pub(super) fn close_record(&mut self, now: Now) {
+        if let Some((own, delta)) = self.journal.take_open_record(&self.config) {
+            self.write_record(own, Payload::Edit(delta), now);
+        }
+    }
+
+    /// Takes a dot for a record without entries.
+    pub(super) fn mark(&mut self, now: Now) -> Own {
+        self.close_record(now);
+        let dot = self.state.mark(self.identity.writer_mut());
+        let own = Own { replica: dot.replica(), first: dot.counter(), last: dot.counter() };
+        self.journal.note_received(own);
+        self.journal.extend_lease(own.last);
+        own
+    }
+
+    /// Writes an edit of the roster, in a record of its own.
+    pub(super) fn write_retirement(&mut self, replica: ReplicaId, now: Now) -> Ticket {
+        let own = self.mark(now);
+        // Its own farewell is the last dot of one that retires itself.
+        let last = self.journal.received().last(replica);
+        self.take_retirements([(replica, last)]);
+        self.write_record(own, Payload::Retire { replica, last }, now);
+        let ticket = self.journal.next_ticket();
+        self.commit(now);
+        ticket
+    }
+
+    pub(super) fn write_record(&mut self, own: Own, payload: Payload<S>, now: Now) {
+        self.with_rescue(|rescue, cx| rescue.note_unshown(cx, own));
+        let record = self.journal.make_record(own, payload, now);
+        self.rescue.guard_record(&self.state, &record);
+        self.log_and_spread(record, None, now);
+    }
+
+    /// Takes a record that took effect into log and outbox. One that is too large for either is announced only: a
+    /// repair carries it, entry by entry.
+    pub(super) fn log_and_spread(&mut self, record: Arc<Record<S>>, origin: Option<PeerId>, now: Now) {
+        // Without a stored log and another link there is nobody to keep it for. A later peer gets it in a repair.
+        let is_needless =
+            origin.is_some() && !(self.journal.has_disk() && self.journal.has_rows()) && self.links.peers().len() == 1;
+        if !is_needless {
+            if self.journal.log_record(&self.config, &record, now) {
+                return self.delivery.outbox.push(record, origin);
+            }
+            self.links.leave_all_behind();
+        }
+        self.delivery.outbox.announce(&record.own.to_dot_set());
+    }
+
+    /// Emits all that has changed as one batch, the open record closed into it, and lines up what peers are told once
+    /// it is durable.
+    pub(super) fn commit(&mut self, now: Now) {
+        if !self.journal.begin_batch() {
+            return;
+        }
+        self.close_record(now);
+        self.journal.move_frontier();
+        if self.journal.has_disk() && self.journal.newly_received().runs().any(|(id, ..)| id != self.id()) {
+            self.with_rescue(|rescue, cx| rescue.remember_openings_in_batch(cx, now));
+        }
+        // Only its home can ask a leaf for a record.
+        let at_home = self.links.peers().values().next().filter(|_| self.view().is_leaf()).map(|home| &home.acked);
+        self.journal.truncate_log(&self.config, self.identity.id(), self.roster.stable(), at_home, now);
+        let checkpoints = self.rescue.take_checkpoints(&view!(self), &self.state);
+        let meta = self.journal.prepare_meta(now).then(|| self.meta());
+        self.journal.end_batch(&self.state, meta, checkpoints, now);
+        self.spread(now);
+        if !self.journal.has_disk() {
+            self.advance_stable();
+        }
+    }
+
+    /// Reports that all batches up to this ticket are on disk. Messages that waited for them can now be sent.
+    pub fn durable(&mut self, ticket: Ticket, now: Now) {
+        if !self.journal.note_durable(ticket) {
+            return;
+        }
+        self.links.release(&mut self.events, ticket);
+        self.events.push_back(Event::Durable(ticket));
+        self.repairs_durable(ticket, now);
+        self.advance_stable();
+        self.commit_awaited(now);
+        self.confirm_here(now);
+        self.look_at_calls(now);
+    }
+
+    /// Reports that a batch could not be written. The replica stops: it sends and accepts nothing more. Open the store
+    /// again, and open a new replica from it.
+    pub fn persist_failed(&mut self, _ticket: Ticket) {
+        if self.journal.has_failed() {
+            return;
+        }
+        self.journal.note_failed();
+        self.links.drop_messages();
+        self.with_calls(Calls::close_calls);
+        self.events.extend(self.order.close_proposals());
+        self.events.extend(self.rights.close());
+        self.events.push_back(Event::StoreFailed);
+    }
+
+    /// Makes a batch of what this input has brought, unless the disk is busy or the last batch is recent.
+    pub(super) fn commit_received(&mut self, now: Now) {
+        if !self.delivery.outbox.is_empty() || self.journal.has_news() {
+            let rests = self.journal.is_idle() && now.steady < self.rests_until();
+            if !self.journal.put_off(rests) {
+                self.commit_and_rest(now);
+            }
+        }
+    }
+
+    /// The earliest time for the next batch of received records. There is no wait without a disk, for a call, or for a commit.
+    fn rests_until(&self) -> Steady {
+        if !self.calls.is_empty() || self.is_committing() || !self.journal.has_disk() {
+            return Steady(0);
+        }
+        self.journal
+            .end_of_rest(self.view().is_leaf() && !self.delivery.outbox.has_records() && self.links.only_acknowledges())
+    }
+
+    /// Makes the batch that was put off, once nothing speaks against it any more.
+    pub(super) fn commit_awaited(&mut self, now: Now) {
+        if self.batch_due().is_some_and(|due| due <= now.steady) {
+            self.commit_and_rest(now);
+        }
+    }
+
+    fn commit_and_rest(&mut self, now: Now) {
+        if !self.delivery.outbox.is_empty() {
+            self.journal.begin_rest(&self.config, now);
+        }
+        self.commit(now);
+    }
+
+    /// When the next batch is due, if something waits for that and not for the disk.
+    pub(super) fn batch_due(&self) -> Option<Steady> {
+        (self.journal.is_put_off() && self.journal.is_idle()).then(|| self.rests_until())
+    }
+
+    /// Whether a commit waits for the next batch, or is in it.
+    fn is_committing(&self) -> bool {
+        self.order.is_awaited() || self.journal.newly_received().last(self.voting.group()) > 0
+    }
+}
+
+#[cfg(feature = "feed")]
+impl<S: DotStore> Replica<S> {
+    /// The change feed. Hand on its entries and cursors only when the ticket [`shown_with`](Self::shown_with) is durable.
+    ///
+    /// # Errors
+    /// [`FeedError::Off`].
+    pub fn feed(&self) -> Result<&Feed, FeedError> {
+        self.journal.feed().ok_or(FeedError::Off)
+    }
+
+    /// Stores the cursor of the consumer, and drops the entries before it. Returns the ticket of that write.
+    ///
+    /// # Errors
+    /// [`FeedError::Off`] or [`FeedError::StartAnew`]. Nothing has changed.
+    pub fn feed_acknowledge(&mut self, cursor: FeedCursor, now: Now) -> Result<Ticket, FeedError> {
+        self.journal.acknowledge_feed(cursor)?;
+        self.commit(now);
+        Ok(self.journal.last_ticket())
+    }
+}

@@ -1,0 +1,309 @@
+//! Links that come up, say who is there, break the rules, and go down.
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, DotStore};
+
+use crate::frame::PUSH;
+use crate::replica::Replica;
+use crate::replica::links::peer::Peer;
+use crate::{Applicant, Event, FrameError, LinkKind, Message, Now, Open, PeerId, Refuse, RefuseReason, Role};
+
+// Kinds of frames that a refusal may be about.
+const OPEN: u8 = 0;
+pub(super) const HELLO: u8 = 8;
+pub(super) const CANCEL: u8 = 17;
+const BORROW: u8 = 22;
+
+impl<S: DotStore> Replica<S> {
+    /// Reports that a link is up. Use a new [`PeerId`] for each link.
+    pub fn peer_up(&mut self, peer: PeerId, kind: LinkKind, now: Now) {
+        if self.journal.has_failed() {
+            return;
+        }
+        if self.links.peers().len() >= self.config.limits.links_max {
+            self.events.push_back(Event::Close { peer });
+            return;
+        }
+        self.links.add(&self.config, peer, kind, now);
+        self.rescue.add_link(peer, kind);
+        // What is said of this replica is durable before it is said.
+        self.commit(now);
+        if kind != LinkKind::Hint {
+            self.greet(peer);
+        }
+    }
+
+    /// Reports that a link is down. The replica assumes that frames on their way to the peer are lost.
+    pub fn peer_down(&mut self, peer: PeerId, now: Now) {
+        self.with_rescue(|rescue, cx| rescue.remember_opening(cx, peer));
+        self.repair_peer_down(peer, now);
+        let Some(gone) = self.links.get(peer) else { return };
+        let replica = gone.open.as_ref().map(|open| open.replica);
+        self.links.remove(peer);
+        self.rescue.remove_link(peer);
+        self.delivery.fetches.forget(peer);
+        self.calls.forget_asked(&view!(self), peer, replica);
+        self.order.forget_in_order(peer);
+        self.lose_ways(peer, replica);
+        if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
+            self.set_checkpoint_now(now);
+        }
+    }
+
+    /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
+    /// large or too many. No repair runs on such a link, so the application has to send them by other means.
+    pub fn take_left_out(&mut self, link: PeerId) -> bool {
+        self.links.set_behind(link, false)
+    }
+
+    /// Reports how many bytes the driver still has to send on a link. If it is too much, the replica stops sending records
+    /// there, and the peer gets them later through a repair. So a slow peer takes a limited amount of memory.
+    pub fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
+        self.links.set_backlog(peer, bytes);
+    }
+
+    /// Limits the length of frames on a link, for a proxy or a server that does not accept longer ones.
+    pub fn limit_frames(&mut self, peer: PeerId, bytes_max: usize) {
+        self.links.limit_frames(peer, bytes_max);
+    }
+
+    /// Sets the verified certificate of the peer on this link. [`Config::authorise`](crate::Config::authorise) receives it.
+    /// Call this before you pass in the first frame.
+    pub fn set_certificate(&mut self, peer: PeerId, certificate: Vec<u8>) {
+        self.links.set_certificate(peer, certificate);
+    }
+
+    /// Has the ids of the peer on this link checked. Call this before you pass in the first frame.
+    #[cfg(feature = "relay")]
+    pub(crate) fn set_owners(&mut self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>) {
+        self.links.set_owners(peer, owners);
+    }
+
+    /// Sends a gossip message: membership data of the driver, or presence of the application. It is not stored.
+    pub fn gossip(&mut self, peer: PeerId, bytes: Vec<u8>) {
+        if self.links.get(peer).is_some_and(Peer::is_open) {
+            self.send(peer, Message::Gossip(bytes));
+        }
+    }
+
+    pub(super) fn greeting(&self) -> Open {
+        let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
+        open.schema = self.schema();
+        open.former = self.identity.former().map(|former| former.replica);
+        open
+    }
+
+    pub(super) fn greet(&mut self, to: PeerId) {
+        self.send(to, Message::Open(self.greeting()));
+    }
+
+    /// What both ends have to agree in: what the application said, else that the data is the same kind of container.
+    /// Structs with more fields on one side stay compatible: each keeps what it does not know.
+    fn schema(&self) -> u64 {
+        if self.config.schema == 0 { S::KIND as u64 } else { self.config.schema }
+    }
+
+    /// Says again who is here, under a new id.
+    pub(super) fn introduce_again(&mut self) {
+        let links = self.links.peers().iter().filter(|(_, peer)| peer.kind != LinkKind::Hint);
+        let links: Vec<PeerId> = links.map(|(link, _)| *link).into_vec();
+        links.into_iter().for_each(|link| self.greet(link));
+    }
+
+    pub(super) fn opened(&mut self, from: PeerId, open: Open, now: Now) {
+        if let Some(reason) = self.objection(from, &open, now) {
+            return self.refuse(from, 0, reason);
+        }
+        let owners = self.links.get(from).and_then(|peer| peer.owners.as_ref());
+        if owners.is_some_and(|owners| !owners.claim(open.replica)) {
+            // Two users may share a device. For this reason every client takes a fresh id, and keeps its edits.
+            let detail = "this id belongs to another user".to_owned();
+            self.send(from, Message::Refuse(Refuse { reason: RefuseReason::RetiredId, kind: OPEN, detail }));
+            return self.links.close_link(&mut self.events, from, RefuseReason::IdInUse);
+        }
+        let open = Open { former: open.former.filter(|id| owners.is_none_or(|owners| owners.claim(*id))), ..open };
+        let in_use = open.former.is_some_and(|former| self.view().is_linked_with_another(former, open.instance));
+        if in_use {
+            self.say_refused(from, OPEN, RefuseReason::Busy);
+        }
+        self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
+        self.meet_guarded(&open, now);
+        let Some(peer) = self.links.get(from) else { return };
+        let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
+        let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
+        let before = self.links.note_open(from, open).map(|before| before.replica);
+        let (first, same) = (before.is_none(), before == Some(replica));
+        if !(same && goes_on) {
+            self.with_rescue(|rescue, cx| rescue.meet_opening(cx, from, replica));
+        }
+        if same {
+            if self.links.note_repeated_open(from, now) {
+                self.greet(from);
+                self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+            }
+            return;
+        }
+        // One that goes by another name is not two that count.
+        let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);
+        former.into_iter().chain(gone).for_each(|gone| self.roster.forget(gone));
+        let Some(peer) = self.links.get(from) else { return };
+        if let Some(member) = peer.member() {
+            self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
+        }
+        self.identity.hear_lent(replica, now);
+        self.events.push_back(Event::PeerOpened { peer: from, replica });
+        self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+        self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
+        if self.roster.retired().contains_key(&replica) {
+            // It may read on; to write, it needs a fresh id.
+            self.say_refused(from, 0, RefuseReason::RetiredId);
+        }
+        let counts = self.links.get(from).is_some_and(|peer| peer.kind != LinkKind::Hint);
+        // One side opens the first repair, or both would do the same work.
+        if first && counts && (self.id() > replica) {
+            self.repair_with(from, now);
+        }
+    }
+
+    /// In what another replica does not fit this one.
+    pub(super) fn misfit(&self, open: &Open) -> Option<RefuseReason> {
+        let (oldest, newest) = open.versions;
+        if oldest > Open::VERSION || newest < Open::VERSION {
+            return Some(RefuseReason::Version);
+        }
+        if open.scope != self.config.scope {
+            return Some(RefuseReason::Forbidden);
+        }
+        if open.mode != self.config.mode {
+            return Some(RefuseReason::Mode);
+        }
+        // One that says nothing holds whatever comes.
+        let differs = open.schema != 0 && open.schema != self.schema();
+        differs.then_some(RefuseReason::Schema)
+    }
+
+    /// What speaks against a peer, if anything does.
+    fn objection(&mut self, from: PeerId, open: &Open, now: Now) -> Option<RefuseReason> {
+        if let Some(reason) = self.misfit(open) {
+            return Some(reason);
+        }
+        // Not `IdInUse`: a true voter with a client's token would give up its id, and its vote with it.
+        if !open.names().all(|id| self.view().may_go_by(from, id)) {
+            return Some(RefuseReason::Forbidden);
+        }
+        if open.replica == self.id() {
+            // A link to oneself, or a copy of this store.
+            if open.instance != self.identity.instance() {
+                self.identity_lost(None, now);
+            }
+            return Some(RefuseReason::IdInUse);
+        }
+        let certificate = self.links.get(from).and_then(|peer| peer.certificate.as_deref());
+        let applicant = Applicant { peer: from, open, certificate };
+        let may = self.config.authorise.as_ref().is_none_or(|authorise| authorise.allows(&applicant));
+        (!may).then_some(RefuseReason::Forbidden)
+    }
+
+    pub(super) fn refused(&mut self, from: PeerId, refuse: &Refuse, now: Now) {
+        match refuse.reason {
+            RefuseReason::IdInUse => {
+                let own_link = self.links.get(from).and_then(|peer| peer.open.as_ref());
+                // Refused before it said who it is, or by another one under this id.
+                let other = own_link.is_none_or(|open| open.instance != self.identity.instance());
+                if other && self.config.role == Role::Replica {
+                    self.identity_lost(None, now);
+                }
+                self.links.close_link(&mut self.events, from, refuse.reason);
+            }
+            RefuseReason::RetiredId => self.identity_lost(None, now),
+            RefuseReason::Version | RefuseReason::Schema | RefuseReason::Mode | RefuseReason::Forbidden => {
+                self.links.close_link(&mut self.events, from, refuse.reason);
+            }
+            RefuseReason::ReadOnly => {
+                if refuse.kind == BORROW {
+                    self.not_lent(from, refuse.reason);
+                }
+                self.told_to_read(from, now);
+            }
+            // One thing was refused; the link goes on without.
+            RefuseReason::Busy | RefuseReason::Unsupported | RefuseReason::Malformed => match refuse.kind {
+                BORROW => self.not_lent(from, refuse.reason),
+                // A repair that lost one of its frames comes to no end. Records may be a part of one.
+                PUSH | HELLO..=CANCEL => self.drop_repair(from, now),
+                OPEN => self.links.note_knows_another(from),
+                _ => {}
+            },
+        }
+    }
+
+    pub(super) fn refuse(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
+        self.say_refused(to, kind, reason);
+        self.links.close_link(&mut self.events, to, reason);
+    }
+
+    pub(super) fn say_refused(&mut self, to: PeerId, kind: u8, reason: RefuseReason) {
+        self.send(to, Message::Refuse(Refuse { reason, kind, detail: reason.to_string() }));
+    }
+
+    /// Counts a bad frame. The link ends after a few, and at once where nothing that follows could be read.
+    pub(super) fn strike(&mut self, from: PeerId, kind: u8, error: FrameError) -> FrameError {
+        self.stats.frames_refused += 1;
+        self.events.push_back(Event::BadFrame { peer: from, error: error.clone() });
+        let Some(peer) = self.links.get(from) else { return error };
+        if error == FrameError::Damaged {
+            // The peer did nothing wrong, and whatever it were told would take the same bad way.
+            if peer.reader.is_out_of_step() {
+                self.links.end_link(&mut self.events, from);
+            }
+            return error;
+        }
+        let kind_of_link = peer.kind;
+        // Before the two have agreed on a version, another one is no mistake, and there is none in common.
+        if matches!(error, FrameError::Version(_)) && !peer.is_open() {
+            self.refuse(from, kind, RefuseReason::Version);
+            return error;
+        }
+        // Data can't be skipped as a message can, so nothing gets through until one end is updated.
+        let is_newer = matches!(error, FrameError::Version(_) | FrameError::Malformed(_)) && error.is_newer();
+        if error == FrameError::Outdated || is_newer && kind_of_link != LinkKind::Hint {
+            self.links.set_outdated(from, !is_newer);
+            let reason = RefuseReason::Version;
+            self.send(from, Message::Refuse(Refuse { reason, kind, detail: error.to_string() }));
+            self.links.close_link(&mut self.events, from, reason);
+            return error;
+        }
+        // Whoever speaks of what came later does nothing wrong.
+        let reason = match error {
+            FrameError::Unsupported(_) => RefuseReason::Unsupported,
+            _ => RefuseReason::Malformed,
+        };
+        let over = self.links.count_strike(&self.config, from, reason);
+        // On somebody else's message system everybody would hear it, and have it to refuse.
+        if kind_of_link != LinkKind::Hint {
+            let detail = error.to_string();
+            self.send(from, Message::Refuse(Refuse { reason, kind, detail }));
+        }
+        if over {
+            self.links.end_link(&mut self.events, from);
+        }
+        error
+    }
+
+    pub(super) fn hear(&mut self, from: PeerId, now: Now) {
+        if let Some(member) = self.links.get(from).and_then(Peer::member) {
+            self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
+            #[cfg(any(test, feature = "sim"))]
+            if faulty!(self.config, DormantCounts) {
+                self.roster.count_at_once(member);
+            }
+        }
+    }
+
+    /// Makes the peer on this link a *home*: it forwards requests to voters that are not linked here. This replica
+    /// counts the answers that the home gives on their behalf, so trust the home as much as the voters. For a web page,
+    /// the home is the server that already sends it all data. Without a home, a replica needs its own links to the
+    /// voters that it asks.
+    pub fn set_home(&mut self, home: PeerId) {
+        self.links.set_home(home);
+    }
+}

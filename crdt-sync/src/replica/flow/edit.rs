@@ -1,0 +1,380 @@
+//! Edits: into the state, the open record and the next batch at once.
+
+use core::convert::Infallible;
+
+use crdt_core::codec::VALUE_BYTES_MAX;
+use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore, Merge as _, ReplicaId, Timestamp, Writer};
+
+use super::receive::News;
+use crate::replica::Replica;
+use crate::replica::journal::Journal;
+use crate::{AskRights, Call, EditError, FrameError, Now, Own, PeerId, Steady, Ticket};
+
+/// What the closure of an edit returned, what the edit changed, and its ticket.
+type Changed<R> = (R, Vec<Change>, Ticket);
+
+impl<S: DotStore> Replica<S> {
+    /// Edits the data. Returns the result of the closure, and the ticket of the batch that will contain the edit. Show
+    /// the edit to nobody else before [`Event::Durable`](crate::Event::Durable) names this ticket or a later one.
+    ///
+    /// Edits that are made within a few milliseconds are sent as one record.
+    ///
+    /// # Errors
+    /// See [`EditError`]. The data has not changed. It does not change either if the closure panics.
+    pub fn edit<R>(&mut self, now: Now, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Result<(R, Ticket), EditError> {
+        #[cfg(feature = "feed")]
+        if self.journal.feed().is_some() {
+            return self.edit_changes(now, f).map(|(answer, _, ticket)| (answer, ticket));
+        }
+        self.check_editable()?;
+        self.check_window()?;
+        let bytes_max = self.entry_bytes_max();
+        let fits = |delta: &Delta<S>| {
+            if fits(delta, bytes_max) { Ok(()) } else { Err(Refusal::Limit(EditError::TooLarge)) }
+        };
+        match self.state.try_edit_if(self.identity.writer_mut(), |cursor| Ok::<_, Refusal<Infallible>>(f(cursor)), fits)
+        {
+            Ok((delta, answer)) => Ok((answer, self.take_in(delta, now))),
+            Err(Refusal::Limit(error)) => Err(error),
+            Err(Refusal::Closure(never)) => match never {},
+        }
+    }
+
+    /// Edits the data with a closure that can fail. If it returns an error, the data does not change.
+    ///
+    /// # Errors
+    /// The outer error is that of [`edit`](Self::edit), the inner one that of the closure.
+    pub fn try_edit<R, E>(
+        &mut self,
+        now: Now,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    ) -> Result<Result<(R, Ticket), E>, EditError> {
+        #[cfg(feature = "feed")]
+        if self.journal.feed().is_some() {
+            return Ok(self.try_edit_changes(now, f)?.map(|(answer, _, ticket)| (answer, ticket)));
+        }
+        self.check_editable()?;
+        self.check_window()?;
+        let bytes_max = self.entry_bytes_max();
+        let fits = |delta: &Delta<S>| {
+            if fits(delta, bytes_max) { Ok(()) } else { Err(Refusal::Limit(EditError::TooLarge)) }
+        };
+        match self.state.try_edit_if(self.identity.writer_mut(), |cursor| f(cursor).map_err(Refusal::Closure), fits) {
+            Ok((delta, answer)) => Ok(Ok((answer, self.take_in(delta, now)))),
+            Err(Refusal::Closure(error)) => Ok(Err(error)),
+            Err(Refusal::Limit(error)) => Err(error),
+        }
+    }
+
+    /// Edits the data like [`edit`](Self::edit), and also returns what a reader sees differently. Use it where you cannot know
+    /// that, as with the undo of a [`History`](crdt_core::History). It tries the edit out, takes it back and merges it.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit).
+    pub fn edit_changes<R>(
+        &mut self,
+        now: Now,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
+    ) -> Result<(R, Vec<Change>, Ticket), EditError> {
+        let Ok(edited) = self.try_edit_changes(now, |cursor| Ok::<_, Infallible>(f(cursor)))?;
+        Ok(edited)
+    }
+
+    fn try_edit_changes<R, E>(
+        &mut self,
+        now: Now,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    ) -> Result<Result<Changed<R>, E>, EditError> {
+        let (mut f, mut answer) = (Some(f), None);
+        let edited = self.try_out_and_merge(now, &mut |cursor| {
+            answer = f.take().map(|f| f(cursor));
+            matches!(answer, Some(Ok(_)))
+        })?;
+        match (answer, edited) {
+            (Some(Ok(answer)), Some(((), changes, ticket))) => Ok(Ok((answer, changes, ticket))),
+            (Some(Err(error)), _) => Ok(Err(error)),
+            _ => unreachable!("the closure has run, and its edit was merged unless it failed"),
+        }
+    }
+
+    /// Nothing changes if the closure returns false. It is not generic, so that all edits share this code.
+    fn try_out_and_merge(
+        &mut self,
+        now: Now,
+        f: &mut dyn FnMut(&mut S::Cursor<'_>) -> bool,
+    ) -> Result<Option<Changed<()>>, EditError> {
+        self.check_editable()?;
+        self.check_window()?;
+        let edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Refusal::Closure(None)) };
+        let take_back = |delta: &Delta<S>| Err(Refusal::Closure(Some(Box::new(delta.clone()))));
+        let delta = match self.state.try_edit_if(self.identity.writer_mut(), edit, take_back) {
+            Err(Refusal::Closure(Some(delta))) => *delta,
+            Err(Refusal::Limit(error)) => return Err(error),
+            _ => return Ok(None),
+        };
+        if !fits(&delta, self.entry_bytes_max()) {
+            return Err(EditError::TooLarge);
+        }
+        let changes = self.merge_changes(&delta);
+        if let Some(own) = own_of(&delta) {
+            *self.identity.writer_mut() = Writer::resume(own.replica, own.last);
+        }
+        Ok(Some(((), changes, self.take_in(delta, now))))
+    }
+
+    /// The most that one entry may take, with its keys: it has to fit a frame, and a row that is read again.
+    pub(super) fn entry_bytes_max(&self) -> usize {
+        let frame = self.config.limits.frame_bytes_max;
+        VALUE_BYTES_MAX.min(frame - (frame / 4).min(4_096))
+    }
+
+    /// Declares that a replica will make no more edits, because it was shut down for good or is lost. Summaries no longer
+    /// list it once every active replica has all of its edits. No data is removed.
+    ///
+    /// If the replica does edit again, its edits still count. A replica can retire itself; afterwards it refuses edits.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit), and [`EditError::InUse`] for one of the [voters](crate::Config::voters): a retired id has no
+    /// vote. Take it out of their list first.
+    pub fn retire(&mut self, replica: ReplicaId, now: Now) -> Result<Ticket, EditError> {
+        self.check_editable()?;
+        if replica == self.voting.group()
+            || self.electorate().is_some_and(|all| all.everybody().any(|id| id == replica))
+        {
+            return Err(EditError::InUse);
+        }
+        let ticket = self.write_retirement(replica, now);
+        self.identity.set_frozen(replica == self.id());
+        Ok(ticket)
+    }
+
+    /// Returns a timestamp for data that is ordered by time, such as a write to a last-writer-wins register. It is later
+    /// than all timestamps that this replica has issued or accepted from others, even if the wall clock was set back.
+    pub fn stamp(&mut self, now: Now) -> Timestamp {
+        self.journal.stamp(now)
+    }
+
+    /// Returns the ticket of the batch with the latest edit. When this ticket is durable, all edits made so far are.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit).
+    pub fn ticket(&self) -> Result<Ticket, EditError> {
+        self.check_editable()?;
+        Ok(self.journal.ticket_so_far())
+    }
+
+    /// Writes and sends the latest edits now. Without this call, they wait a few milliseconds for further edits.
+    pub fn flush(&mut self, now: Now) {
+        self.commit(now);
+    }
+
+    pub(super) fn check_editable(&self) -> Result<(), EditError> {
+        if self.journal.has_failed() {
+            return Err(EditError::Failed);
+        }
+        if self.identity.is_frozen() || !self.identity.has_own_past(&self.config, self.journal.received()) {
+            return Err(EditError::Frozen);
+        }
+        if self.links.held_bytes() > self.config.limits.held_bytes_max {
+            return Err(EditError::Busy);
+        }
+        Ok(())
+    }
+
+    /// Takes an edit that the state has already into the open record and the next batch.
+    fn take_in(&mut self, delta: Delta<S>, now: Now) -> Ticket {
+        let Some(own) = own_of(&delta) else {
+            // An edit that changes nothing is as durable as all before it.
+            return self.journal.ticket_so_far();
+        };
+        if !self.links.was_linked()
+            && let Some(ticket) = self.journal.take_in_alone(own)
+        {
+            return ticket;
+        }
+        self.journal.note_entries(&delta.entry_dots(), delta.retired());
+        #[cfg(any(test, feature = "sim"))]
+        if faulty!(self.config, RemovalUndotted) && delta.entry_count() == 0 {
+            self.take_back_dots(&delta);
+            return self.journal.next_ticket();
+        }
+        self.journal.note_received(own);
+        self.journal.note_seen(delta.retired());
+        let untold = faulty!(self.config, RemovalUntold) && delta.entry_count() == 0;
+        let told = if untold { Delta::retiring(delta.own().clone(), DotSet::new()) } else { delta };
+        self.extend_open_record(own, told, now);
+        if self.journal.extend_lease(own.last) {
+            let ticket = self.journal.next_ticket();
+            self.commit(now);
+            return ticket;
+        }
+        let ticket = self.journal.next_ticket();
+        self.flush_if_full(self.config.limits.flush_bytes, now);
+        ticket
+    }
+
+    /// Flushes if the latest edits take about this many bytes. The size is an estimate, so half as many may be enough.
+    ///
+    /// Each edit does this with [`flush_bytes`](crate::Limits::flush_bytes). To keep groups of edits in one record, raise that
+    /// limit, and call this with a lower one between the groups. The limit on dots is lowered in the same proportion, down to a sixteenth.
+    #[inline]
+    pub fn flush_if_full(&mut self, bytes: usize, now: Now) {
+        if self.journal.is_record_full(&self.config, bytes) {
+            self.commit(now);
+        }
+    }
+
+    /// As if the edit had taken no dots: the state has what it did, and nobody is told.
+    #[cfg(any(test, feature = "sim"))]
+    fn take_back_dots(&mut self, delta: &Delta<S>) {
+        let (live, id) = (self.state.live(), self.id());
+        let retired = self.state.seen().difference(&live).difference(delta.own());
+        let mut state = Causal::<S>::new();
+        state.merge(self.state.delta_since(&DotSet::new()).restrict(&live));
+        state.merge(Delta::retiring(retired, DotSet::new()));
+        self.state = state;
+        *self.identity.writer_mut() = Writer::resume(id, self.identity.writer().last() - delta.own().len());
+    }
+
+    fn extend_open_record(&mut self, own: Own, delta: Delta<S>, now: Now) {
+        let len = Journal::weigh(&delta);
+        if self.journal.ends_record(&self.config, own, len) {
+            self.close_record(now);
+        }
+        let is_leaf = self.view().is_leaf();
+        self.journal.extend_record(&self.config, own, delta, len, is_leaf, now);
+    }
+}
+
+/// Rights to spend move by edits.
+impl<S: DotStore> Replica<S> {
+    /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.
+    /// [`Event::Answered`](crate::Event::Answered) tells how many are here: by `by` at the latest, and at once if there are enough, or if fewer exist
+    /// anywhere, as far as this replica knows.
+    ///
+    /// The rights that came stay here, also if they are too few. For half a second nobody else gets rights that a
+    /// caller was told of, neither another caller nor another replica, so that they can be spent. A grant only moves
+    /// existing rights between replicas, so the counter never falls below zero.
+    ///
+    /// Costs nothing if the rights are here, and one round trip to a replica that has them if one is linked. Other
+    /// replicas pass the question on, also those that do not know the type of the data. A replica that does not answer
+    /// is asked last from then on.
+    pub fn gather_rights(
+        &mut self,
+        amount: u64,
+        by: Steady,
+        now: Now,
+        counter: impl FnOnce(&S) -> Option<&BoundedCounter>,
+    ) -> Call {
+        let call = self.calls.next_call();
+        let found = counter(&self.state).and_then(|counter| self.state.rights_entry(counter));
+        self.with_rights(|rights, cx| rights.gather(cx, call, found, amount, by, now));
+        call
+    }
+
+    /// Lets this replica hand out the rights of all ids of its [lineage](ReplicaId::shares_lineage). It
+    /// [inherits](crdt_core::Edit::inherit) those of one counter when another replica asks for them. Only one replica of a lineage may
+    /// run at a time.
+    ///
+    /// [`gather_rights`](Self::gather_rights) then counts these rights as being here. Inherit them in the edit that spends them.
+    pub fn answer_for_former_ids(&mut self) {
+        self.rights.inherit();
+    }
+
+    /// A replica wants rights: of this one, or of somebody who may be reached from here.
+    pub(super) fn take_ask_for_rights(&mut self, from: PeerId, ask: AskRights<S>, now: Now) -> Result<(), FrameError> {
+        self.view().check_jump(ask.entry.own())?;
+        let Some(peer) = self.links.get(from) else { return Ok(()) };
+        // Each asks for itself. Who passes a question on has seen to that.
+        let is_its_own = ask.hops > 0 || peer.is(ask.to);
+        let is_lost = self.roster.retired().contains_key(&ask.to);
+        if !is_its_own
+            || is_lost
+            || !self.links.admits_ask_for_rights(from, now)
+            || self.state.rights_counter(&ask.entry).is_none()
+        {
+            return Ok(());
+        }
+        if self.rights.owns_rights_of(&self.view(), ask.of) {
+            // The present id grants, so only the move tells a new question to a former id from a repeated one.
+            let has_inherited = self.rights.inherits() && self.move_rights(&ask, None, now);
+            if (has_inherited || ask.of == self.id())
+                && let Some(amount @ 1..) = self.rights.grantable(&view!(self), &self.state, &ask, now)
+            {
+                self.move_rights(&ask, Some(amount), now);
+            }
+        } else {
+            self.with_rights(|rights, cx| rights.forward(cx, from, ask));
+        }
+        Ok(())
+    }
+
+    /// Grants so many rights to the asker. Without an amount, it inherits. Returns whether any rights moved.
+    fn move_rights(&mut self, ask: &AskRights<S>, granted: Option<u64>, now: Now) -> bool {
+        if self.check_editable().and_then(|()| self.check_window()).is_err() {
+            return false;
+        }
+        // Each new receiver makes the row longer for ever. Half of the room stays for what this replica has to write itself.
+        let bytes_max = self.entry_bytes_max().min(self.config.limits.record_bytes_max) / 2;
+        let allow = |delta: &Delta<S>| {
+            if fits(delta, bytes_max) { Ok(()) } else { Err(crdt_core::EditError::TooLarge) }
+        };
+        let made = match granted {
+            Some(amount) => self.state.grant_rights(self.identity.writer_mut(), &ask.entry, ask.to, amount, allow),
+            None => self.state.inherit_rights(
+                self.identity.writer_mut(),
+                &ask.entry,
+                &|id| ask.of.shares_lineage(id),
+                allow,
+            ),
+        };
+        let delta = match made {
+            Ok(delta) if !delta.is_empty() => delta,
+            _ => return false,
+        };
+        self.rights.note_granted(&ask.entry, granted.unwrap_or(0));
+        let received = delta.own().clone();
+        self.take_in(delta, now);
+        self.commit(now);
+        self.tell(News { received, changes: Vec::new() });
+        true
+    }
+}
+
+/// Why an edit was undone.
+enum Refusal<E> {
+    Limit(EditError),
+    Closure(E),
+}
+
+impl<E> From<crdt_core::EditError> for Refusal<E> {
+    fn from(error: crdt_core::EditError) -> Self {
+        Self::Limit(error.into())
+    }
+}
+
+/// Whether each entry takes at most that many bytes. Mostly that is certain from afar.
+pub(super) fn fits<S: DotStore>(delta: &Delta<S>, bytes_max: usize) -> bool {
+    let (_, heaviest) = delta.weigh();
+    heaviest.saturating_mul(2) <= bytes_max || fits_exactly(delta.clone(), bytes_max)
+}
+
+fn fits_exactly<S: DotStore>(mut delta: Delta<S>, bytes_max: usize) -> bool {
+    if delta.encode().len() <= bytes_max {
+        return true;
+    }
+    let count = delta.entry_count();
+    if count <= 1 {
+        // What a delta says beside its entries is sets of dots, which are bounded otherwise.
+        return count == 0 || delta.restrict(delta.own()).encode().len() <= bytes_max;
+    }
+    let later = delta.split_off(count / 2);
+    fits_exactly(delta, bytes_max) && fits_exactly(later, bytes_max)
+}
+
+/// The run of dots that a local edit made; none if it changed nothing.
+fn own_of<S: DotStore>(delta: &Delta<S>) -> Option<Own> {
+    debug_assert!(delta.own().run_count() <= 1, "one edit takes its dots in one run");
+    let (replica, first, last) = delta.own().only_run()?;
+    Some(Own { replica, first, last })
+}

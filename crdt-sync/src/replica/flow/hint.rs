@@ -1,0 +1,76 @@
+//! Frames from a message system that many replicas share.
+
+use std::sync::Arc;
+
+use crdt_core::DotStore;
+
+use crate::replica::Replica;
+use crate::{FrameError, Message, Now, PeerId, Record};
+
+impl<S: DotStore> Replica<S> {
+    /// Handles a frame of a hint link, and returns its records.
+    pub(crate) fn take_hint(
+        &mut self,
+        from: PeerId,
+        frame: &[u8],
+        now: Now,
+    ) -> Result<Vec<Arc<Record<S>>>, FrameError> {
+        self.try_hint(from, frame, now).inspect_err(|_| self.stats.frames_refused += 1)
+    }
+
+    fn try_hint(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<Vec<Arc<Record<S>>>, FrameError> {
+        self.calls.notice_sleep(now);
+        let Some((message, postmark)) = self.links.read(&mut self.stats, from, frame)? else { return Ok(Vec::new()) };
+        let Message::Push(records) = message else {
+            return Err(FrameError::OutOfTurn(frame.get(1).copied().unwrap_or_default()));
+        };
+        self.journal.count_frame(frame.len());
+        self.rescue.remember_postmark(&view!(self), from, postmark);
+        records.iter().try_for_each(|record| self.view().check_record(record))?;
+        self.screen_hint(&records, postmark, now);
+        self.take_push(from, records.clone(), now)?;
+        self.check_postmark(from, postmark, now);
+        Ok(records)
+    }
+
+    /// Call this after one or more of [`take_hint`](Self::take_hint).
+    pub(crate) fn end_hints(&mut self, now: Now) {
+        self.commit_received(now);
+        self.look_at_calls(now);
+    }
+
+    /// Opens a hint link to a log. The log may hold lost edits of this store. So edits that can still be issued again do not go
+    /// there before [`log_read`](Self::log_read).
+    #[cfg(feature = "engine")]
+    pub(crate) fn log_up(&mut self, link: PeerId, now: Now) {
+        let waits = self.may_reissue();
+        if waits {
+            self.commit(now);
+        }
+        self.peer_up(link, crate::LinkKind::Hint, now);
+        self.rescue.set_tries_left(link, waits.into());
+    }
+
+    /// The log at this link was read to its end.
+    #[cfg(feature = "engine")]
+    pub(crate) fn log_read(&mut self, link: PeerId) {
+        self.rescue.set_tries_left(link, 0);
+    }
+
+    /// Imports a parcel with these dots that came over a hint link. Its records do not go back there.
+    #[cfg(feature = "engine")]
+    pub(crate) fn import_hint(
+        &mut self,
+        from: PeerId,
+        parcel: &[u8],
+        dots: &crdt_core::DotSet,
+        now: Now,
+    ) -> Result<(), crate::ParcelError> {
+        if dots.is_subset(self.journal.received()) && dots.is_disjoint(&self.rescue.reissuable(&self.state)) {
+            self.import_openings(parcel, now)?;
+            return Ok(());
+        }
+        self.links.set_sent(from, dots);
+        self.import(parcel, now).map(drop)
+    }
+}

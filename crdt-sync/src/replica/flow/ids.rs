@@ -1,0 +1,304 @@
+//! Notices that the id is not safe to use, and goes on under a fresh, a former or a lent one.
+
+use crdt_core::{Dot, DotSet, DotStore, ReplicaId, Writer};
+
+use crate::replica::Replica;
+use crate::replica::links::peer::Peer;
+use crate::replica::rescue::Rescue;
+use crate::{Event, LinkKind, Message, Now, Opening, Payload, PeerId, Record, RefuseReason, Role};
+
+impl<S: DotStore> Replica<S> {
+    /// Notices dots of this replica's id that were not made here.
+    pub(super) fn check_identity(&mut self, dots: &DotSet, now: Now) {
+        let me = self.id();
+        let last = dots.last(me);
+        if last > self.identity.writer().last() {
+            self.identity_lost(Dot::new(me, last), now);
+        }
+        if let Some(former) = self.identity.former() {
+            self.doubt_former(former.replica, dots.last(former.replica), now);
+        }
+    }
+
+    /// The same for all that a record names. What it was made on, and what it retires, may be the only sign of dots
+    /// that were made here before the store was put back, and whose own record nobody has any more.
+    pub(super) fn check_named(&mut self, record: &Record<S>, now: Now) {
+        if self.rescue.has_unshown() {
+            self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &record.after));
+            if let Payload::Edit(delta) = &record.payload {
+                self.with_rescue(|rescue, cx| rescue.check_unshown(cx, delta.retired()));
+            }
+        }
+        self.check_unmade(record, now);
+    }
+
+    /// Looks only for dots that this store has not made.
+    pub(super) fn check_unmade(&mut self, record: &Record<S>, now: Now) {
+        self.check_used(record.own.replica, record.own.last, now);
+        self.check_identity(&record.after, now);
+        match &record.payload {
+            Payload::Edit(delta) => self.check_identity(delta.retired(), now),
+            Payload::Retire { replica, last } => self.check_used(*replica, *last, now),
+        }
+    }
+
+    /// Somebody says up to which dot this replica's id was used.
+    pub(super) fn check_used(&mut self, replica: ReplicaId, last: u64, now: Now) {
+        if replica == self.id() && last > self.identity.writer().last() {
+            self.identity_lost(Dot::new(replica, last), now);
+        }
+        self.doubt_former(replica, last, now);
+    }
+
+    /// Looks at the postmark of a frame after its edits. A message system hands a writer its own frames, too.
+    pub(super) fn check_postmark(&mut self, from: PeerId, postmark: Option<Opening>, now: Now) {
+        if let Some(own) = postmark.filter(|postmark| postmark.replica == self.id())
+            && self.view().may_witness(from, own.replica)
+            && self.screen(from, &Message::Heard(own), now)
+        {
+            self.judge_opening(own, now);
+        }
+    }
+
+    /// A peer that may write says how far an opening has got. Only the writer of that opening can judge it.
+    pub(super) fn take_opening(&mut self, heard: Opening, is_from_writer: bool, now: Now) {
+        self.judge_opening(heard, now);
+        self.rescue.hear_opening(&view!(self), heard, is_from_writer);
+    }
+
+    /// Gives up the id if this is an opening of its store that was lost.
+    pub(super) fn judge_opening(&mut self, heard: Opening, now: Now) {
+        if self.rescue.is_lost_opening(&self.view(), heard) {
+            self.identity_lost(Dot::new(heard.replica, heard.last), now);
+        }
+    }
+
+    /// Somebody else writes under this id, or memory of it was lost.
+    pub(super) fn identity_lost(&mut self, dot: Option<Dot>, now: Now) {
+        // The other edits are merged next, and must never move as own ones.
+        if dot.is_some() {
+            self.with_rescue(Rescue::keep_dots);
+        }
+        self.identity.give_up(&mut self.events, dot, now);
+    }
+
+    /// Gives the replica a fresh id after [`Event::IdentityLost`]. Generate the id for this call, with the random generator
+    /// of the system. Edits that were made under the old id remain, as if another replica had made them.
+    pub fn adopt_id(&mut self, fresh: ReplicaId, now: Now) {
+        // What is open was written under the old id, and stays so.
+        self.commit(now);
+        self.roster.forget(fresh);
+        self.identity.adopt(&self.config, self.journal.received(), fresh);
+        self.with_rescue(Rescue::follow_fresh_writer);
+        self.journal.restart_lease(0);
+        self.journal.save_clean(false);
+        self.commit(now);
+        self.introduce_again();
+    }
+
+    /// A repair with this peer has ended: everything that it had is here.
+    pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
+        // One that may only read here has brought nothing.
+        let witness = self.links.get(peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
+        let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
+        if self.identity.meet_witness(&self.config, open) {
+            self.journal.save_meta();
+        }
+        self.look_at_former(false, now);
+    }
+
+    /// Takes the former id again if enough peers have confirmed it, and the others have answered or have had their time.
+    pub(super) fn look_at_former(&mut self, has_waited: bool, now: Now) {
+        if self.identity.confirm_former(&self.config, &self.roster, has_waited, now) {
+            // What it has promised and accepted is in no repair.
+            self.with_order(now, |order, cx| order.doubt_vote(cx, true));
+            self.resume_former_id(now);
+        }
+    }
+
+    /// Somebody names this dot. If it is one of the former id that this store does not know, the store is an older one.
+    pub(super) fn doubt_former(&mut self, replica: ReplicaId, last: u64, now: Now) {
+        if self.identity.drop_former_if_behind(&mut self.events, replica, last, now) {
+            self.journal.save_meta();
+        }
+    }
+
+    /// Takes back the id that the replica had before its machine was restarted, without waiting for a peer to confirm that
+    /// this is safe.
+    ///
+    /// Call this only if you know that neither the disk nor an image of the machine was restored from an older copy.
+    /// Otherwise edits can be lost, and reads from a quorum can miss acknowledged edits.
+    ///
+    /// It is useful for a replica without peers: the rights of its bounded counters belong to the former id, and so does
+    /// its vote. Rights that it received since the restart remain with the id that it has had since then.
+    pub fn take_former_id(&mut self, now: Now) {
+        if !self.journal.has_failed() {
+            self.with_order(now, |order, cx| order.doubt_vote(cx, false));
+            self.resume_former_id(now);
+        }
+    }
+
+    fn resume_former_id(&mut self, now: Now) {
+        if self.identity.is_frozen() || self.journal.has_failed() || self.identity.former().is_none() {
+            return;
+        }
+        // What is open was written under the id of this run, and stays so.
+        self.commit(now);
+        if let Some(former) = self.identity.former() {
+            self.doubt_former(former.replica, self.state.seen().last(former.replica), now);
+        }
+        let Some(mut former) = self.identity.take_former() else { return };
+        self.journal.save_meta();
+        if !self.roster.retired().contains_key(&former.replica) {
+            let temporary = self.id();
+            former.since.push(temporary);
+            self.identity.switch_to(self.journal.received(), Writer::resume(former.replica, former.last));
+            self.with_rescue(|rescue, cx| rescue.follow_former_writer(cx, temporary));
+            self.roster.forget(former.replica);
+            self.journal.restart_lease(0);
+            self.introduce_again();
+        }
+        // Nobody writes under these any more.
+        for id in former.since {
+            if self.journal.received().last(id) > 0 {
+                self.write_retirement(id, now);
+            }
+        }
+        self.commit(now);
+    }
+
+    /// Wants to write under this id, which somebody else has kept for it: a relay has one for all its documents. Whether
+    /// this store had used it before and was lost, only others can tell. So it is treated like an id from before a start of
+    /// the machine: it is taken, with its vote, once enough voters have brought what they have.
+    #[cfg(feature = "relay")]
+    pub(crate) fn stand_as(&mut self, id: ReplicaId) {
+        let was_used = self.journal.received().last(id) > 0 || self.roster.retired().contains_key(&id);
+        if self.identity.stand_as(&self.config, id, was_used) {
+            self.journal.save_meta();
+        }
+    }
+
+    /// Whether it is one of the voters, perhaps one that has no vote yet.
+    #[cfg(feature = "relay")]
+    pub(crate) fn stands(&self) -> bool {
+        self.identity.stands(&self.config)
+    }
+
+    /// Supplies ids that this replica can lend to browser tabs. Generate them for this call, with the random generator of
+    /// the system.
+    pub fn offer_ids(&mut self, fresh: impl IntoIterator<Item = ReplicaId>) {
+        self.identity.fill_pool(&self.config, fresh);
+    }
+
+    /// Asks the server on this link to lend an id. The answer is [`Event::Lent`] or [`Event::NotLent`].
+    pub fn borrow_id(&mut self, home: PeerId) {
+        if self.links.get(home).is_some_and(Peer::is_open) {
+            self.links.set_borrowing(home, true);
+            self.send(home, Message::Borrow);
+        }
+    }
+
+    /// Whoever was asked has lent an id. From anybody else, or a second time, it may be another one's.
+    pub(super) fn take_lent(&mut self, from: PeerId, replica: ReplicaId, next: u64) {
+        if self.links.set_borrowing(from, false) {
+            self.events.push_back(Event::Lent { replica, next });
+        }
+    }
+
+    /// The home has none to lend, or does not lend: whatever comes later was not asked for.
+    pub(super) fn not_lent(&mut self, from: PeerId, reason: RefuseReason) {
+        if self.links.set_borrowing(from, false) {
+            self.events.push_back(Event::NotLent { peer: from, reason });
+        }
+    }
+
+    /// Continues under an id from [`Event::Lent`]. Until all earlier edits under this id have arrived, new edits are refused
+    /// with [`Frozen`](crate::EditError::Frozen).
+    pub fn adopt_lent(&mut self, replica: ReplicaId, next: u64, now: Now) {
+        self.commit(now);
+        self.identity.note_borrowed(replica);
+        let last = next.saturating_sub(1);
+        if last == 0 && self.state.seen().last(replica) == 0 {
+            self.identity.switch_to(self.journal.received(), Writer::new(replica));
+            self.with_rescue(Rescue::follow_fresh_writer);
+        } else {
+            self.identity.switch_to(self.journal.received(), Writer::resume(replica, last));
+            self.with_rescue(Rescue::keep_dots);
+        }
+        self.journal.restart_lease(self.identity.writer().last());
+        self.journal.save_clean(false);
+        self.identity.set_frozen(false);
+        self.commit(now);
+        self.introduce_again();
+    }
+
+    /// Returns a lent id to the server on this link, after all edits under it are on disk here. From now on the replica
+    /// refuses edits.
+    ///
+    /// Call this before you close a tab. [`open`](Self::open) gives it a fresh id, so it can't return the lent one later.
+    /// That id then counts against [`lent_ids_max`](crate::Limits::lent_ids_max) until the server retires it, after
+    /// [`dormant_after`](crate::Timing::dormant_after).
+    pub fn give_back(&mut self, home: PeerId, now: Now) {
+        let (replica, last) = (self.id(), self.identity.writer().last());
+        if !self.identity.note_returned(replica, last) {
+            return;
+        }
+        self.identity.set_frozen(true);
+        self.journal.save_meta();
+        self.commit(now);
+        self.send(home, Message::Return { replica, last });
+    }
+
+    pub(super) fn lend(&mut self, to: PeerId, now: Now) {
+        let is_admitted = self.links.admits_borrowing(to, now);
+        let is_tab = self.links.get(to).is_some_and(|peer| {
+            peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(|open| open.role == Role::Tab)
+        });
+        let loan = (is_admitted && is_tab)
+            .then(|| self.identity.lend_one(&self.config, &mut self.events, self.journal.durably_received(), now));
+        let Some((replica, last)) = loan.flatten() else {
+            return self.say_refused(to, 22, RefuseReason::Busy);
+        };
+        if let Some(owners) = self.links.get(to).and_then(|peer| peer.owners.as_ref()) {
+            owners.lend(replica);
+        }
+        // That it is out is durable before the tab hears of it.
+        self.journal.save_meta();
+        self.commit(now);
+        // Whatever was said when it came back: no dot that is known here is made again.
+        let last = last.max(self.state.seen().last(replica));
+        self.send(to, Message::Lent { replica, next: last + 1 });
+    }
+
+    pub(super) fn take_back(&mut self, from: PeerId, replica: ReplicaId, last: u64, now: Now) {
+        // Only who writes under it can say that it is done.
+        let peer = self.links.get(from).filter(|peer| peer.kind == LinkKind::Stream);
+        let holder = peer.and_then(|peer| peer.open.as_ref()).map(|open| open.replica);
+        if self.config.role == Role::Replica && holder == Some(replica) && self.identity.note_returned(replica, last) {
+            self.journal.save_meta();
+            self.commit(now);
+        }
+    }
+}
+
+#[cfg(all(test, feature = "relay"))]
+mod tests {
+    use super::*;
+    use crate::{Config, Loaded, MemoryStorage, ScopeId, Storage as _, Voters};
+
+    #[test]
+    fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {
+        let (config, id) = (Config::new(ScopeId::named("old")), ReplicaId::from_u128);
+        let open = |loaded, config, fresh| {
+            Replica::<crdt_core::OrSet<u8>>::open(loaded, config, id(fresh), [0; 32], Now::default()).unwrap()
+        };
+        let mut store = MemoryStorage::new();
+        store.commit(&[open(Loaded::default(), config.clone(), 70).poll_persist().unwrap().batch]).unwrap();
+        let voters = Voters::new([1, 2, 3].map(id)).ok();
+        let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
+        replica.stand_as(id(1));
+        assert!(replica.stands());
+        replica.adopt_id(id(72), Now::default());
+        assert!(replica.stands(), "also after it has lost the id of this run");
+    }
+}

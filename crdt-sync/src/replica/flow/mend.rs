@@ -1,0 +1,350 @@
+//! Repairs: anti-entropy between two replicas, for edits that the pushes missed.
+
+use std::borrow::Cow;
+
+use crdt_core::{Delta, DotSet, DotStore, Moves, ReplicaId};
+
+use super::receive::News;
+use crate::repair::View;
+use crate::repair::{RepairAction, Repairs};
+use crate::replica::Replica;
+use crate::replica::links::peer::Peer;
+use crate::replica::rescue::screen::Shown;
+use crate::{Durability, Event, FrameError, LinkKind, Message, Now, PeerId, RepairTier, Stage, Ticket};
+
+impl<S: DotStore> Replica<S> {
+    /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
+    /// link comes up, when edits are missing, and periodically.
+    pub fn repair_with(&mut self, peer: PeerId, now: Now) {
+        let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads();
+        if !self.links.get(peer).is_some_and(partner) || self.journal.has_failed() {
+            return;
+        }
+        // A repair speaks of closed records alone.
+        self.commit(now);
+        let mut actions = Vec::new();
+        self.with_view(Some(peer), now, |repairs, view| repairs.open(peer, view, &mut actions));
+        self.tell_repair(peer);
+        self.carry_out(actions, now);
+    }
+
+    pub(super) fn take_repair(&mut self, from: PeerId, message: Message<S>, frame_bytes: usize, now: Now) {
+        self.links.count_repair_bytes(from, frame_bytes);
+        self.learn_from_repair(from, &message, now);
+        self.commit(now);
+        let mut actions = Vec::new();
+        self.with_view(Some(from), now, |repairs, view| {
+            repairs.handle(from, message, frame_bytes, view, &mut actions);
+        });
+        self.carry_out(actions, now);
+        self.tell_repair(from);
+    }
+
+    /// Says that a repair is under way, if one is and it was not said.
+    fn tell_repair(&mut self, with: PeerId) {
+        if self.delivery.repairs.is_open(with) {
+            self.links.note_repairing(&mut self.events, with);
+        }
+    }
+
+    /// A summary may name dots of this replica's id that were not made here, and tells which retirements are known
+    /// there.
+    fn learn_from_repair(&mut self, from: PeerId, message: &Message<S>, now: Now) {
+        let summary = match message {
+            Message::Hello(hello) => hello.summary.as_deref(),
+            Message::Summary(summary) => Some(&**summary),
+            _ => None,
+        };
+        let Some(summary) = summary else { return };
+        self.check_identity(&self.view().credible(from, &summary.received), now);
+        let (count, theirs) = summary.retired;
+        self.links.note_retirements(from, theirs);
+        // Tables that differ are made equal first: summaries leave out what both know. Whoever has more rows may know how
+        // this table was, and tell what came since; if it does not, the end of the repair is early enough.
+        if count <= self.roster.retired_digest().0 {
+            self.exchange_retirements(from, now);
+        }
+    }
+
+    pub(super) fn repair_peer_down(&mut self, peer: PeerId, now: Now) {
+        let mut actions = Vec::new();
+        self.with_view(Some(peer), now, |repairs, view| repairs.peer_down(peer, view, &mut actions));
+        self.carry_out(actions, now);
+    }
+
+    /// Gives up a repair on a link that stays.
+    pub(super) fn drop_repair(&mut self, peer: PeerId, now: Now) {
+        let mut actions = Vec::new();
+        self.with_view(Some(peer), now, |repairs, view| repairs.drop_open(peer, view, &mut actions));
+        self.carry_out(actions, now);
+    }
+
+    /// Records that a repair needs cannot be sent: the other end is told, and the next repair does without the log.
+    pub(super) fn give_up_repair(&mut self, peer: PeerId, now: Now) {
+        let mut actions = Vec::new();
+        self.with_view(Some(peer), now, |repairs, view| repairs.log_failed(peer, view, &mut actions));
+        self.carry_out(actions, now);
+    }
+
+    pub(super) fn repairs_timeout(&mut self, now: Now) {
+        let mut actions = Vec::new();
+        self.with_view(None, now, |repairs, view| repairs.timeout(view, &mut actions));
+        self.carry_out(actions, now);
+    }
+
+    pub(super) fn with_view<R>(
+        &mut self,
+        peer: Option<PeerId>,
+        now: Now,
+        f: impl FnOnce(&mut Repairs<S>, &View<'_, S>) -> R,
+    ) -> R {
+        let frame_bytes_max = peer.map_or(self.config.limits.frame_bytes_max, |peer| self.view().frame_bytes_max(peer));
+        // The application's own bytes are never repaired.
+        if !peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Hint) {
+            self.journal.wake_sketch(&self.state);
+        }
+        let lossy = peer.and_then(|peer| self.links.get(peer)).is_some_and(|peer| peer.kind == LinkKind::Datagram);
+        let timing = &self.config.timing;
+        let peers = self.links.peers();
+        let is_sending = |peer| peers.get(&peer).is_some_and(|peer| peer.backlog + peer.held > 0);
+        let view = View {
+            state: &self.state,
+            received: self.journal.received(),
+            frontier: self.journal.frontier(),
+            sketch: self.journal.sketch(),
+            log: self.journal.log(),
+            retired: self.roster.retired_digest(),
+            retired_dots: self.roster.retired_dots(),
+            frame_bytes_max,
+            idle_max: if lossy { timing.datagram_idle_max } else { timing.repair_idle_max },
+            is_sending: &is_sending,
+            config: &self.config,
+            now,
+        };
+        f(&mut self.delivery.repairs, &view)
+    }
+
+    fn carry_out(&mut self, actions: Vec<RepairAction<S>>, now: Now) {
+        for action in actions {
+            if !self.admit_action(&action, now) {
+                break;
+            }
+            self.with_rescue(|rescue, cx| rescue.follow_repair(cx, &action));
+            match action {
+                RepairAction::Send(to, message) => self.send(to, message),
+                RepairAction::PushFromLog { peer, dots, then } => self.push_from_log(peer, dots, then, now),
+                RepairAction::Commit { peer, repair, delta, received, frontier, tier: _ } => {
+                    self.note_peer_has(peer, &received, now);
+                    self.tell_peer_has(peer);
+                    self.take_told(Cow::Owned(delta), &received, &frontier, Some(peer), now);
+                    self.commit(now);
+                    self.delivery.rounds.await_disk(self.journal.last_ticket(), peer, repair);
+                }
+                RepairAction::Stage(rows) => {
+                    self.journal.save_stage(Stage::Put(rows));
+                    self.commit(now);
+                }
+                RepairAction::ClearStage => self.journal.save_stage(Stage::Clear),
+                RepairAction::Has { peer, received } => {
+                    self.note_peer_has(peer, &received, now);
+                    self.tell_peer_has(peer);
+                }
+                RepairAction::SameTable { peer, retired } => self.links.note_retirements(peer, retired),
+                RepairAction::Ended { peer, tier } => self.repair_ended(peer, tier, now),
+                RepairAction::TooLarge { peer } => self.events.push_back(Event::TooLarge { peer }),
+                RepairAction::Diverged { peer } => self.events.push_back(Event::Diverged { peer }),
+            }
+        }
+        self.commit_received(now);
+        if self.config.durability == Durability::Memory {
+            // What was committed is as durable as it gets, and nobody comes to say so.
+            self.repairs_durable(self.journal.durable_ticket(), now);
+        }
+        self.repair_in_turn(now);
+    }
+
+    /// Opens a repair with whoever waits for one, if there is room by now.
+    fn repair_in_turn(&mut self, now: Now) {
+        if !self.delivery.repairs.is_awaited() {
+            return;
+        }
+        let mut actions = Vec::new();
+        let next = self.with_view(None, now, |repairs, view| repairs.next_in_turn(view, &mut actions));
+        if let Some(next) = next {
+            self.repair_with(next, now);
+        }
+        if !actions.is_empty() {
+            self.carry_out(actions, now);
+        }
+    }
+
+    /// Takes in what somebody told of all that it has received: in one step, so that what is here stays the effect of
+    /// what was received.
+    pub(super) fn take_told(
+        &mut self,
+        delta: Cow<'_, Delta<S>>,
+        received: &DotSet,
+        frontier: &DotSet,
+        from: Option<PeerId>,
+        now: Now,
+    ) {
+        let mut news = News { received: received.difference(self.journal.received()), ..News::default() };
+        let (moves, changes) = self.merge_delta(delta);
+        self.journal.note_moves(&moves);
+        news.changes = changes;
+        self.delivery.outbox.announce(&news.received);
+        self.journal.note_told(received, frontier);
+        if !faulty!(self.config, VotersBesideState) {
+            self.follow_voters(now);
+        }
+        self.delivery.inbox.drop_received(self.journal.received());
+        self.wake_parked(&news.received.clone(), from, &mut news, now);
+        self.tell(news);
+    }
+
+    /// Merges a delta that did not arrive on a link, for example from a file or a page that a server has rendered.
+    ///
+    /// `delta` must be the result of [`Causal::delta_since`](crdt_core::Causal::delta_since) for `seen`, or a whole
+    /// state with an empty `seen`. The replica that it comes from must hold exactly `seen ∪ delta.own()`, in causal
+    /// order. It must have [flushed](Self::flush) its edits first, and have them on disk.
+    ///
+    /// Returns whether the delta was merged. It is not merged while this replica lacks some of `seen`, because those
+    /// edits would then be missing for good, nor after the store has failed.
+    ///
+    /// # Errors
+    /// If a dot's counter is implausibly high; see [`counter_jump_max`](crate::Limits::counter_jump_max). Nothing has
+    /// changed.
+    pub fn merge_outside(&mut self, delta: &Delta<S>, seen: &DotSet, now: Now) -> Result<bool, FrameError> {
+        let mut received = seen.clone();
+        received.union_with(delta.own());
+        self.view().check_jump(&received)?;
+        self.view().check_jump(delta.retired())?;
+        if self.journal.has_failed()
+            || !seen.is_subset(self.journal.received())
+            || !delta.retired().is_subset(&received)
+        {
+            return Ok(false);
+        }
+        if self.screen_carried(&Shown { entries: Some(delta), ..Shown::of(&received) }, now) {
+            return self.merge_outside(delta, seen, now);
+        }
+        self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
+        self.check_identity(&received, now);
+        if received.is_subset(self.journal.received()) && self.state.moves_of(delta) == Moves::default() {
+            return Ok(true);
+        }
+        // As in a repair: what is open was made before this.
+        self.commit(now);
+        // Which dots are maximal is not said. The last of each writer is, or lies below one that is: naming it as well
+        // says nothing false.
+        let last = received.runs().map(|(replica, _, last)| (replica, last));
+        let frontier = last.filter_map(|(replica, last)| crdt_core::Dot::new(replica, last)).collect();
+        self.take_told(Cow::Borrowed(delta), &received, &frontier, None, now);
+        // At once, even if the disk is busy. A store that makes its rows from the state would otherwise write the batch above
+        // with the removals of this one, and without their replacements.
+        self.commit(now);
+        self.look_at_calls(now);
+        Ok(true)
+    }
+
+    fn push_from_log(&mut self, peer: PeerId, dots: DotSet, then: Message<S>, now: Now) {
+        let found = self.journal.log().find(&dots);
+        if !found.missing.is_empty() {
+            return self.give_up_repair(peer, now);
+        }
+        let in_memory = !found.records.is_empty();
+        if in_memory && self.push(peer, found.records).is_empty() {
+            // Too much is on its way there already.
+            return self.drop_repair(peer, now);
+        }
+        if found.on_disk.is_empty() {
+            self.send(peer, then);
+        } else {
+            self.delivery.fetches.fetch_for(&self.config, peer, found.on_disk, Some(then));
+        }
+    }
+
+    fn wake_parked(&mut self, arrived: &DotSet, from: Option<PeerId>, news: &mut News, now: Now) {
+        for record in self.delivery.inbox.ready(arrived, self.journal.received(), self.config.mode) {
+            self.take_fresh(record, from, news, now);
+        }
+    }
+
+    /// Commits of repairs that are on disk now: the other side may know.
+    pub(super) fn repairs_durable(&mut self, ticket: Ticket, now: Now) {
+        while let Some((peer, repair)) = self.delivery.rounds.take_durable(ticket) {
+            let mut actions = Vec::new();
+            self.with_view(Some(peer), now, |repairs, view| repairs.committed(peer, repair, view, &mut actions));
+            self.carry_out(actions, now);
+        }
+    }
+
+    fn repair_ended(&mut self, peer: PeerId, tier: Option<RepairTier>, now: Now) {
+        let bytes = self.links.end_repair(&mut self.events, peer, tier.is_some());
+        self.with_rescue(|rescue, cx| rescue.tell_opening_again(cx, peer));
+        let Some(tier) = tier else {
+            self.stats.repairs_failed += 1;
+            self.events.push_back(Event::RepairFailed { peer, bytes });
+            return;
+        };
+        self.stats.repaired(tier);
+        self.rescue.watch().repaired(peer);
+        self.events.push_back(Event::Repaired { peer, by: tier, bytes });
+        let Some(link) = self.links.get(peer) else { return };
+        if let Some(member) = link.member() {
+            self.roster.caught_up(member, now.steady);
+        }
+        self.push_held_back(peer);
+        self.peek_for_watch(peer, now);
+        self.ask_for_former(peer, now);
+        self.exchange_retirements(peer, now);
+        self.advance_stable();
+    }
+
+    /// After a repair both sides should know of the same retirements, whatever the logs still hold. What the other side
+    /// is known to know is not told again: the table may have a million rows, and grows by one.
+    fn exchange_retirements(&mut self, peer: PeerId, now: Now) {
+        let Some(since) = self.links.take_untold_retirements(peer, &self.roster, now) else { return };
+        let per_frame = self.view().ids_per_frame(peer);
+        for part in self.roster.retired_since(since).chunks(per_frame) {
+            self.send(peer, Message::Retirements(part.to_vec()));
+        }
+    }
+
+    /// Looks at what that completes once for all of them: there may be as many as fit a frame.
+    pub(super) fn take_retirements(&mut self, rows: impl IntoIterator<Item = (ReplicaId, u64)>) {
+        for (replica, last) in rows {
+            if self.roster.retire(replica, last, self.config.limits.retired_max) {
+                self.journal.save_retirement(replica, last);
+            }
+        }
+        self.advance_stable();
+    }
+
+    pub(super) fn advance_stable(&mut self) {
+        if !self.roster.is_due() {
+            return;
+        }
+        #[cfg(any(test, feature = "sim"))]
+        if faulty!(self.config, StableSkipsOne) {
+            let skipped = self.roster.active().next().map(|(replica, _)| replica);
+            skipped.into_iter().for_each(|skipped| self.roster.believe(skipped, self.journal.durably_received()));
+        }
+        if self.roster.advance(self.journal.durably_received(), &self.config.limits) {
+            self.calls.wake_active();
+            self.delivery.rounds.note_more_stable();
+            // Not worth a commit of its own: what is on disk of it holds less, which is true as well.
+            self.events.push_back(Event::Stable(self.roster.stable().clone()));
+        }
+        // Who counts is kept: after a restart it must still hold back what it lacks.
+        if self.roster.admit() {
+            self.journal.save_meta();
+            self.calls.wake_active();
+        }
+        for replica in self.roster.settle() {
+            // That it no longer counts, and what showed it.
+            self.journal.save_meta();
+            self.events.push_back(Event::Retired(replica));
+        }
+    }
+}

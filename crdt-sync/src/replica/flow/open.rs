@@ -1,0 +1,183 @@
+//! From what a store holds to a replica, and from a replica to a store that was closed cleanly.
+
+use std::collections::VecDeque;
+
+use crdt_core::{Causal, Delta, DotSet, DotStore, Merge as _, ReplicaId};
+
+use crate::replica::Replica;
+use crate::replica::calls::Calls;
+use crate::replica::delivery::Delivery;
+use crate::replica::identity::Identity;
+use crate::replica::journal::Journal;
+use crate::replica::links::Links;
+use crate::replica::order::Order;
+use crate::replica::rescue::Rescue;
+use crate::replica::rights::Rights;
+use crate::replica::roster::Roster;
+use crate::replica::voting::{Voting, may_vote};
+use crate::rows::{self, Stored};
+use crate::schedule::Draw;
+use crate::{Config, Event, Loaded, Meta, Now, OpenError, Role, Stats};
+
+impl<S: DotStore> Replica<S> {
+    /// Opens a replica from the content of its store. Normally it continues under its former id.
+    ///
+    /// Generate `fresh` for this call, with the random generator of the system. The replica takes it as its id if the
+    /// former one is missing, was retired, or may not be safe to use:
+    ///
+    /// - the store was copied or restored, so its marker does not match;
+    /// - the store [may be an older copy](Loaded::is_newest), as after a restart of the machine. The replica takes its
+    ///   former id back once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
+    /// - it is a [tab](Role::Tab);
+    /// - the store was not closed cleanly, in [lease](Durability::Lease) mode;
+    /// - a peer shows later that the store was put back; see [`Event::Reissued`].
+    ///
+    /// `seed` determines random waiting times and the random choice of peers.
+    ///
+    /// # Errors
+    /// See [`OpenError`].
+    pub fn open(loaded: Loaded, config: Config, fresh: ReplicaId, seed: [u8; 32], now: Now) -> Result<Self, OpenError> {
+        let mut draw = Draw::new(seed);
+        let store_seed = draw.next();
+        let state = loaded.state::<S>(store_seed)?;
+        // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
+        let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
+        let stored = Stored::load(&loaded.rows, &state);
+        Self::open_on((state, Some(stored)), &loaded, config, fresh, (seed, draw, store_seed), now)
+    }
+
+    /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
+    /// `loaded.rows` and `loaded.seen` are ignored. Such a replica reports `Event::Reissued` and `Event::Contested` only
+    /// after [`guard_edits`](Self::guard_edits). While it has only one link, it does not
+    /// log the records that it receives. Their changes still appear in `Batch::put` and `Batch::remove`. If that link leads to
+    /// its [home](Self::set_home), it stores them within 200 ms, and acknowledges them within another 400 ms. These times
+    /// replace `batch_every` and `announce_after` of [`Timing`](crate::Timing). Own edits, calls and repairs do not wait.
+    /// With a store, its first edit after a pause does not even wait for `flush_after`. It logs its own records only until the
+    /// home has them.
+    ///
+    /// A tab keeps its id here like any other replica, unless it has given the id back.
+    ///
+    /// # Errors
+    /// See [`OpenError`]. The state must have seen every dot in `loaded.received`.
+    pub fn open_state(
+        state: Causal<S>,
+        loaded: Loaded,
+        config: Config,
+        fresh: ReplicaId,
+        seed: [u8; 32],
+        now: Now,
+    ) -> Result<Self, OpenError> {
+        if !loaded.received.is_subset(state.seen()) {
+            return Err(OpenError::Inconsistent("a record is missing from the seen dots"));
+        }
+        let mut draw = Draw::new(seed);
+        let store_seed = draw.next();
+        Self::open_on((state, None), &loaded, config, fresh, (seed, draw, store_seed), now)
+    }
+
+    fn open_on(
+        (state, stored): (Causal<S>, Option<Stored>),
+        loaded: &Loaded,
+        mut config: Config,
+        fresh: ReplicaId,
+        (seed, mut draw, store_seed): ([u8; 32], Draw, u64),
+        now: Now,
+    ) -> Result<Self, OpenError> {
+        let meta = loaded.meta.as_ref();
+        if meta.is_some_and(|meta| meta.scope != config.scope) {
+            return Err(OpenError::OtherScope);
+        }
+        let voting = Voting::open::<S>(&state, &mut config);
+        // Not of the seed alone: a copy of this store may be opened with the same one.
+        let mut unlike = Draw::new(seed_with(seed, fresh));
+        let (instance, marker) = (unlike.next(), unlike.next());
+        let identity = Identity::open(loaded, &config, fresh, instance, now);
+        if identity.stands(&config) && !may_vote(&config) {
+            return Err(OpenError::MayNotVote);
+        }
+        let roster =
+            meta.map(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady)).unwrap_or_default();
+        let journal = Journal::open(loaded, stored, &config, identity.writer().last(), marker, now);
+        let links = Links::new(store_seed);
+        let view = view!(config, state, roster, identity, journal, links, voting);
+        let ids = Draw::new(seed_with(seed.map(|byte| !byte), fresh));
+        let mut replica = Self {
+            rescue: Rescue::open(&view, &state, loaded, fresh, ids, now),
+            delivery: Delivery::open(loaded, &config, draw.next(), now),
+            order: Order::load(loaded.slot.as_deref())?,
+            calls: Calls::new(&config, instance, now.steady),
+            rights: Rights::default(),
+            events: VecDeque::new(),
+            stats: Stats::default(),
+            config,
+            state,
+            roster,
+            identity,
+            journal,
+            links,
+            voting,
+            draw,
+        };
+        #[cfg(feature = "feed")]
+        if let Some(bytes_max) = replica.config.feed_bytes_max {
+            replica.journal.open_feed(loaded, bytes_max, instance)?;
+        }
+        if let (Some(meta), commits @ 1..) = (meta, loaded.commits_missing) {
+            replica.events.push_back(Event::RolledBack { was: meta.replica, commits });
+        }
+        // The id and the new marker are on disk before the first dot is shown.
+        replica.commit(now);
+        Ok(replica)
+    }
+
+    /// Writes the latest edits, and marks the store as cleanly closed. Afterwards the replica refuses edits.
+    pub fn close(&mut self, now: Now) {
+        self.journal.save_clean(true);
+        self.commit(now);
+        self.identity.set_frozen(true);
+    }
+
+    pub(super) fn meta(&self) -> Meta {
+        Meta {
+            acked: self.roster.active().map(|(replica, known)| (replica, known.clone())).collect(),
+            stable: self.roster.stable().clone(),
+            former: self.identity.former().cloned(),
+            lent: self.identity.lent(),
+            unshown: self.rescue.first_unshown(&self.view()),
+            openings: self.rescue.own_openings().to_vec(),
+            heard: self.rescue.heard_openings(&self.view()),
+            ..self.journal.meta_of(&self.config, self.identity.writer())
+        }
+    }
+}
+
+/// The seed of what must differ from run to run.
+fn seed_with(mut seed: [u8; 32], fresh: ReplicaId) -> [u8; 32] {
+    seed.iter_mut().zip(fresh.to_bytes()).for_each(|(byte, id)| *byte ^= id);
+    seed
+}
+
+impl Loaded {
+    /// Reads the data. Its hash tables are keyed by `seed`.
+    ///
+    /// # Errors
+    /// If the store is damaged, or holds data of another type.
+    pub fn state<S: DotStore>(&self, seed: u64) -> Result<Causal<S>, OpenError> {
+        let mut state = Causal::<S>::with_seed(seed);
+        let mut entries = 0;
+        for (dot, row) in &self.rows {
+            let row = rows::read::<S>(*dot, row, seed)?;
+            entries += row.entry_count();
+            state.merge(row);
+        }
+        if entries != state.live_len() {
+            return Err(OpenError::Inconsistent("an entry lies in two rows"));
+        }
+        let live = state.live();
+        if !live.is_subset(&self.seen) || !self.received.is_subset(&self.seen) {
+            return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
+        }
+        state.merge(Delta::retiring(self.seen.difference(&live), DotSet::new()));
+        Ok(state)
+    }
+}

@@ -1,0 +1,392 @@
+//! Commits: proposals, the votes on them, and changes of the voters.
+
+use std::sync::Arc;
+
+use crdt_core::{Causal, Delta, DotStore, Draft, Writer};
+
+use super::edit::fits;
+use super::receive::News;
+use crate::replica::Replica;
+use crate::replica::links::peer::Peer;
+use crate::replica::order::Order;
+use crate::strong::DECIDES;
+use crate::{
+    Call, EditError, Electorate, Fate, FrameError, Message, Mode, Now, Own, Payload, PeerId, Promise, Record, Reply,
+    SealError, SlotMessage, Steady, Voters,
+};
+
+/// Why a closure's changes were undone.
+enum Undone<E> {
+    Closure(E),
+    Limit(EditError),
+    /// They are to be committed.
+    Kept,
+}
+
+impl<E> From<crdt_core::EditError> for Undone<E> {
+    fn from(error: crdt_core::EditError) -> Self {
+        Self::Limit(error.into())
+    }
+}
+
+impl<S: DotStore> Replica<S> {
+    /// Proposes a commit: an edit that takes effect only if no other commit has come before it. The closure sees the
+    /// present state, and the state stays as it is until the commit is decided.
+    ///
+    /// [`Event::Answered`](crate::Event::Answered) tells by `by`, at the latest, what became of it:
+    ///
+    /// * [`Committed`](Outcome::Committed): it has taken effect here, and a majority of the voters has it;
+    /// * [`Passed`](Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
+    ///   Nothing of it ever takes effect. Propose again: the closure then sees the new state;
+    /// * [`Undecided`](Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
+    /// * [`NoMajority`](Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
+    ///
+    /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
+    /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
+    /// before you run the closure again.
+    ///
+    /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
+    /// [`BoundedCounter`](crdt_core::BoundedCounter), whose rights belong to replicas.
+    ///
+    /// Costs two flushes and one round trip at the voter that leads, and another round trip elsewhere. Each voter is sent
+    /// the record twice, and some 60 bytes.
+    ///
+    /// # Errors
+    /// As [`edit`](Self::edit), [`EditError::NoOrder`] without voters, [`EditError::Forbidden`] and
+    /// [`EditError::Contradicted`]. The inner error is the closure's. Nothing has changed then.
+    pub fn propose<R, E>(
+        &mut self,
+        now: Now,
+        by: Steady,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    ) -> Result<Result<(R, Option<Call>), E>, EditError> {
+        let mut writer = self.writer_in_order(now)?;
+        let bytes_max = self.entry_bytes_max();
+        let (mut answer, mut kept) = (None, None);
+        let undone = self.state.try_edit_if(
+            &mut writer,
+            |cursor| {
+                answer = Some(f(cursor).map_err(Undone::Closure)?);
+                Ok(())
+            },
+            |delta: &Delta<S>| {
+                if !fits(delta, bytes_max) {
+                    return Err(Undone::Limit(EditError::TooLarge));
+                }
+                kept = Some(delta.clone());
+                Err(Undone::Kept)
+            },
+        );
+        match undone {
+            Err(Undone::Closure(error)) => return Ok(Err(error)),
+            Err(Undone::Limit(error)) => return Err(error),
+            Err(Undone::Kept) | Ok(_) => {}
+        }
+        let (Some(answer), Some(delta)) = (answer, kept) else { return Err(EditError::Frozen) };
+        Ok(Ok((answer, self.propose_delta(delta, by, now)?)))
+    }
+
+    /// The writer of a commit for the slot that is open.
+    fn writer_in_order(&mut self, now: Now) -> Result<Writer, EditError> {
+        self.check_editable()?;
+        if self.config.voters.is_none() && !self.is_sequenced() || self.config.mode != Mode::Causal {
+            return Err(EditError::NoOrder);
+        }
+        if self.order.is_contradicted() {
+            return Err(EditError::Contradicted);
+        }
+        if self.view().lacks_a_slot() {
+            return Err(EditError::Busy);
+        }
+        // It comes after all that is here, which others have to have before they accept it.
+        self.commit(now);
+        let limits = &self.config.limits;
+        if self.journal.frontier().run_count() > limits.token_dots_max.min(limits.ask_dots_max) {
+            self.fold(now)?;
+        }
+        Ok(Writer::in_order(self.voting.group(), self.view().slot()))
+    }
+
+    /// Proposes what that writer has made of the present state.
+    fn propose_delta(&mut self, delta: Delta<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
+        self.propose_record(delta, true, by, now)
+    }
+
+    /// The same. A call that is not awaited gets no answer.
+    fn propose_record(
+        &mut self,
+        delta: Delta<S>,
+        is_awaited: bool,
+        by: Steady,
+        now: Now,
+    ) -> Result<Option<Call>, EditError> {
+        let Some((replica, first, last)) = delta.own().only_run() else { return Ok(None) };
+        if self.view().may_not_commit() {
+            return Err(EditError::Forbidden);
+        }
+        let own = Own { replica, first, last };
+        let after = self.journal.frontier().iter().filter(|dot| dot.replica() != replica).collect();
+        let record =
+            Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
+        // On some links no repair succeeds.
+        let has_waited = |(link, peer): (&PeerId, &Peer)| {
+            peer.member().is_some() && !peer.only_reads() && self.rescue.tries_left(*link) == 0
+        };
+        let may_hold = !self.links.peers().iter().any(has_waited);
+        let call = self.with_order(now, |order, cx| order.propose_own(cx, record, is_awaited, may_hold, by, now))?;
+        self.look_at_order(now);
+        Ok(Some(call))
+    }
+
+    /// Waits again for a commit that was [`Undecided`](Outcome::Undecided), by the call that [`propose`](Self::propose) gave
+    /// it. This call has an answer of its own, by `by`. If it is undecided again though voters are linked, nobody remembers
+    /// what became of the commit: look into the data.
+    ///
+    /// A replica that was opened again has forgotten its calls, and answers that they are undecided.
+    pub fn follow(&mut self, commit: Call, by: Steady, now: Now) -> Call {
+        let call = self.calls.next_call();
+        if self.with_order(now, |order, cx| order.wait_again(cx, commit, call, by, now)) {
+            self.look_at_order(now);
+        }
+        call
+    }
+
+    /// Somebody wants a record in a slot.
+    fn take_proposal(&mut self, from: PeerId, call: u64, hops: u8, within_ms: u32, record: Arc<Record<S>>, now: Now) {
+        if self.config.voters.is_none() || self.is_sequenced() {
+            return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Dropped }));
+        }
+        if hops == 0 {
+            // Whoever made it has all that it was made on.
+            let mut has = record.after.clone();
+            has.union_with(&self.voting.slots_to(record.own.first - 1));
+            self.note_peer_has(from, &has, now);
+            self.notice_gaps(now);
+        }
+        // Either this replica made the proposal, or it names lost edits with the same dots. The first repair shows which.
+        if self.rescue.names_unshown(&self.view(), &record) {
+            return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Busy }));
+        }
+        self.with_order(now, |order, cx| order.keep_proposal(cx, (from, call), hops, within_ms, record, now));
+    }
+
+    /// Does what there is to do about slots. After each input, before calls are answered: they see what it brings.
+    pub(super) fn look_at_order(&mut self, now: Now) {
+        if self.config.voters.is_none() && !self.is_sequenced() || self.journal.has_failed() {
+            return;
+        }
+        while self.advance(now) {}
+        self.order.plan_next(&view!(self), now);
+    }
+
+    /// One step. Says whether it took a record in, so that there may be more to do.
+    fn advance(&mut self, now: Now) -> bool {
+        self.with_order(now, |order, cx| order.settle(cx, now));
+        if !self.view().decides() {
+            self.order.stop_leading();
+            self.with_order(now, |order, cx| order.pass_on(cx, now));
+            return false;
+        }
+        self.with_order(now, Order::take_early_offer);
+        let durable = self.journal.durable_ticket();
+        self.with_order(now, |order, cx| order.count_own_vote(cx, durable, now));
+        if let Some(record) = self.order.take_chosen(&view!(self)) {
+            let mut news = News::default();
+            self.take_fresh(record, None, &mut news, now);
+            self.tell(news);
+            self.commit(now);
+            return true;
+        }
+        self.with_order(now, |order, cx| order.pass_on(cx, now));
+        if self.with_order(now, |order, cx| order.campaign(cx, now)) {
+            self.with_order(now, |order, cx| order.offer_next(cx, now));
+        }
+        self.with_order(now, |order, cx| order.ask_voters(cx, now));
+        false
+    }
+
+    /// A message about slots.
+    pub(super) fn take_slot(
+        &mut self,
+        from: PeerId,
+        message: SlotMessage<Arc<Record<S>>>,
+        now: Now,
+    ) -> Result<(), FrameError> {
+        match message {
+            SlotMessage::Propose { call, hops, within_ms, value } => {
+                // Whoever commits covers what is there by a few dots. While it waits, they are looked at with each input.
+                let most = self.config.limits.ask_dots_max;
+                if value.after.run_count() > most {
+                    return Err(FrameError::too_large("ask_dots_max", most as u64));
+                }
+                self.view().check_record(&value)?;
+                // A peer can pass a proposal on without having the edits that it names, so it proves no clash.
+                self.check_unmade(&value, now);
+                self.take_proposal(from, call, hops, within_ms, value, now);
+                Ok(())
+            }
+            SlotMessage::Proposed { call, fate } => {
+                self.order.take_fate(&view!(self), from, call, fate, now);
+                Ok(())
+            }
+            _ if !DECIDES || self.is_sequenced() => Ok(()),
+            vote => self.take_vote(from, vote, now),
+        }
+    }
+
+    /// What voters say to each other. Nobody else is heard.
+    fn take_vote(&mut self, from: PeerId, message: SlotMessage<Arc<Record<S>>>, now: Now) -> Result<(), FrameError> {
+        let member = self.links.get(from).and_then(Peer::member);
+        let Some(voters) = self.config.voters.as_ref().filter(|_| self.view().decides()) else { return Ok(()) };
+        let Some(voter) = member.filter(|id| voters.contains(*id)) else { return Ok(()) };
+        let hash = voters.hash();
+        // It is not heard, but its link stays: ordinary edits go on.
+        if self.order.is_absurd(&message) {
+            return Ok(());
+        }
+        match message {
+            SlotMessage::Prepare { ballot, voters } if voters == hash => {
+                self.with_order(now, |order, cx| order.take_prepare(cx, from, ballot))
+            }
+            SlotMessage::Accept { ballot, voters, value } if voters == hash => {
+                self.view().check_record(&value)?;
+                self.check_named(&value, now);
+                // It offers only what it could take in itself.
+                let mut has = value.after.clone();
+                has.union_with(&self.voting.slots_to(value.own.first - 1));
+                self.note_peer_has(from, &has, now);
+                self.with_order(now, |order, cx| order.take_offer(cx, from, ballot, value));
+            }
+            // It asks again, and counts the promise once it has all edits of that voter.
+            SlotMessage::Promise { .. }
+                if self.order.may_lack_edits(&self.view())
+                    && self.links.get(from).is_some_and(|peer| !peer.is_repaired) =>
+            {
+                self.repair_with(from, now);
+            }
+            SlotMessage::Promise { ballot, promise } => {
+                let Promise { at, accepted, .. } = &promise;
+                let mut has = self.voting.slots_to(*at);
+                self.view().check_jump(&has)?;
+                if let Some((_, record)) = accepted {
+                    self.view().check_record(record)?;
+                    has.union_with(&record.after);
+                }
+                self.note_peer_has(from, &has, now);
+                self.order.take_promise(voter, ballot, promise);
+            }
+            SlotMessage::Accepted { ballot, reply } => {
+                if let Reply::Decided { at } | Reply::Accepted { at } = reply {
+                    let has = self.voting.slots_to(at);
+                    self.view().check_jump(&has)?;
+                    self.note_peer_has(from, &has, now);
+                }
+                self.with_order(now, |order, cx| order.take_reply(cx, voter, ballot, reply, now));
+            }
+            // A voter of another set, or one that is to be asked and not heard.
+            _ => {}
+        }
+        self.notice_gaps(now);
+        Ok(())
+    }
+
+    /// The present voters, as far as this replica knows. `None` if it was opened without [voters](Config::voters).
+    #[must_use]
+    pub fn electorate(&self) -> Option<&Electorate> {
+        self.voting.electorate()
+    }
+
+    /// Commits have arrived. Call this before the replica votes or answers again.
+    pub(super) fn follow_voters(&mut self, now: Now) {
+        let Some(are_same) = self.voting.follow::<S>(&self.state, &mut self.config) else { return };
+        if DECIDES && !are_same {
+            self.with_order(now, Order::reseat);
+        }
+        self.refuse_impostors();
+        let (counts, open, is_doubted) = (
+            DECIDES && self.order.knows_order(&self.view()),
+            self.order.open_slot(&self.view()),
+            self.order.may_lack_edits(&self.view()),
+        );
+        self.calls.ask_anew(&view!(self), counts, open, is_doubted, now);
+    }
+
+    /// Proposes the commit that begins a change of the voters. The call is answered like that of
+    /// [`propose`](Self::propose). `drive::Node::change_voters` does the whole change in one call.
+    ///
+    /// Once it is committed, the replicas end the change by themselves. They activate `next` if all of these answer within
+    /// 20 times [`ask_again`](crate::Timing::ask_again), and otherwise keep the old voters. Questions to the voters wait
+    /// until then, and [`electorate`](Self::electorate) shows the result. Keep the old voters running until a majority of
+    /// the new ones has [acknowledged](Self::acknowledge) it.
+    ///
+    /// # Errors
+    /// See [`SealError`]. Nothing was proposed.
+    pub fn propose_voters(&mut self, next: &Voters, by: Steady, now: Now) -> Result<Call, SealError> {
+        let present = self.voting.electorate().ok_or(SealError::Refused(EditError::NoOrder))?;
+        if self.state.untyped().is_none() {
+            return Err(SealError::NotARecord);
+        }
+        let seal = self.order.seal(&view!(self), present, next)?;
+        self.propose_step(&seal, true, by, now)
+    }
+
+    fn propose_step(&mut self, step: &Electorate, is_awaited: bool, by: Steady, now: Now) -> Result<Call, SealError> {
+        let mut writer = self.writer_in_order(now).map_err(SealError::Refused)?;
+        let delta = Delta::decode(&step.write(&mut writer)).map_err(|_| SealError::NotARecord)?;
+        self.propose_record(delta, is_awaited, by, now).map_err(SealError::Refused)?.ok_or(SealError::NotARecord)
+    }
+
+    /// Works towards the end of a change, after each input.
+    pub(super) fn look_at_change(&mut self, now: Now) {
+        let Some(sealed) = self.with_order(now, |order, cx| order.follow_change(cx, now)) else { return };
+        if let Some((ask, links)) = self.order.take_question(&view!(self), &sealed, now) {
+            // This pushes the seal ahead of the question.
+            self.commit(now);
+            links.into_iter().for_each(|link| self.send(link, Message::Ask(ask.clone())));
+        }
+        let slot = self.view().slot();
+        if let Some((end, by)) = self.order.end_of_change(&self.view(), &sealed, now)
+            && self.propose_step(&end, false, by, now).is_ok()
+        {
+            self.order.note_end_proposed(slot);
+        }
+    }
+}
+
+// Commits that are made in several calls, for bindings to other languages.
+//
+// Hidden, because no type keeps a caller from using the replica while its state is away. A guard that borrows the replica
+// could not be kept between two calls from JavaScript, and a copy of the state would cost its size for each commit.
+#[doc(hidden)]
+impl<S: DotStore> Replica<S> {
+    /// Lends the state to the draft of a commit. Give the replica no input until the draft is back.
+    ///
+    /// # Errors
+    /// As [`propose`](Self::propose).
+    pub fn draft(&mut self, now: Now) -> Result<Draft<S>, EditError> {
+        let writer = self.writer_in_order(now)?;
+        Ok(Draft::new(core::mem::replace(&mut self.state, Causal::new()), writer))
+    }
+
+    /// Takes the state back as it was, and returns what the draft did.
+    ///
+    /// # Errors
+    /// If a step of the draft was refused. The state is back all the same.
+    pub fn end_draft(&mut self, draft: Draft<S>) -> Result<Delta<S>, EditError> {
+        let delta;
+        (self.state, delta) = draft.end();
+        Ok(delta?)
+    }
+
+    /// Ends the draft and proposes what it did.
+    ///
+    /// # Errors
+    /// As [`propose`](Self::propose).
+    pub fn propose_draft(&mut self, draft: Draft<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
+        let delta = self.end_draft(draft)?;
+        if !fits(&delta, self.entry_bytes_max()) {
+            return Err(EditError::TooLarge);
+        }
+        self.propose_delta(delta, by, now)
+    }
+}

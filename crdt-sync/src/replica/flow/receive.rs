@@ -1,0 +1,399 @@
+//! What peers say: records, announcements, questions.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{Change, Dot, DotSet, DotStore, Merge as _, Moves, Observed, ReplicaId};
+
+use super::connect::{CANCEL, HELLO};
+use crate::frame::pieces::PIECE;
+use crate::prefix::without_gap;
+use crate::replica::Replica;
+use crate::replica::delivery::inbox::missing_cause;
+use crate::{Event, FrameError, LinkKind, Message, Now, Open, Payload, PeerId, Record, RefuseReason};
+
+/// What one frame brought, told to the application at once.
+#[derive(Default)]
+pub(super) struct News {
+    pub(super) changes: Vec<Change>,
+    pub(super) received: DotSet,
+}
+
+impl<S: DotStore> Replica<S> {
+    /// Handles one frame that arrived on a link.
+    ///
+    /// # Errors
+    /// If the frame is refused. Nothing of it is applied. After [`strikes_max`](crate::Limits::strikes_max) bad frames,
+    /// a stream or datagram link is closed ([`Event::Close`]). A driver can ignore the error, as it is also reported as
+    /// [`Event::BadFrame`].
+    pub fn handle_message(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<(), FrameError> {
+        self.calls.notice_sleep(now);
+        let kind = frame.get(1).copied().unwrap_or_default();
+        let Some(peer) = self.links.get(from) else { return Err(FrameError::OutOfTurn(kind)) };
+        if peer.closed {
+            return Err(FrameError::Closed);
+        }
+        if self.journal.has_failed() {
+            return Ok(());
+        }
+        let (link, is_open) = (peer.kind, peer.is_open());
+        let joined;
+        let frame = if kind == PIECE && link == LinkKind::Datagram {
+            // A steady flow of other long frames must not keep a repair alive that has lost one.
+            if peer.pieces.kind.is_none_or(|kind| (HELLO..=CANCEL).contains(&kind)) {
+                self.delivery.repairs.hear(from, now.steady);
+            }
+            joined = match self.links.join(&self.config, from, frame) {
+                Ok(Some(frame)) => frame,
+                Ok(None) => return Ok(()),
+                Err(error) => return Err(self.strike(from, kind, error)),
+            };
+            &joined
+        } else {
+            frame
+        };
+        let kind = frame.get(1).copied().unwrap_or_default();
+        let (message, postmark) = match self.links.read(&mut self.stats, from, frame) {
+            Ok(Some(read)) => read,
+            Ok(None) => return Ok(()),
+            Err(error) => return Err(self.strike(from, kind, error)),
+        };
+        if !message.is_greeting() && !is_open {
+            let error = FrameError::OutOfTurn(kind);
+            // On a link that loses frames, the introduction may be what was lost.
+            let excused = link == LinkKind::Datagram;
+            return Err(if excused { error } else { self.strike(from, kind, error) });
+        }
+        if link == LinkKind::Hint && !matches!(message, Message::Push(_)) {
+            return Err(self.strike(from, kind, FrameError::OutOfTurn(kind)));
+        }
+        self.rescue.remember_postmark(&view!(self), from, postmark);
+        self.hear(from, now);
+        self.journal.count_frame(crate::frame::plain_len(frame));
+        let result = self.take_message(from, kind, message, frame.len(), now);
+        self.check_postmark(from, postmark, now);
+        self.peek_for_watch(from, now);
+        self.commit_received(now);
+        self.look_at_calls(now);
+        result.map_err(|error| self.strike(from, kind, error))
+    }
+
+    fn take_message(
+        &mut self,
+        from: PeerId,
+        kind: u8,
+        message: Message<S>,
+        frame_bytes: usize,
+        now: Now,
+    ) -> Result<(), FrameError> {
+        let Some(message) = self.admit(from, kind, message, now) else { return Ok(()) };
+        if !self.screen(from, &message, now) {
+            return Ok(());
+        }
+        self.rescue.watch().hear(from, &message, &mut self.events);
+        match message {
+            Message::Open(open) => self.opened(from, open, now),
+            Message::Refuse(refuse) => self.refused(from, &refuse, now),
+            Message::Push(records) => return self.take_push(from, records, now),
+            Message::Have(dots) => return self.take_have(from, &dots, now),
+            Message::Want(dots) => self.answer_want(from, &dots),
+            Message::NotInLog(dots) => {
+                if !dots.is_subset(self.journal.received()) {
+                    self.repair_with(from, now);
+                }
+            }
+            Message::Prune(writers) => self.links.set_pushed(from, &writers, false),
+            Message::Graft(writers) => self.links.set_pushed(from, &writers, true),
+            Message::Known(rows) => return self.take_known(rows, now),
+            Message::Retirements(rows) => {
+                rows.iter().for_each(|(replica, last)| self.check_used(*replica, *last, now));
+                self.take_retirements(rows);
+            }
+            Message::Gossip(bytes) => self.events.push_back(Event::Gossip { peer: from, bytes }),
+            Message::Ask(ask) => return self.take_ask(from, ask, now),
+            Message::Answer(answer) => return self.take_answer(from, answer, now),
+            Message::Slot(message) => return self.take_slot(from, message, now),
+            Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
+            Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
+            Message::Heard(opening) => self.take_opening(opening, false, now),
+            Message::Borrow => self.lend(from, now),
+            Message::Lent { replica, next } => self.take_lent(from, replica, next),
+            Message::Return { replica, last } => self.take_back(from, replica, last, now),
+            repair => self.take_repair(from, repair, frame_bytes, now),
+        }
+        Ok(())
+    }
+
+    pub(super) fn take_push(&mut self, from: PeerId, records: Vec<Arc<Record<S>>>, now: Now) -> Result<(), FrameError> {
+        records.iter().try_for_each(|record| self.view().check_record(record))?;
+        let mut news = News::default();
+        let mut come_elsewhere: Vec<ReplicaId> = Vec::new();
+        // One that lends its counters on trust shows its own records before they are on its disk.
+        let leases = self.links.get(from).and_then(|peer| peer.open.as_ref());
+        let leases = leases.filter(|open| open.features & Open::LEASES != 0).map(|open| open.replica);
+        // A datagram may be from before or after it took another id, so there any record may be its own.
+        let is_ordered = self.links.get(from).is_some_and(|peer| peer.kind == LinkKind::Stream);
+        let is_on_its_disk = |own: &crate::Own| leases.is_none_or(|leaser| is_ordered && leaser != own.replica);
+        let mut shown = DotSet::new();
+        for own in records.iter().map(|record| record.own).filter(is_on_its_disk) {
+            shown.insert_run(own.replica, own.first, own.last);
+        }
+        self.note_peer_has(from, &shown, now);
+        for record in records {
+            self.check_named(&record, now);
+            let writer = record.own.replica;
+            // What a repair brings says nothing of who is quick.
+            if !self.delivery.repairs.is_open(from)
+                && self.delivery.ways.has_another_way(&view!(self), writer, from)
+                && !come_elsewhere.contains(&writer)
+            {
+                come_elsewhere.push(writer);
+            }
+            if record.own.is_within(self.journal.received()) {
+                self.stats.records_repeated += 1;
+                if self.rescue.is_on() && writer == self.id() && self.journal.log().contradicts(&record) {
+                    self.identity_lost(Some(record.own.last_dot()), now);
+                }
+                self.compare_repeated(&record, &mut news);
+                if faulty!(self.config, PushedAgain) {
+                    self.delivery.outbox.push(record, Some(from));
+                }
+                continue;
+            }
+            if self.delivery.inbox.holds(record.own) {
+                self.stats.records_repeated += 1;
+                continue;
+            }
+            if faulty!(self.config, PushedIsSeen) && record.own.is_within(self.state.seen()) {
+                self.journal.note_received(record.own);
+                continue;
+            }
+            self.links.count_fresh(from);
+            if faulty!(self.config, SkewRefused)
+                && self.journal.clock().clone().observe(now.wall.0, record.time).is_err()
+            {
+                return Err(FrameError::CounterJump);
+            }
+            self.take_fresh(record, Some(from), &mut news, now);
+        }
+        self.tell(news);
+        if !come_elsewhere.is_empty() && !faulty!(self.config, NeverPruned) {
+            self.send(from, Message::Prune(come_elsewhere));
+        }
+        self.notice_gaps(now);
+        Ok(())
+    }
+
+    /// Lets a record take effect, and all that waited for it, or lets it wait.
+    pub(super) fn take_fresh(&mut self, record: Arc<Record<S>>, from: Option<PeerId>, news: &mut News, now: Now) {
+        self.stats.records_fresh += 1;
+        self.identity.hear_lent(record.own.replica, now);
+        let (mut first, mut ready) = (Some(record), Vec::new());
+        while let Some(record) = first.take().or_else(|| ready.pop()) {
+            match missing_cause(&record, self.journal.received(), self.config.mode) {
+                Some(missing) => {
+                    let (len, own) = (record.encode().len(), record.own);
+                    if !self.delivery.inbox.park(record, len, missing, &self.config.limits) {
+                        self.stats.parked_dropped += 1;
+                        if faulty!(self.config, OverflowAcknowledged) {
+                            self.journal.note_received(own);
+                        }
+                    }
+                    self.stats.parked_records_max = self.stats.parked_records_max.max(self.delivery.inbox.len());
+                }
+                None => {
+                    let own = record.own;
+                    self.deliver(record, from, news, now);
+                    if self.delivery.inbox.len() > 0 {
+                        ready.extend(self.delivery.inbox.ready(
+                            &own.to_dot_set(),
+                            self.journal.received(),
+                            self.config.mode,
+                        ));
+                    }
+                }
+            }
+        }
+    }
+
+    fn deliver(&mut self, record: Arc<Record<S>>, from: Option<PeerId>, news: &mut News, now: Now) {
+        let own = record.own;
+        if faulty!(self.config, LargestTimeWins) && record.time < self.journal.clock().last() {
+            self.state.merge(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+        } else {
+            self.merge_payload(&record.payload, own, news);
+        }
+        self.journal.note_received(own);
+        if own.replica == self.voting.group() {
+            self.with_order(now, |order, cx| order.note_slot(cx, &record, from));
+            self.follow_voters(now);
+        }
+        news.received.insert_run(own.replica, own.first, own.last);
+        self.journal.note_delivered(&mut self.events, &record, now);
+        self.log_and_spread(record, from, now);
+    }
+
+    fn merge_payload(&mut self, payload: &Payload<S>, own: crate::Own, news: &mut News) {
+        match payload {
+            Payload::Edit(delta) => {
+                let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+                self.journal.note_moves(&moves);
+                // Records of many in a row often change one place. Where only places are told, once is enough.
+                let is_told = !self.config.report_changes && news.changes.last() == changes.first();
+                if !is_told || changes.len() > 1 {
+                    news.changes.extend(changes);
+                }
+                if faulty!(self.config, VersionPrefix) && own.first > 1 {
+                    let mut prefix = DotSet::new();
+                    prefix.insert_run(own.replica, 1, own.first - 1);
+                    self.state.merge(crdt_core::Delta::retiring(DotSet::new(), prefix));
+                }
+            }
+            Payload::Retire { replica, last } => {
+                self.state.merge(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+                self.take_retirements([(*replica, *last)]);
+            }
+        }
+    }
+
+    /// Merges a delta; says which dots it moved, and what a reader sees differently.
+    pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
+        let moves = self.state.moves_of(&delta);
+        let equivocated = self.state.equivocations(&delta);
+        self.rescue.watch().merged(&moves.removed, &equivocated, &mut self.events);
+        equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
+        if self.journal.has_disk() {
+            self.journal.note_seen(delta.own());
+            self.journal.note_seen(delta.retired());
+        }
+        let changes = if self.config.report_changes {
+            self.merge_changes(&delta)
+        } else {
+            let places = if self.config.report_places { self.state.places_of(&delta) } else { Vec::new() };
+            #[cfg(feature = "feed")]
+            if self.journal.offer_to_feed(&self.config, &self.state, &delta, &moves, self.identity.instance()) {
+                self.merge_changes(&delta);
+                return (moves, places.into_iter().map(touched).into_vec());
+            }
+            match delta {
+                Cow::Owned(delta) => self.state.merge(delta),
+                Cow::Borrowed(delta) => self.state.merge(delta),
+            };
+            places.into_iter().map(touched).into_vec()
+        };
+        (moves, changes)
+    }
+
+    pub(super) fn merge_changes(&mut self, delta: &crdt_core::Delta<S>) -> Vec<Change> {
+        #[cfg(feature = "feed")]
+        let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
+        let (mut changes, unseen) = self.state.merge_changes_and_unseen(delta);
+        #[cfg(feature = "feed")]
+        if let Some(fresh) = fresh {
+            self.journal.push_to_feed(&fresh, &changes);
+        }
+        if self.config.report_places {
+            changes.extend(unseen.into_iter().map(touched));
+        }
+        changes
+    }
+
+    /// A record that came again should say what it said before. If it does not, two memories write under one id: both
+    /// are offered to the state, which keeps the same value everywhere. What the log has forgotten is taken to be the
+    /// same; where states differ for that, their digests show it.
+    pub(super) fn compare_repeated(&mut self, record: &Record<S>, news: &mut News) {
+        if !self.journal.log().contradicts(record) {
+            return self.order.note_repeated_slot(&view!(self), record);
+        }
+        self.tell_equivocation(record.own.last_dot());
+        if let Payload::Edit(delta) = &record.payload {
+            let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+            self.journal.note_moves(&moves);
+            news.changes.extend(changes);
+        }
+    }
+
+    fn tell_equivocation(&mut self, dot: Dot) {
+        if dot.replica() == self.voting.group() {
+            self.order.note_contradicted();
+        }
+        self.events.push_back(Event::Equivocation(dot));
+    }
+
+    /// Sets whether [`Event::Changed`] lists what looks different; see
+    /// [`Config::report_changes`](crate::Config::report_changes).
+    pub fn report_changes(&mut self, wanted: bool) {
+        self.config.report_changes = wanted;
+    }
+
+    /// Sets whether [`Event::Changed`] lists the places that may look different; see
+    /// [`Config::report_places`](crate::Config::report_places).
+    pub fn report_places(&mut self, wanted: bool) {
+        self.config.report_places = wanted;
+    }
+
+    pub(super) fn tell(&mut self, news: News) {
+        self.calls.arrived(&news.received);
+        if !news.received.is_empty() || !news.changes.is_empty() {
+            self.events.push_back(Event::Changed { changes: news.changes, received: news.received });
+        }
+    }
+
+    fn take_have(&mut self, from: PeerId, dots: &DotSet, now: Now) -> Result<(), FrameError> {
+        self.view().check_jump(dots)?;
+        self.check_identity(dots, now);
+        self.note_peer_has(from, dots, now);
+        self.tell_peer_has(from);
+        self.advance_stable();
+        self.notice_gaps(now);
+        Ok(())
+    }
+
+    /// Tells the application which of the edits made here a peer has. What it has of others' may be much, and is told
+    /// again and again.
+    pub(super) fn tell_peer_has(&mut self, from: PeerId) {
+        let Some(peer) = self.links.get(from) else { return };
+        let Some(replica) = peer.member() else { return };
+        let mut dots = DotSet::new();
+        for (id, last) in self.identity.names(self.journal.received()) {
+            let upto = without_gap(&peer.acked, id, last);
+            if upto > 0 {
+                dots.insert_run(id, 1, upto);
+            }
+        }
+        if !dots.is_empty() {
+            self.events.push_back(Event::PeerHas { replica, dots });
+        }
+    }
+
+    /// A peer has these durably: it said so, or it showed them.
+    pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
+        // Edits that are not taken are no gap to be filled.
+        let dots = &*self.view().credible(from, dots);
+        if self.rescue.has_unshown() && self.links.get(from).is_some_and(|peer| !peer.only_reads()) {
+            self.with_rescue(|rescue, cx| rescue.check_unshown(cx, dots));
+        }
+        let Some(peer) = self.links.get(from) else { return };
+        if peer.kind == LinkKind::Hint {
+            return;
+        }
+        let limits = &self.config.limits;
+        let member = peer.member();
+        self.links.note_has(&self.config, self.journal.received(), from, dots);
+        if !dots.is_subset(self.journal.received()) {
+            self.delivery.gaps.hear(dots);
+        }
+        if let Some(replica) = member {
+            self.roster.heard(replica, dots, now.steady, limits);
+            if self.rescue.tries_left(from) == 0 {
+                self.rescue.watch().forget(dots);
+            }
+        }
+    }
+}
+
+/// Says only that a place may look different.
+fn touched(path: crdt_core::Path) -> Change {
+    Change { path, before: Observed::Absent, after: Observed::Absent, splices: Vec::new() }
+}

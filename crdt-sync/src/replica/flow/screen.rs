@@ -1,0 +1,423 @@
+//! Holds back what peers say while own edits may clash with it, and issues these edits again. `rescue/` has the rules.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use crdt_core::{Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
+
+use super::receive::News;
+use crate::repair::carried::ask;
+use crate::replica::Replica;
+use crate::replica::rescue::Rescue;
+use crate::replica::rescue::guard::{Question, Unsent};
+use crate::replica::rescue::peek::Sight;
+use crate::replica::rescue::screen::{Finding, Shown};
+use crate::{CancelReason, Event, Hello, LinkKind, Message, Now, Open, Own, Payload, PeerId, Plan, Record, Role};
+
+impl<S: DotStore> Replica<S> {
+    /// Returns whether a message may be handled. The next repair brings the edits that were held back.
+    pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+        if let Some(sight) = self.with_rescue(|rescue, cx| rescue.take_peek(cx, from, message)) {
+            if self.rescue.is_screening(&self.view()) && !matches!(sight, Sight::Nothing) {
+                self.rescue.note_sight(&view!(self), &self.state, sight);
+                if self.do_without_proof(from, now) && self.reissued().is_some() {
+                    self.repair_anew(now);
+                }
+            }
+            return false;
+        }
+        if self.rescue.is_screening(&self.view()) && self.holds_back(from, message, now) {
+            self.decline(from, message, now);
+            // A hint can't wait, as no repair brings it again.
+            if self.links.get(from).is_none_or(|peer| peer.kind != LinkKind::Hint) {
+                return false;
+            }
+            self.rescue.guard().stop_asking();
+        }
+        if let Some(other_run) = self.rescue.take_missed().filter(|dot| dot.replica() == self.id()) {
+            self.identity_lost(Some(other_run), now);
+        }
+        true
+    }
+
+    /// Looks at a parcel or a hint before it is merged. Nobody can be asked there. Returns whether the edits were issued again.
+    pub(super) fn screen_carried(&mut self, shown: &Shown<'_, S>, now: Now) -> bool {
+        if !self.rescue.is_screening(&self.view()) {
+            return false;
+        }
+        let is_reissued = match self.examine(shown, now) {
+            Finding::Nothing | Finding::Same => false,
+            Finding::Clash(first) => self.reissue(first, now),
+            Finding::Open(_) => self.go_by_signs(now),
+        };
+        let is_reissued = is_reissued && self.reissued().is_some();
+        self.rescue.guard().stop_asking();
+        if is_reissued {
+            self.repair_anew(now);
+        }
+        is_reissued
+    }
+
+    /// The same for the records of a frame that a message system has brought.
+    #[cfg(feature = "drive")]
+    pub(super) fn screen_hint(&mut self, records: &[Arc<Record<S>>], postmark: Option<crate::Opening>, now: Now) {
+        let named = self
+            .rescue
+            .reissuable(&self.state)
+            .runs()
+            .filter_map(|(id, ..)| Dot::new(id, last_in(records, id)))
+            .collect();
+        self.screen_carried(&Shown { records, openings: postmark.as_slice(), ..Shown::of(&named) }, now);
+    }
+
+    fn holds_back(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
+        let is_repair = matches!(message, Message::Hello(_) | Message::Summary(_) | Message::Same(_));
+        let dots = self.rescue.reissuable(&self.state);
+        if dots.is_empty() || self.links.get(from).is_none() {
+            return false;
+        }
+        if let (Message::NotInLog(missing), Some((first, due))) = (message, self.rescue.proof_of(from))
+            && missing.contains(first)
+        {
+            if now.steady < due && self.rescue.is_unclear(&self.state, first) && self.peek(from, first, now) {
+                return false;
+            }
+            return self.do_without_proof(from, now);
+        }
+        let mut named = DotSet::new();
+        if self.view().may_witness(from, self.id()) {
+            named.extend(dots.runs().filter_map(|(id, ..)| Dot::new(id, self.last_named(from, message, id))));
+        }
+        if self.rescue.guard().is_asking() {
+            return is_repair || !named.is_empty();
+        }
+        let records = if let Message::Push(records) = message { &records[..] } else { &[] };
+        let openings = if let Message::Heard(heard) = message { core::slice::from_ref(heard) } else { &[] };
+        let openings = if named.is_empty() { &[] } else { openings };
+        match self.examine(&Shown { records, openings, ..Shown::of(&named) }, now) {
+            // A repair with this peer would show it the edits, and then they could not move any more.
+            Finding::Nothing => is_repair && (self.rescue.stalls_repairs(now) || self.go_by_signs(now)),
+            Finding::Same => self.stop_waiting(now),
+            Finding::Clash(first) => self.reissue(first, now),
+            Finding::Open(first) => {
+                self.ask_for_proof(from, first, is_repair, now)
+                    || self.go_by_signs(now)
+                    || self.rescue.guard().ask(None)
+            }
+        }
+    }
+
+    /// This peer has nothing more to show. Returns whether edits were issued again.
+    fn do_without_proof(&mut self, from: PeerId, now: Now) -> bool {
+        if self.rescue.give_up_proof(from, now) {
+            return false;
+        }
+        self.rescue.resume_repairs(now);
+        if self.rescue.may_be_handed_out(&self.view()) {
+            self.rescue.acquit();
+            self.show_edits(now);
+        }
+        self.go_by_signs(now) || self.stop_waiting(now)
+    }
+
+    /// Notes the signs, and compares the records. It drops the checkpoints whose edits the sender has as well.
+    fn examine(&mut self, shown: &Shown<'_, S>, now: Now) -> Finding {
+        let Some(named) = self.rescue.note_signs(&self.state, shown) else { return Finding::Nothing };
+        self.close_record(now);
+        self.with_rescue(|rescue, cx| rescue.compare(cx, shown.records, named))
+    }
+
+    /// No record can be compared. Returns whether edits were issued again all the same.
+    fn go_by_signs(&mut self, now: Now) -> bool {
+        self.rescue.clash_by_signs(&self.view(), &self.state).is_some_and(|first| self.reissue(first, now))
+    }
+
+    /// Opens the repairs that were declined. Returns false, as nothing is held back any more.
+    fn stop_waiting(&mut self, now: Now) -> bool {
+        self.rescue.resume_repairs(now);
+        self.view().partners(|_, _| true).into_iter().for_each(|peer| self.repair_with(peer, now));
+        false
+    }
+
+    /// Ends the repair that a message belongs to, so that neither side waits for it.
+    fn decline(&mut self, from: PeerId, message: &Message<S>, now: Now) {
+        let tries_left = self.rescue.tries_left(from);
+        match message {
+            Message::Hello(hello) => {
+                self.send(from, Message::Cancel { repair: hello.repair, reason: CancelReason::Busy });
+                self.drop_repair(from, now);
+            }
+            Message::Summary(_) | Message::Same(_) => self.give_up_repair(from, now),
+            _ => {}
+        }
+        // The link is not to blame, so the edits go on waiting.
+        self.rescue.set_tries_left(from, tries_left);
+        if self.reissued().is_some() {
+            self.repair_anew(now);
+        } else if matches!(message, Message::Hello(_)) {
+            self.peek_again(from, now);
+        }
+    }
+
+    /// The greatest counter of an own id that the sender of a message shows to know.
+    fn last_named(&self, from: PeerId, message: &Message<S>, me: ReplicaId) -> u64 {
+        let in_summary = |summary: &crate::SummaryOf| summary.received.last(me).max(summary.ahead.last(me));
+        match message {
+            Message::Push(records) => last_in(records, me),
+            Message::Have(theirs) => theirs.last(me),
+            Message::Known(rows) => {
+                let others = rows.iter().filter(|(id, _)| *id != me && *id != self.id());
+                others.map(|(_, has)| has.last(me)).max().unwrap_or(0)
+            }
+            Message::Ask(ask) => ask.need.last(me),
+            Message::Answer(answer) => answer.frontier.last(me),
+            Message::Heard(heard) if heard.replica == me && self.rescue.is_unknown_opening(*heard) => heard.last,
+            Message::Hello(hello)
+                if hello.received_hash == self.journal.sketch().key().set(self.journal.received()) =>
+            {
+                self.journal.received().last(me)
+            }
+            Message::Hello(hello) => hello.summary.as_deref().map_or(0, in_summary),
+            Message::Summary(summary) => in_summary(summary),
+            Message::Same(repair) => self.delivery.repairs.told_in(from, *repair).map_or(0, |told| told.last(me)),
+            _ => 0,
+        }
+    }
+
+    /// Asks a peer for its record of a dot, once or `again`. Returns false if it is no use to wait for that.
+    fn ask_for_proof(&mut self, link: PeerId, first: Dot, again: bool, now: Now) -> bool {
+        let dot = DotSet::from_iter([first]);
+        let has_record = self.rescue.own_hash(self.journal.log(), first).is_some();
+        let can_prove = |kind| kind == LinkKind::Stream || kind == LinkKind::Datagram && has_record;
+        if !self.links.get(link).is_some_and(|peer| can_prove(peer.kind)) {
+            return false;
+        }
+        let Some((due, is_new)) = self.rescue.await_proof(link, first, now) else { return false };
+        if is_new || now.steady < due && again {
+            if has_record {
+                self.send(link, Message::Want(dot));
+            } else {
+                self.peek(link, first, now);
+            }
+        }
+        now.steady < due
+    }
+
+    /// Asks, unless it has asked already. Returns whether an answer is to come on this link.
+    fn peek(&mut self, link: PeerId, first: Dot, now: Now) -> bool {
+        if let Some(asked) = self.rescue.peeks_at().filter(|asked| self.links.peers().contains_key(asked)) {
+            return asked == link;
+        }
+        if !self.links.get(link).is_some_and(|peer| peer.kind == LinkKind::Stream) {
+            return false;
+        }
+        self.commit(now);
+        let mut doubted = self.rescue.reissuable(&self.state);
+        let may_move = doubted.contains(first);
+        doubted.insert_run(
+            first.replica(),
+            first.counter(),
+            self.journal.received().last(first.replica()).max(first.counter()),
+        );
+        let Message::Summary(mut summary) = self.with_view(Some(link), now, |_, view| ask(&doubted, view)) else {
+            return false;
+        };
+        let repair = self.rescue.begin_peek(&mut self.draw, link, first, may_move);
+        (summary.repair, summary.plan) = (repair, Plan::LiveSet);
+        let received_hash = self.journal.sketch().key().set(&summary.received);
+        // A peer that has just these dots would take an equal hash and another state for a fault.
+        let hello =
+            Hello { repair, received_hash: !received_hash, state_hash: 0, summary: Some(summary), content_hash: None };
+        self.send(link, Message::Hello(hello));
+        true
+    }
+
+    /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`watch.rs`).
+    pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
+        if self.rescue.peeks_at() != Some(link)
+            && !self.delivery.repairs.is_open(link)
+            && let Some(first) = self.rescue.watch().take_unproven(link)
+        {
+            self.peek(link, first, now);
+        }
+    }
+
+    /// The peer had opened a repair of its own, so it may have ignored the question.
+    fn peek_again(&mut self, link: PeerId, now: Now) {
+        if let Some(first) = self.with_rescue(|rescue, cx| rescue.cancel_peek(cx, link)) {
+            self.peek(link, first, now);
+        }
+    }
+
+    /// The last link has gone. Somebody else may use the id before the next one is up.
+    pub(super) fn set_checkpoint_now(&mut self, now: Now) {
+        let has_all = self.state.seen().last(self.id()) == self.identity.writer().last();
+        if !self.rescue.is_on() || self.identity.is_frozen() || self.journal.has_failed() || !has_all {
+            return;
+        }
+        if self.journal.record_due().is_some() {
+            self.commit(now);
+        }
+        self.with_rescue(Rescue::renew_checkpoint);
+    }
+
+    /// Takes back the edits from this first dot of an opening on, and makes them under the fresh id, in one batch. Returns
+    /// false if they can't be renamed. With a shared store it only asks the driver, and returns true.
+    ///
+    /// They get no record. A repair or a parcel brings them to the peers, together with everything that they were made on.
+    fn reissue(&mut self, first: Dot, now: Now) -> bool {
+        self.rescue.guard().ask(Some(first)) || self.reissue_now(first, now)
+    }
+
+    fn reissue_now(&mut self, first: Dot, now: Now) -> bool {
+        self.close_record(now);
+        if !self.may_reissue() {
+            return false;
+        }
+        let prepared = self.rescue.take_checkpoint(first).and_then(|(checkpoint, fresh)| {
+            Some((checkpoint.dots(&self.state)?, checkpoint.reissue(&self.state, fresh)?, checkpoint, fresh))
+        });
+        let Some((from, again, checkpoint, fresh)) = prepared else {
+            self.with_rescue(Rescue::keep_dots);
+            return false;
+        };
+        let to = Dot::new(fresh, 1).and_then(|first| DotRun::new(first, from.len())).expect("as many dots as before");
+        let (old, mut news) = (DotSet::from_iter([from]), News::default());
+        // Edits under later ids keep their dots, but they may have named the old ones.
+        let mut replaced = again.own().difference(&DotSet::from_iter([to]));
+        replaced.union_with(&old);
+
+        self.merge_own(&Delta::retiring(DotSet::new(), replaced.clone()), &mut news);
+        let totals = checkpoint.roll_back(&mut self.state);
+        self.journal.withdraw(&replaced, &old);
+        self.delivery.outbox.withdraw(&replaced, &old);
+        self.delivery.fetches.withdraw(&replaced);
+        self.links.withdraw(&old);
+        self.roster.withdraw(&old);
+        self.rescue.withdraw(&old);
+        self.merge_own(&totals, &mut news);
+        self.merge_own(&again, &mut news);
+        self.doubt_former(first.replica(), u64::MAX, now);
+        self.identity.switch_to(self.journal.received(), Writer::resume(fresh, to.len()));
+        self.with_rescue(|rescue, cx| rescue.note_moved(cx, from, to));
+        self.journal.note_reissued(Own { replica: fresh, first: 1, last: to.len() });
+        self.delivery.outbox.announce(&DotSet::from_iter([to]));
+        self.links.leave_all_behind();
+        self.commit(now);
+
+        self.events.push_back(Event::Reissued { from, to });
+        self.tell(news);
+        self.identity.doubt_lent(&self.config);
+        self.calls.follow_reissued(&|dots| self.rescue.with_reissued(self.journal.received(), dots));
+        self.with_order(now, |order, cx| order.pass_own_proposals(cx, now));
+        self.introduce_again();
+        true
+    }
+
+    fn merge_own(&mut self, delta: &Delta<S>, news: &mut News) {
+        let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
+        self.journal.note_moves(&moves);
+        news.changes.extend(changes);
+    }
+
+    /// All repairs so far have counted the old dots as received.
+    fn repair_anew(&mut self, now: Now) {
+        for peer in self.view().partners(|_, _| true) {
+            self.give_up_repair(peer, now);
+            self.delivery.repairs.forget_agreed(peer);
+            self.repair_with(peer, now);
+        }
+    }
+
+    /// Lets a replica from [`open_state`](Self::open_state) [issue its edits again](crate::Event::Reissued). Call it once the
+    /// replica has its id, before its first edit and its first link, and then [`flush`](Self::flush). In return, the driver must:
+    ///
+    /// - make its store forget [`Batch::withdrawn`](crate::Batch::withdrawn), and replace the entries that this batch puts;
+    /// - store [`unsent`](Self::unsent) with each batch that has `checkpoints`, and pass it here after the next opening;
+    /// - call [`show_edits`](Self::show_edits) before it hands the state to anybody;
+    /// - answer [`asks_for_readers`](Self::asks_for_readers), if the store `is_shared` with other replicas.
+    pub fn guard_edits(&mut self, unsent: Vec<Unsent<S>>, is_shared: bool) {
+        self.with_rescue(|rescue, cx| rescue.guard_edits(cx, unsent, is_shared));
+    }
+
+    /// Names the first stored edit of an id that no permanent replica has confirmed, with the hash of its record if that is known.
+    ///
+    /// Such edits may have left. If a peer has others under their dots, [`Event::Contested`](crate::Event::Contested) hands them back.
+    pub fn watch_edits(&mut self, first: Dot, hash: Option<u64>) {
+        self.rescue.watch_edits(&view!(self), first, hash);
+    }
+
+    /// Says that a permanent replica has the [watched](Self::watch_edits) edits of an id up to this one, as another tab has heard.
+    pub fn confirm_edits(&mut self, last: Dot) {
+        self.rescue.watch().forget(&Own { replica: last.replica(), first: 1, last: last.counter() }.to_dot_set());
+    }
+
+    /// Where the [guarded](Self::guard_edits) edits begin that can still move, oldest first.
+    #[must_use]
+    pub fn unsent(&self) -> Vec<Unsent<S>> {
+        self.rescue.unsent()
+    }
+
+    /// Says that the edits so far leave by a way that the replica does not see. They keep their dots from now on.
+    pub fn show_edits(&mut self, now: Now) {
+        self.commit(now);
+        if !self.rescue.first_unshown(&self.view()).is_empty() {
+            self.with_rescue(Rescue::show);
+            self.commit(now);
+        }
+    }
+
+    /// Whether the replica waits for [`tell_readers`](Self::tell_readers). It does not sync until then.
+    #[must_use]
+    pub fn asks_for_readers(&self) -> bool {
+        self.rescue.asks_for_readers()
+    }
+
+    /// Says whether another replica has read the [`unsent`](Self::unsent) edits from the shared store.
+    pub fn tell_readers(&mut self, were_read: bool, now: Now) {
+        self.commit(now);
+        if let Some(Question { clash }) = self.rescue.guard().take_question() {
+            if were_read && clash.is_none() {
+                // The reader has sent them, most likely.
+                self.rescue.acquit();
+            }
+            if were_read || !clash.is_some_and(|first| self.reissue_now(first, now)) {
+                self.show_edits(now);
+            }
+        }
+        self.repair_anew(now);
+    }
+
+    pub(crate) fn may_reissue(&self) -> bool {
+        self.rescue.may_reissue()
+    }
+
+    pub(crate) fn reissued(&self) -> Option<(DotRun, DotRun)> {
+        self.rescue.reissued()
+    }
+
+    /// Makes a replica that was just opened behave as that of a page does. It goes on writing rows for the simulated disk.
+    #[cfg(feature = "sim")]
+    pub(crate) fn act_as_page(&mut self, is_shared: bool) {
+        self.rescue.keep_hashes(&self.state, self.journal.log());
+        self.journal.deny_rows();
+        self.guard_edits(self.unsent(), is_shared);
+    }
+
+    /// Another tab may have read the edits from the store, so it proves nothing by naming them.
+    pub(super) fn meet_guarded(&mut self, open: &Open, now: Now) {
+        if self.rescue.guard().is_shared() && open.role == Role::Tab {
+            self.show_edits(now);
+        }
+    }
+}
+
+/// The greatest counter of an id that these records name.
+fn last_in<S: DotStore>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
+    let in_record = |record: &Arc<Record<S>>| {
+        let own = if record.own.replica == id { record.own.last } else { 0 };
+        let removed = if let Payload::Edit(delta) = &record.payload { delta.retired().last(id) } else { 0 };
+        own.max(removed).max(record.after.last(id))
+    };
+    records.iter().map(in_record).max().unwrap_or(0)
+}

@@ -1,0 +1,112 @@
+//! Proposals whose slots a sequencer decides. The driver talks to it, and brings its entries here.
+//!
+//! A record takes effect only after the edits that it is based on. If only a dead node had those, no commit could ever follow.
+//! So an entry carries the edits that the entry before it did not depend on.
+
+use std::sync::Arc;
+
+use crdt_core::{DotSet, DotStore};
+
+use super::receive::News;
+use crate::drive::sequencer::{Entry, SequencerError};
+use crate::replica::Replica;
+use crate::{Now, ParcelError, Payload, Record};
+
+/// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.
+const CAUSES_BYTES_MAX: usize = 512 << 10;
+
+impl<S: DotStore> Replica<S> {
+    /// How the last exchange with the sequencer went; none if there is no sequencer.
+    pub(crate) fn sequencer(&self) -> Option<&Result<(), SequencerError>> {
+        self.voting.sequencer()
+    }
+
+    /// From the first call on, this replica takes no part in votes on slots.
+    pub(crate) fn note_sequencer(&mut self, went: Result<(), SequencerError>) {
+        self.voting.note_sequencer(went);
+    }
+
+    pub(crate) fn needs_sequencer(&self) -> bool {
+        self.is_sequenced() && self.order.has_proposals()
+    }
+
+    /// The last dot of the commits that are here without a gap.
+    pub(crate) fn head(&self) -> u64 {
+        crate::prefix::without_gap(self.journal.received(), self.voting.group(), self.view().slot())
+    }
+
+    pub(crate) fn commits_to(&self, head: u64) -> DotSet {
+        self.voting.slots_to(head)
+    }
+
+    /// The last dot of the commits that all active replicas have on disk. 0 if this replica knows no other one.
+    pub(crate) fn stable_head(&self) -> u64 {
+        let head = self.stable().last(self.voting.group());
+        if self.view().all_have(&self.voting.slots_to(head)) { head } else { 0 }
+    }
+
+    /// The entry for the open slot, still without its causes. A commit that somebody waits for goes first.
+    pub(crate) fn next_entry(&self) -> Option<Entry<S>> {
+        self.order.next_entry(&self.view())
+    }
+
+    /// A parcel that brings the causes of this record to whoever has `base`. If they are too large, another replica must have them.
+    pub(crate) fn pack_causes(
+        &mut self,
+        record: &Record<S>,
+        base: &DotSet,
+        now: Now,
+    ) -> Result<Vec<u8>, SequencerError> {
+        let parcel = self.export_since(base, CAUSES_BYTES_MAX, now).ok().map(|(parcel, _)| parcel);
+        let parcel = parcel.filter(|parcel| parcel.len() <= CAUSES_BYTES_MAX);
+        let is_shared = || self.active().any(|(id, has)| id != self.id() && record.after.is_subset(has));
+        parcel.or_else(|| is_shared().then(Vec::new)).ok_or(SequencerError::CausesUnshared)
+    }
+
+    /// From now on the record may get its slot. False if it was given up: then it must not be sent.
+    pub(crate) fn let_out(&mut self, record: &Arc<Record<S>>, now: Now) -> bool {
+        self.with_order(now, |order, cx| order.let_out(cx, record))
+    }
+
+    /// The first dot of a proposal whose slot came by a repair, which does not say whose record had it.
+    pub(crate) fn unsettled(&self) -> Option<u64> {
+        self.order.unsettled(&self.view())
+    }
+
+    /// The sequencer was asked for this slot. If proposals still wait for it, its entry was trimmed.
+    pub(crate) fn give_up_slot(&mut self, first: u64, now: Now) {
+        self.order.forget_slot(first);
+        self.look_at_calls(now);
+    }
+
+    /// Takes in an entry of the sequencer. If its causes are missing, the record waits for them like a pushed one.
+    pub(crate) fn take_entry(&mut self, entry: &Entry<S>, now: Now) -> Result<(), SequencerError> {
+        let record = &entry.record;
+        if record.own.replica != self.voting.group() || !matches!(record.payload, Payload::Edit(_)) {
+            return Err(SequencerError::damaged("an entry is no commit of this scope"));
+        }
+        self.view().check_record(record).map_err(SequencerError::damaged)?;
+        // Causes that seem to be here may be lost edits with the dots of unshown ones.
+        if !entry.causes.is_empty()
+            && (!record.after.is_subset(self.journal.received()) || self.rescue.names_unshown(&self.view(), record))
+        {
+            match self.import(&entry.causes, now) {
+                Ok(_) | Err(ParcelError::Gap) => {}
+                Err(error) if error.is_newer() => return Err(SequencerError::Newer(error.to_string())),
+                Err(error) => return Err(SequencerError::damaged(error)),
+            }
+        }
+        self.check_named(record, now);
+        let mut news = News::default();
+        if record.own.is_within(self.journal.received()) {
+            self.compare_repeated(record, &mut news);
+        } else if !self.delivery.inbox.holds(record.own) {
+            self.take_fresh(Arc::clone(record), None, &mut news, now);
+            self.notice_gaps(now);
+        }
+        self.tell(news);
+        self.commit(now);
+        self.look_at_calls(now);
+        Ok(())
+    }
+}

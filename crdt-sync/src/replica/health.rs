@@ -1,0 +1,105 @@
+//! Health: whether a replica can do its work, at one look.
+
+use core::time::Duration;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use crate::{EditError, Now, Replica, Violations};
+
+/// The health of a replica. [`is_well`](Self::is_well) sums it up for a load balancer.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Health {
+    /// Whether edits are accepted at the moment, or why not.
+    pub edits: Result<(), EditError>,
+    /// The replicas at the other ends of open links.
+    pub linked: Vec<ReplicaId>,
+    /// How far the voters can be reached; none if none are configured.
+    pub voters: Option<VotersHealth>,
+    /// Whether the [sequencer](crate::drive::sequencer) can be used, or why not; none if the node has none.
+    #[cfg(feature = "drive")]
+    pub sequencer: Option<Result<(), crate::drive::sequencer::SequencerError>>,
+    /// The number of edits made here that no other replica is known to have on disk. They are lost if this disk is.
+    pub unshared: u64,
+    /// Whether commits are stopped here: [`EditError::Contradicted`].
+    pub is_contradicted: bool,
+    /// The number of received records that wait for earlier edits.
+    pub parked: usize,
+    /// What has gone wrong since the replica was opened. The replica has handled each case, so it can still be healthy.
+    pub violations: Violations,
+}
+
+/// How far the voters can be reached.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct VotersHealth {
+    /// Whether this replica can vote, including on commits. If its store may be an older copy, it can't vote until
+    /// enough other replicas have told it what it may have forgotten.
+    pub votes: bool,
+    /// The voters that are linked, and this replica if it votes. A voter behind a [home](Replica::set_home) counts if it has
+    /// answered lately: set [`keep_fresh`](crate::Config::keep_fresh), so that it is asked.
+    pub reached: usize,
+    /// The voters that `reached` does not count. A voter that has lost its store has lost its id, too. It stays in this list
+    /// until it is replaced.
+    pub unreached: Vec<ReplicaId>,
+    /// How many make a majority.
+    pub majority: usize,
+    /// The replication lag: this replica has everything that the voters had this long ago. `None` if a voter has never
+    /// answered. The value is meaningful only if [`keep_fresh`](crate::Config::keep_fresh) is set or some reads use a
+    /// bounded age.
+    pub age: Option<Duration>,
+}
+
+impl Health {
+    /// Whether edits are accepted, commits are not stopped, and a majority of the voters can be reached, if there are any.
+    /// A replica without voters is also well offline. A node with a sequencer must also be able to use that.
+    #[must_use]
+    pub fn is_well(&self) -> bool {
+        #[cfg(feature = "drive")]
+        if matches!(self.sequencer, Some(Err(_))) {
+            return false;
+        }
+        let has_majority = self.voters.as_ref().is_none_or(|voters| voters.reached >= voters.majority);
+        self.edits.is_ok() && !self.is_contradicted && has_majority
+    }
+
+    /// Whether a voter can't be reached. The replica may still be well, but it survives fewer further failures.
+    #[must_use]
+    pub fn is_degraded(&self) -> bool {
+        self.voters.as_ref().is_some_and(|voters| !voters.unreached.is_empty())
+    }
+}
+
+impl<S: DotStore> Replica<S> {
+    /// Returns the health of this replica. The call inspects each link, and what each active replica is known to have.
+    #[must_use]
+    pub fn health(&self, now: Now) -> Health {
+        let view = &self.view();
+        let linked: Vec<ReplicaId> = view.linked_replicas().into_vec();
+        let voters = self.config().voters.as_ref().map(|voters| {
+            let unreached = self.calls.unreached_voters(view, voters, now);
+            VotersHealth {
+                votes: self.order.knows_order(view) && !view.lacks_a_slot(),
+                reached: voters.ids().len() - unreached.len(),
+                unreached,
+                majority: voters.majority(),
+                age: self.achieved(None, now).age,
+            }
+        });
+        let me = self.id();
+        let others = self.active().filter(|(id, _)| *id != me);
+        let unshared: DotSet = others.fold(self.written(), |left, (_, known)| left.difference(known));
+        Health {
+            edits: self.ticket().and_then(|_| self.check_window()),
+            linked,
+            voters,
+            #[cfg(feature = "drive")]
+            sequencer: self.sequencer().cloned(),
+            unshared: unshared.len(),
+            is_contradicted: self.order.is_contradicted(),
+            parked: self.stats().parked_records,
+            violations: self.stats().violations,
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! The identity: under which id this replica writes, which ids it had, and which it lends.
+
+mod former;
+mod lend;
+
+use core::time::Duration;
+use std::collections::VecDeque;
+
+use crdt_core::{Dot, DotSet, ReplicaId, Writer};
+
+use self::former::Return;
+use crate::few::Few;
+use crate::{Config, Durability, Event, FormerId, Loaded, Now, Role, Steady};
+
+/// How many ids of this run, besides the present one, are asked about when a node wants to know how far its edits have
+/// spread.
+const EARLIER_MAX: usize = 3;
+
+/// Forged dots must not burn ids without end.
+const FRESH_ID_EVERY: Duration = Duration::from_secs(60);
+
+pub(super) struct Identity {
+    writer: Writer,
+    /// Who wrote here before, until a peer has shown how far.
+    former: Option<FormerId>,
+    back: Return,
+    /// The ids that it had before in this run.
+    earlier: Vec<ReplicaId>,
+    /// Told to peers, so that two runs under one id are told apart.
+    instance: u64,
+    /// The identity is in doubt: no edits until `adopt_id`.
+    frozen: bool,
+    /// No fresh id is asked for before this.
+    fresh_id_due: Steady,
+    /// Ids made for tabs: with its last dot where it was given back.
+    lent: Few<ReplicaId, Option<u64>>,
+    /// When those that are out were last heard of.
+    lent_heard: Few<ReplicaId, Steady>,
+    /// Fresh ids that may be lent.
+    pool: Vec<ReplicaId>,
+}
+
+impl Identity {
+    pub(super) fn open(loaded: &Loaded, config: &Config, fresh: ReplicaId, instance: u64, now: Now) -> Self {
+        let (writer, former) = writer_of(loaded, config, fresh);
+        let mut identity = Self {
+            writer,
+            former,
+            back: Return::default(),
+            earlier: Vec::new(),
+            instance,
+            frozen: false,
+            fresh_id_due: now.steady,
+            lent: loaded.meta.iter().flat_map(|meta| meta.lent.iter().copied()).collect(),
+            lent_heard: Few::new(),
+            pool: Vec::new(),
+        };
+        if is_copied(loaded) || !loaded.is_newest {
+            identity.doubt_lent(config);
+        }
+        identity
+    }
+
+    pub(super) fn id(&self) -> ReplicaId {
+        self.writer.id()
+    }
+
+    pub(super) fn writer(&self) -> &Writer {
+        &self.writer
+    }
+
+    /// For an edit, which takes the next dots.
+    pub(super) fn writer_mut(&mut self) -> &mut Writer {
+        &mut self.writer
+    }
+
+    pub(super) fn former(&self) -> Option<&FormerId> {
+        self.former.as_ref()
+    }
+
+    pub(super) fn instance(&self) -> u64 {
+        self.instance
+    }
+
+    pub(super) fn is_frozen(&self) -> bool {
+        self.frozen
+    }
+
+    pub(super) fn set_frozen(&mut self, is_frozen: bool) {
+        self.frozen = is_frozen;
+    }
+
+    pub(super) fn is_own(&self, id: ReplicaId) -> bool {
+        id == self.id() || self.former.as_ref().is_some_and(|former| former.replica == id)
+    }
+
+    /// The ids that it has and had, each with its last dot, where it wrote.
+    pub(super) fn names(&self, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
+        let ids = self.earlier.iter().copied().chain([self.writer.id()]);
+        ids.map(|id| (id, received.last(id))).filter(|(_, last)| *last > 0)
+    }
+
+    /// Whether it is one of the voters, perhaps one that has no vote yet.
+    pub(super) fn stands(&self, config: &Config) -> bool {
+        config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|voter| self.is_own(*voter)))
+    }
+
+    /// Goes on under another id.
+    pub(super) fn switch_to(&mut self, received: &DotSet, writer: Writer) {
+        let before = core::mem::replace(&mut self.writer, writer).id();
+        self.former = None;
+        self.earlier.retain(|id| *id != self.writer.id());
+        if received.last(before) > 0 {
+            self.earlier.push(before);
+            // A peer that takes one id after the other away must not make this list long.
+            if self.earlier.len() > EARLIER_MAX {
+                self.earlier.remove(0);
+            }
+        }
+    }
+
+    /// Stops edits, and asks the driver for a fresh id.
+    pub(super) fn give_up(&mut self, events: &mut VecDeque<Event>, dot: Option<Dot>, now: Now) {
+        if !self.frozen && now.steady >= self.fresh_id_due {
+            (self.frozen, self.fresh_id_due) = (true, now.steady + FRESH_ID_EVERY);
+            events.push_back(Event::IdentityLost { dot });
+        }
+    }
+
+    pub(super) fn due(&self, config: &Config) -> Option<Steady> {
+        self.lent_deadline(config).into_iter().chain(self.back.due).min()
+    }
+}
+
+/// Whether the store was copied or restored: its marker does not match the one beside it.
+pub(super) fn is_copied(loaded: &Loaded) -> bool {
+    loaded.meta.as_ref().is_some_and(|meta| loaded.marker != Some(meta.marker))
+}
+
+/// Who writes from now on: the one who wrote before, if it is certain that nobody else does. Where a peer may make it
+/// certain later, also who that was.
+fn writer_of(loaded: &Loaded, config: &Config, fresh: ReplicaId) -> (Writer, Option<FormerId>) {
+    let Some(meta) = &loaded.meta else { return (Writer::new(fresh), None) };
+    if faulty!(config, UsedIsForgotten) {
+        return (Writer::resume(meta.replica, loaded.received.last(meta.replica)), None);
+    }
+    let copied = is_copied(loaded) && !faulty!(config, CopyKeepsId);
+    // More may have been shown than is here, also if it ran in lease mode before.
+    let leased = config.durability == Durability::Lease || meta.last > loaded.received.last(meta.replica);
+    let unclean = leased && !meta.clean;
+    let retired = loaded.retired.iter().any(|(replica, _)| *replica == meta.replica);
+    // Somebody else may write under it by now.
+    let given_back =
+        config.role == Role::Tab && meta.lent.iter().any(|(id, last)| *id == meta.replica && last.is_some());
+    if copied || retired || given_back {
+        return (Writer::new(fresh), None);
+    }
+    let last = meta.last.max(loaded.received.last(meta.replica));
+    let restarted = !loaded.is_newest && !faulty!(config, FormerKept);
+    // One that was made a voter under its present id keeps that, or it would lose its vote. Nobody misses the former one.
+    let is_voter = config.voters.as_ref().is_some_and(|voters| voters.contains(meta.replica));
+    let mut former = meta.former.clone().filter(|_| !is_voter);
+    if !unclean && !restarted {
+        return (Writer::resume(meta.replica, last), former);
+    }
+    if let Some(former) = &mut former {
+        // An image remembers meetings from before it was made. They say nothing of what was acknowledged since.
+        if restarted {
+            former.met.clear();
+        }
+        if loaded.received.last(meta.replica) > 0 {
+            former.since.push(meta.replica);
+        }
+    } else if !unclean && config.role == Role::Replica {
+        let witnesses = meta.acked.iter().map(|(replica, _)| *replica).collect();
+        former = Some(FormerId { replica: meta.replica, last, witnesses, since: Vec::new(), met: Vec::new() });
+    }
+    (Writer::new(fresh), former)
+}

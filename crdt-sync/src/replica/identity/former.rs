@@ -1,0 +1,133 @@
+//! The id from before a start of the machine.
+//!
+//! An image of a disk, or a virtual machine that was put back, brings back everything by which a store could tell that it is
+//! an older one. Its replica would use dots again that others have, and of two edits under one dot one is lost. So a replica
+//! whose machine was started since writes under a fresh id. It takes the former one again, with its vote and its rights,
+//! once the peers that it knew before have brought all they have, and no edit of that id was new. If one was, the store had
+//! been put back, and the id is given up. One such peer is enough if the others stay away for a few seconds.
+//!
+//! Keeping the fresh id for good would never use a dot twice. But each restart would add a writer to all summaries, and
+//! a vote and rights would be lost.
+//!
+//! A voter whose store was put back may also lack edits of others that it had acknowledged, and a quorum that counts on it
+//! would miss them. Its vote belongs to its former id, so it waits until it has had repairs with so many other voters that
+//! each majority it was part of has one of them.
+//!
+//! Two cases remain. The store was put back, and no peer that it meets in time has heard of the lost
+//! edits. Or the image is a copy, and the original goes on where no peer sees both. `unshown.rs` says what is reported then.
+
+use core::time::Duration;
+use std::collections::VecDeque;
+
+use crdt_core::{DotSet, ReplicaId, Writer};
+
+use super::Identity;
+use crate::replica::roster::Roster;
+use crate::{Config, Event, FormerId, Now, Open, Steady};
+
+/// How long a replica waits for its other peers, once enough of them have confirmed its former id.
+const OTHERS_WITHIN: Duration = Duration::from_secs(3);
+/// The wait for peers to confirm the former id.
+#[derive(Default)]
+pub(super) struct Return {
+    /// It is the id of a relay. A relay has no data of its own to lose, so it waits for voters only.
+    is_relay: bool,
+    /// When the wait for the other peers ends.
+    pub(super) due: Option<Steady>,
+}
+
+impl Identity {
+    /// All that this peer had is here. Returns whether that makes it a new witness.
+    pub(crate) fn meet_witness(&mut self, config: &Config, open: &Open) -> bool {
+        let Some(former) = self.former.as_mut() else { return false };
+        let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
+        let votes = |id: &ReplicaId| *id != former.replica && voters.is_some_and(|voters| voters.contains(*id));
+        let before = former.met.len();
+        // The peer's machine may have been started as well.
+        for name in open.names() {
+            if !former.met.contains(&name) && (votes(&name) || former.witnesses.contains(&name)) {
+                former.met.push(name);
+            }
+        }
+        former.met.len() > before
+    }
+
+    /// Whether enough peers have confirmed the former id, and the others have answered or have had their time. That time begins
+    /// with the first call that finds enough.
+    pub(crate) fn confirm_former(&mut self, config: &Config, roster: &Roster, has_waited: bool, now: Now) -> bool {
+        let Some(former) = &self.former else { return false };
+        let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
+        let votes = |id: &&ReplicaId| voters.is_some_and(|voters| voters.contains(**id));
+        // Other voters count although they are new: a voter may be restarted before it has met anybody.
+        let is_shown = !former.met.is_empty();
+        let enough = voters.map_or(0, |voters| voters.ids().len() - voters.majority() + 1);
+        if !is_shown || former.met.iter().filter(|id| **id != former.replica).filter(votes).count() < enough {
+            return false;
+        }
+        let is_heard = |id| former.met.contains(id) || roster.retired().contains_key(id);
+        let is_confirmed = has_waited || self.back.is_relay || former.witnesses.iter().all(is_heard);
+        if !is_confirmed {
+            self.back.due.get_or_insert(now.steady + OTHERS_WITHIN);
+        }
+        is_confirmed
+    }
+
+    /// Returns true once, when the other peers have had their time.
+    pub(crate) fn end_wait(&mut self, now: Now) -> bool {
+        self.back.due.take_if(|due| *due <= now.steady).is_some()
+    }
+
+    /// Gives up the former id if this is a dot of it that the store does not know. Returns whether it did.
+    pub(crate) fn drop_former_if_behind(
+        &mut self,
+        events: &mut VecDeque<Event>,
+        replica: ReplicaId,
+        last: u64,
+        now: Now,
+    ) -> bool {
+        let Some(former) = self.former.take_if(|former| former.replica == replica && last > former.last) else {
+            return false;
+        };
+        events.push_back(Event::RolledBack { was: former.replica, commits: 0 });
+        // Retired in time, like the ids of tabs that are gone: this may be in the middle of a frame.
+        former.since.into_iter().for_each(|id| self.note_out(id, now));
+        true
+    }
+
+    pub(crate) fn take_former(&mut self) -> Option<FormerId> {
+        self.former.take()
+    }
+
+    /// Goes on under a fresh id after the present one was lost.
+    pub(crate) fn adopt(&mut self, config: &Config, received: &DotSet, fresh: ReplicaId) {
+        self.doubt_lent(config);
+        let stood_as = self.stand_anew(config);
+        self.switch_to(received, Writer::new(fresh));
+        (self.former, self.frozen) = (stood_as, false);
+    }
+
+    /// What a voter still waits for after it has lost its temporary id. Other servers may not know that id, and take dots of it from
+    /// a client. That must not cost the vote, so it counts as one more start of the machine.
+    fn stand_anew(&mut self, config: &Config) -> Option<FormerId> {
+        let votes = |id| config.voters.as_ref().is_some_and(|voters| voters.contains(id));
+        self.former
+            .take_if(|former| self.back.is_relay || votes(former.replica))
+            .map(|former| FormerId { met: Vec::new(), ..former })
+    }
+
+    /// Treats the id of a relay as the former one. Returns whether that is a change.
+    #[cfg(feature = "relay")]
+    pub(crate) fn stand_as(&mut self, config: &Config, id: ReplicaId, was_used: bool) -> bool {
+        let is_standing = self.former.as_ref().is_some_and(|former| former.replica == id);
+        self.back.is_relay |= is_standing || !was_used;
+        if self.writer.id() == id || is_standing || was_used {
+            return false;
+        }
+        let others = config.voters.iter().flat_map(|voters| voters.ids()).filter(|voter| **voter != id);
+        let witnesses = others.copied().collect();
+        // Any other former id is from before it was made a voter, and nobody misses it.
+        let since = self.former.take().map(|former| former.since).unwrap_or_default();
+        self.former = Some(FormerId { replica: id, last: 0, witnesses, since, met: Vec::new() });
+        true
+    }
+}

@@ -1,0 +1,305 @@
+//! The journal: which edits are here, and how far they are on disk.
+//!
+//! ```text
+//!   edit ──► open record ──► log ──► pending ──► batch ──► durable
+//!   record of a peer ─────────┘
+//! ```
+
+mod batch;
+#[cfg(feature = "feed")]
+mod feed;
+pub(super) mod log;
+mod pace;
+mod record;
+
+pub(super) use pace::LEAF_DELAY;
+
+use core::time::Duration;
+use std::collections::VecDeque;
+
+use crdt_core::{Causal, Delta, DotSet, DotStore, HybridClock, Moves, ReplicaId, Timestamp};
+
+use self::log::Log;
+#[cfg(feature = "feed")]
+use crate::Feed;
+use crate::few::Few;
+use crate::repair::join_frontiers;
+use crate::rows::Stored;
+use crate::sketch::{LiveSketch, SketchKey};
+use crate::{Batch, Config, Durability, Event, Loaded, Now, Own, Persist, Record, Steady, Ticket};
+
+/// How often the application hears of one clock that is ahead.
+const SKEWED_EVERY: Duration = Duration::from_secs(60);
+/// Of so many clocks it hears in that time.
+const SKEWED_MAX: usize = 64;
+
+pub(super) struct Journal<S: DotStore> {
+    durability: Durability,
+    clock: HybridClock,
+    /// Writers whose clocks are ahead, and when the application last heard of it.
+    skewed: Few<ReplicaId, Steady>,
+    received: DotSet,
+    frontier: DotSet,
+    /// What records have changed about it since the last batch.
+    moved: Moved,
+    /// No edit that covers others is made before this, unless they are very many.
+    fold_due: Steady,
+    sketch: LiveSketch,
+    log: Log<S>,
+    open: Option<OpenRecord<S>>,
+    pending: Pending,
+    #[cfg(feature = "feed")]
+    feed: Option<Feed>,
+    stored: Stored,
+    disk: Disk,
+}
+
+/// Edits since the last batch: one record in the making.
+struct OpenRecord<S: DotStore> {
+    own: Own,
+    delta: Delta<S>,
+    /// About how long its bytes will be.
+    len: usize,
+    /// When it is closed at the latest.
+    due: Steady,
+    /// The frontier when it was opened, for a fault.
+    #[cfg(any(test, feature = "sim"))]
+    frontier: DotSet,
+}
+
+/// What the next batch has to say beside the records.
+#[derive(Default)]
+struct Pending {
+    put: DotSet,
+    remove: DotSet,
+    batch: Batch,
+    /// The identity and what belongs to it changed.
+    meta: bool,
+    /// Bytes of the frames that came since.
+    bytes: usize,
+}
+
+/// Records that took effect, as the frontier sees them. It is as large as there are replicas that write at once, so it
+/// is made anew once for many records.
+#[derive(Default)]
+struct Moved {
+    /// The last dot of each record.
+    tops: DotSet,
+    /// What lies below one of them.
+    covered: DotSet,
+}
+
+/// Where the disk has got to.
+#[derive(Default)]
+struct Disk {
+    persists: VecDeque<Persist>,
+    last: Ticket,
+    /// When that batch was made.
+    last_at: Steady,
+    durable: Ticket,
+    /// What each batch adds to what is received; taken over as the batches become durable.
+    on_the_way: VecDeque<(Ticket, DotSet)>,
+    received: DotSet,
+    /// What took effect here is not in a batch yet, and comes in the next one.
+    is_awaited: bool,
+    /// What took effect here before this time comes in one batch, unless somebody waits for it.
+    rests_until: Steady,
+    failed: bool,
+    /// False for a store that keeps the state in its own form.
+    has_rows: bool,
+    /// No timestamp above this is issued before a batch says so.
+    time_hi: u64,
+    /// In lease mode: counters up to this may be used, once the batch of this ticket is durable.
+    lease: (u64, Ticket),
+    marker: u64,
+    clean: bool,
+}
+
+impl<S: DotStore> Journal<S> {
+    /// `stored` is `None` for a store that keeps the state in its own form. `last` is the writer's last counter.
+    pub(super) fn open(
+        loaded: &Loaded,
+        stored: Option<Stored>,
+        config: &Config,
+        last: u64,
+        marker: u64,
+        now: Now,
+    ) -> Self {
+        let time_hi = loaded.meta.as_ref().map_or(0, |meta| meta.time_hi);
+        let mut clock = HybridClock::new(config.limits.skew_ms_max);
+        // All that was issued before lies below what was stored; the clock goes on above it.
+        let _ = clock.observe(time_hi, Timestamp::new(time_hi, 0));
+        let mut pending = Pending { meta: true, ..Pending::default() };
+        // A feed that is not continued would lack the changes of this run, so it goes.
+        pending.batch.feed.extend(loaded.feed.keys().map(|number| (*number, None)));
+        Self {
+            durability: config.durability,
+            clock,
+            skewed: Few::new(),
+            received: loaded.received.clone(),
+            frontier: loaded.frontier.clone(),
+            moved: Moved::default(),
+            fold_due: now.steady,
+            sketch: LiveSketch::asleep(SketchKey::of(config)),
+            log: Log::new(&loaded.log),
+            open: None,
+            pending,
+            #[cfg(feature = "feed")]
+            feed: None,
+            disk: Disk {
+                received: loaded.received.clone(),
+                last_at: now.steady,
+                has_rows: stored.is_some(),
+                rests_until: now.steady,
+                time_hi,
+                lease: (last, Ticket(0)),
+                marker,
+                ..Disk::default()
+            },
+            stored: stored.unwrap_or_default(),
+        }
+    }
+
+    pub(super) fn received(&self) -> &DotSet {
+        &self.received
+    }
+
+    pub(super) fn frontier(&self) -> &DotSet {
+        &self.frontier
+    }
+
+    pub(super) fn log(&self) -> &Log<S> {
+        &self.log
+    }
+
+    pub(super) fn sketch(&self) -> &LiveSketch {
+        &self.sketch
+    }
+
+    pub(super) fn clock(&self) -> &HybridClock {
+        &self.clock
+    }
+
+    /// Whether the frontier covers all edits. What has not reached it yet has reached nobody else, either.
+    pub(super) fn is_closed(&self) -> bool {
+        self.open.is_none() && self.moved.tops.is_empty()
+    }
+
+    pub(super) fn wake_sketch(&mut self, state: &Causal<S>) {
+        self.sketch.wake(|| state.live());
+    }
+
+    pub(super) fn stamp(&mut self, now: Now) -> Timestamp {
+        self.clock.tick(now.wall.0)
+    }
+
+    /// Notes which entries have come to the state, and which have gone.
+    pub(super) fn note_entries(&mut self, added: &DotSet, removed: &DotSet) {
+        if self.has_disk() {
+            // What was not put into a batch yet has no row to remove.
+            self.pending.remove.union_with(&removed.difference(&self.pending.put));
+            self.pending.put.union_with(added);
+            self.pending.put.subtract(removed);
+        }
+        self.sketch.change(added, removed);
+    }
+
+    pub(super) fn note_moves(&mut self, moves: &Moves) {
+        self.note_entries(&moves.added, &moves.removed);
+        if self.has_disk() {
+            self.pending.put.union_with(&moves.replaced);
+            // The new entry may come to lie in another row.
+            self.pending.remove.union_with(&moves.replaced);
+        }
+    }
+
+    pub(super) fn note_received(&mut self, own: Own) {
+        for set in [&mut self.received, &mut self.pending.batch.received] {
+            set.insert_run(own.replica, own.first, own.last);
+        }
+        if self.has_disk() {
+            self.pending.batch.seen.insert_run(own.replica, own.first, own.last);
+        }
+    }
+
+    pub(super) fn note_seen(&mut self, dots: &DotSet) {
+        self.pending.batch.seen.union_with(dots);
+    }
+
+    /// A record of another replica has taken effect.
+    pub(super) fn note_delivered(&mut self, events: &mut VecDeque<Event>, record: &Record<S>, now: Now) {
+        let own = record.own;
+        self.moved.tops.insert(own.last_dot());
+        self.moved.covered.union_with(&record.after);
+        if own.last > 1 {
+            self.moved.covered.insert_run(own.replica, 1, own.last - 1);
+        }
+        if let Err(skew) = self.clock.observe(now.wall.0, record.time) {
+            self.tell_skew(events, own.replica, skew.by_ms, now);
+        }
+    }
+
+    /// Once a minute for each writer: where a clock is ahead, every record of it is.
+    fn tell_skew(&mut self, events: &mut VecDeque<Event>, replica: ReplicaId, by_ms: u64, now: Now) {
+        self.skewed.retain(|_, told| now.steady - *told < SKEWED_EVERY);
+        if self.skewed.len() < SKEWED_MAX && !self.skewed.contains_key(&replica) {
+            self.skewed.insert(replica, now.steady);
+            events.push_back(Event::Skewed { replica, by_ms });
+        }
+    }
+
+    /// All that another replica has received is here now, without records.
+    pub(super) fn note_told(&mut self, received: &DotSet, frontier: &DotSet) {
+        self.note_seen(received);
+        self.move_frontier();
+        self.set_frontier(join_frontiers((&self.frontier, &self.received), (frontier, received)));
+        self.note_all_received(received);
+    }
+
+    pub(super) fn note_all_received(&mut self, dots: &DotSet) {
+        self.received.union_with(dots);
+        self.pending.batch.received.union_with(dots);
+    }
+
+    /// Takes into the frontier what records have changed about it: it is what no received record was made on.
+    pub(super) fn move_frontier(&mut self) {
+        let Moved { tops, covered } = core::mem::take(&mut self.moved);
+        if tops.is_empty() {
+            return;
+        }
+        let mut frontier = self.frontier.difference(&covered);
+        for (replica, _, last) in tops.difference(&covered).runs() {
+            // Where records come in any order, a later one of the same writer may be here already.
+            if last == tops.last(replica) && last >= self.frontier.last(replica) {
+                frontier.insert_run(replica, last, last);
+            }
+        }
+        self.set_frontier(frontier);
+    }
+
+    fn set_frontier(&mut self, frontier: DotSet) {
+        self.pending.batch.frontier = Some(frontier.clone());
+        self.frontier = frontier;
+    }
+
+    /// Drops the `records`, which must be closed, and forgets that `dots` were ever here.
+    pub(super) fn withdraw(&mut self, records: &DotSet, dots: &DotSet) {
+        self.move_frontier();
+        let batch = &mut self.pending.batch;
+        batch.log_put.retain(|record| !record.own.touches(records));
+        batch.log_drop.extend(self.log.withdraw(records));
+        batch.withdrawn.union_with(dots);
+        let sets = [&mut self.received, &mut self.disk.received, &mut batch.seen, &mut batch.received];
+        let on_the_way = self.disk.on_the_way.iter_mut().map(|(_, received)| received);
+        sets.into_iter().chain(on_the_way).for_each(|set| set.subtract(dots));
+    }
+
+    /// The withdrawn edits were made again under these dots, after all that is here.
+    pub(super) fn note_reissued(&mut self, own: Own) {
+        self.restart_lease(0);
+        self.extend_lease(own.last);
+        self.note_received(own);
+        self.set_frontier(DotSet::from_iter([own.last_dot()]));
+        self.save_meta();
+    }
+}

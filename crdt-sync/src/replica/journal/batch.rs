@@ -1,0 +1,206 @@
+//! What has changed since the last batch, as one batch; and what becomes of it on the disk.
+
+use std::sync::Arc;
+
+use crdt_core::{Causal, DotSet, DotStore, ReplicaId, Timestamp, Writer};
+
+use super::{Journal, Pending};
+use crate::{Config, Durability, Message, Meta, Now, Persist, Record, Stage, Ticket};
+
+/// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.
+const TIME_AHEAD_MS: u64 = 10_000;
+
+impl<S: DotStore> Journal<S> {
+    /// Whether anything is to be said to a disk.
+    pub(crate) fn has_disk(&self) -> bool {
+        self.durability != Durability::Memory
+    }
+
+    /// False for a store that keeps the state in its own form.
+    pub(crate) fn has_rows(&self) -> bool {
+        self.disk.has_rows
+    }
+
+    #[cfg(feature = "sim")]
+    pub(crate) fn deny_rows(&mut self) {
+        self.disk.has_rows = false;
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.disk.failed
+    }
+
+    pub(crate) fn durably_received(&self) -> &DotSet {
+        &self.disk.received
+    }
+
+    /// The dots that the next batch adds.
+    pub(crate) fn newly_received(&self) -> &DotSet {
+        &self.pending.batch.received
+    }
+
+    pub(crate) fn durable_ticket(&self) -> Ticket {
+        self.disk.durable
+    }
+
+    pub(crate) fn last_ticket(&self) -> Ticket {
+        self.disk.last
+    }
+
+    pub(crate) fn next_ticket(&self) -> Ticket {
+        Ticket(self.disk.last.0 + 1)
+    }
+
+    pub(crate) fn ticket_so_far(&self) -> Ticket {
+        if self.has_pending() { self.next_ticket() } else { self.disk.last }
+    }
+
+    pub(super) fn has_pending(&self) -> bool {
+        let pending = &self.pending;
+        self.open.is_some()
+            || pending.meta
+            || !pending.put.is_empty()
+            || !pending.remove.is_empty()
+            || !pending.batch.is_empty()
+    }
+
+    /// The batch that has to be durable before a message may be sent.
+    pub(crate) fn shown_by(&self, me: ReplicaId, message: &Message<S>) -> Ticket {
+        let leased = |record: &Arc<Record<S>>| record.own.replica == me;
+        match message {
+            // In lease mode one's own records may go as soon as their counters can't be used twice.
+            Message::Push(records) if self.durability == Durability::Lease && records.iter().all(leased) => {
+                self.disk.lease.1
+            }
+            // It shows no dot, and a slow disk is no sign of death.
+            Message::Gossip(_) => self.disk.durable,
+            // That something is on disk was seen before it was said.
+            Message::Answer(answer) if answer.frontier.is_empty() || answer.of.is_some() => self.disk.durable,
+            _ if self.disk.is_awaited => self.next_ticket(),
+            _ => self.disk.last,
+        }
+    }
+
+    /// Has the next batch store the identity and the roster.
+    pub(crate) fn save_meta(&mut self) {
+        self.pending.meta = true;
+    }
+
+    /// The same, and no edit leaves before that batch is durable.
+    pub(crate) fn save_meta_first(&mut self) {
+        (self.pending.meta, self.disk.is_awaited) = (true, true);
+        self.disk.lease.1 = self.next_ticket();
+    }
+
+    /// Stores whether the replica was closed.
+    pub(crate) fn save_clean(&mut self, is_clean: bool) {
+        (self.disk.clean, self.pending.meta) = (is_clean, true);
+    }
+
+    pub(crate) fn save_vote(&mut self, row: Option<Vec<u8>>) {
+        self.pending.batch.slot = row;
+    }
+
+    pub(crate) fn save_stage(&mut self, stage: Stage) {
+        self.pending.batch.stage = Some(stage);
+    }
+
+    pub(crate) fn save_retirement(&mut self, replica: ReplicaId, last: u64) {
+        self.pending.batch.retired.push((replica, last));
+    }
+
+    /// What the store keeps of the journal, for this writer. The rest is left empty.
+    pub(crate) fn meta_of(&self, config: &Config, writer: &Writer) -> Meta {
+        // After a clean stop no counter is skipped: everybody would wait for the records of the gap.
+        let is_leased = self.durability == Durability::Lease && !self.disk.clean;
+        Meta {
+            scope: config.scope,
+            replica: writer.id(),
+            last: if is_leased { self.disk.lease.0 } else { writer.last() },
+            time_hi: self.disk.time_hi,
+            clean: self.disk.clean,
+            marker: self.disk.marker,
+            acked: Vec::new(),
+            stable: DotSet::new(),
+            former: None,
+            lent: Vec::new(),
+            unshown: DotSet::new(),
+            openings: Vec::new(),
+            heard: Vec::new(),
+        }
+    }
+
+    /// Returns whether there is anything to write.
+    pub(crate) fn begin_batch(&mut self) -> bool {
+        self.disk.is_awaited = false;
+        !self.disk.failed && self.has_pending()
+    }
+
+    /// Drops the records that exceed the budget, and those that the only peer has.
+    pub(crate) fn truncate_log(
+        &mut self,
+        config: &Config,
+        me: ReplicaId,
+        stable: &DotSet,
+        at_home: Option<&DotSet>,
+        now: Now,
+    ) {
+        let batch = &mut self.pending.batch;
+        batch.log_drop.extend(self.log.truncate(now.wall, me, stable, &config.limits));
+        if let Some(at_home) = at_home {
+            batch.log_drop.extend(self.log.forget_oldest(at_home));
+        }
+        // What never reaches the disk need not be dropped there.
+        batch.log_put.retain(|record| !batch.log_drop.contains(&record.own));
+    }
+
+    /// Raises the bound on timestamps if it is reached. Returns whether the batch needs a [`Meta`].
+    pub(crate) fn prepare_meta(&mut self, now: Now) -> bool {
+        let issued = self.clock.last();
+        if issued > Timestamp::new(self.disk.time_hi, 0) {
+            // The next opening starts at this bound. If each added to a lead, replicas would push each other's clocks ahead.
+            self.disk.time_hi = (issued.ms() + 1).max(now.wall.0.saturating_add(TIME_AHEAD_MS));
+            self.pending.meta = true;
+        }
+        self.pending.meta && self.has_disk()
+    }
+
+    /// Hands the batch to the driver. Without a disk it is durable at once.
+    pub(crate) fn end_batch(&mut self, state: &Causal<S>, meta: Option<Meta>, checkpoints: Option<Vec<u8>>, now: Now) {
+        let Pending { put, remove, mut batch, .. } = core::mem::take(&mut self.pending);
+        self.disk.last = self.next_ticket();
+        if !self.has_disk() {
+            self.disk.durable = self.disk.last;
+            self.disk.received.union_with(&batch.received);
+            return;
+        }
+        (batch.meta, batch.checkpoints) = (meta, checkpoints);
+        self.stored.write(state, put, remove, &mut batch);
+        self.disk.last_at = now.steady;
+        self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));
+        self.disk.persists.push_back(Persist { ticket: self.disk.last, batch });
+    }
+
+    pub(crate) fn poll_persist(&mut self) -> Option<Persist> {
+        self.disk.persists.pop_front()
+    }
+
+    /// Returns false if that is no news.
+    pub(crate) fn note_durable(&mut self, ticket: Ticket) -> bool {
+        if ticket <= self.disk.durable || ticket > self.disk.last || self.disk.failed {
+            return false;
+        }
+        self.disk.durable = ticket;
+        while self.disk.on_the_way.front().is_some_and(|(on_the_way, _)| *on_the_way <= ticket) {
+            if let Some((_, received)) = self.disk.on_the_way.pop_front() {
+                self.disk.received.union_with(&received);
+            }
+        }
+        true
+    }
+
+    pub(crate) fn note_failed(&mut self) {
+        self.disk.failed = true;
+        self.disk.persists.clear();
+    }
+}

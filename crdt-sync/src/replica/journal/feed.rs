@@ -1,0 +1,62 @@
+//! How changes get into the feed.
+
+use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Moves};
+
+use super::Journal;
+use crate::feed::Rows;
+use crate::{Config, Feed, FeedCursor, FeedError, Loaded, OpenError};
+
+/// So few entries are not weighed before their changes are made.
+const UNWEIGHED_MAX: u64 = 8;
+
+impl<S: DotStore> Journal<S> {
+    pub(crate) fn open_feed(&mut self, loaded: &Loaded, bytes_max: usize, instance: u64) -> Result<(), OpenError> {
+        let rows = &mut self.pending.batch.feed;
+        rows.clear();
+        self.feed = Some(Feed::open(&loaded.feed, bytes_max, instance, rows)?);
+        Ok(())
+    }
+
+    pub(crate) fn feed(&self) -> Option<&Feed> {
+        self.feed.as_ref()
+    }
+
+    pub(crate) fn acknowledge_feed(&mut self, cursor: FeedCursor) -> Result<(), FeedError> {
+        self.write_feed(|feed, rows| feed.acknowledge(cursor, rows)).ok_or(FeedError::Off)?
+    }
+
+    /// Whether the feed takes the changes of this merge. If they are too large for it, the feed notes a gap instead: each
+    /// change copies its keys, so a small delta from a peer could cost gigabytes.
+    pub(crate) fn offer_to_feed(
+        &mut self,
+        config: &Config,
+        state: &Causal<S>,
+        delta: &Delta<S>,
+        moves: &Moves,
+        instance: u64,
+    ) -> bool {
+        let Some(bytes_max) = config.feed_bytes_max else { return false };
+        let mut dots = moves.added.clone();
+        dots.union_with(&moves.removed);
+        dots.union_with(&moves.replaced);
+        let fits = dots.len() <= UNWEIGHED_MAX || {
+            delta.restrict(&dots).weigh().0.saturating_add(state.restrict(&dots).weigh().0) <= bytes_max
+        };
+        if !fits {
+            let salt = instance ^ state.dots_digest();
+            self.write_feed(|feed, rows| feed.skip(salt, rows));
+        }
+        fits
+    }
+
+    pub(crate) fn push_to_feed(&mut self, dots: &DotSet, changes: &[Change]) {
+        if !changes.is_empty() {
+            self.write_feed(|feed, rows| feed.push(dots, changes, rows));
+        }
+    }
+
+    fn write_feed<R>(&mut self, f: impl FnOnce(&mut Feed, &mut Rows) -> R) -> Option<R> {
+        let rows = if self.has_disk() { &mut self.pending.batch.feed } else { &mut Rows::new() };
+        self.feed.as_mut().map(|feed| f(feed, rows))
+    }
+}

@@ -1,0 +1,153 @@
+//! Own edits gather in an open record. A closed record goes into the log.
+
+use std::sync::Arc;
+
+use crdt_core::{COUNTER_MAX, Delta, DotSet, DotStore, Merge as _};
+
+use super::{Journal, OpenRecord};
+use crate::{Config, Durability, LogRecord, Now, Own, Payload, Record, Steady, Ticket};
+
+/// Counters that one lease allows to be used.
+const LEASE: u64 = 10_000;
+/// About what a delta takes beside its entries.
+const HEAD_BYTES: usize = 8;
+
+impl<S: DotStore> Journal<S> {
+    /// When the open record has to be closed, if there is one.
+    pub(crate) fn record_due(&self) -> Option<Steady> {
+        self.open.as_ref().map(|open| open.due)
+    }
+
+    /// Takes an edit in where there is no disk and never was a peer: nobody is to be told of it, now or later, but by a
+    /// repair, which asks the state. None if there is one.
+    pub(crate) fn take_in_alone(&mut self, own: Own) -> Option<Ticket> {
+        if self.has_disk() || !self.sketch.is_asleep() {
+            return None;
+        }
+        for set in [&mut self.received, &mut self.disk.received] {
+            set.insert_run(own.replica, own.first, own.last);
+        }
+        self.frontier = DotSet::new();
+        self.frontier.insert(own.last_dot());
+        Some(self.disk.durable)
+    }
+
+    /// About how many bytes an edit adds to its record.
+    pub(crate) fn weigh(delta: &Delta<S>) -> usize {
+        HEAD_BYTES + delta.weigh().0 + HEAD_BYTES * delta.retired().run_count()
+    }
+
+    /// Whether the open record has to be closed before this edit. A dot that was skipped (somebody else's, under this id) ends
+    /// the run that a record is. So does what would make it too long to be pushed.
+    pub(crate) fn ends_record(&self, config: &Config, own: Own, len: usize) -> bool {
+        let bytes_max = config.limits.record_bytes_max;
+        self.open.as_ref().is_some_and(|open| open.own.last + 1 != own.first || open.len + len > bytes_max)
+    }
+
+    pub(crate) fn extend_record(
+        &mut self,
+        config: &Config,
+        own: Own,
+        delta: Delta<S>,
+        len: usize,
+        is_leaf: bool,
+        now: Now,
+    ) {
+        match &mut self.open {
+            Some(open) => {
+                open.own.last = own.last;
+                open.delta.merge(delta);
+                open.len += len;
+            }
+            None => {
+                self.open = Some(OpenRecord {
+                    own,
+                    delta,
+                    len,
+                    due: self.flush_due(config, is_leaf, now),
+                    #[cfg(any(test, feature = "sim"))]
+                    frontier: self.frontier.clone(),
+                });
+            }
+        }
+    }
+
+    /// Whether the open record has about this many bytes, or its share of dots.
+    pub(crate) fn is_record_full(&mut self, config: &Config, bytes: usize) -> bool {
+        let (Some(open), limits) = (&mut self.open, &config.limits) else { return false };
+        let dots = open.own.last - open.own.first + 1;
+        // What was overwritten since is not in it, and a name that many entries share is in it once.
+        let heavy = open.len >= bytes && {
+            open.len = open.delta.encode().len();
+            2 * open.len >= bytes
+        };
+        let share = (limits.flush_bytes / bytes.max(1)).clamp(1, 16) as u64;
+        heavy || dots >= limits.record_dots_max / share
+    }
+
+    pub(crate) fn take_open_record(&mut self, config: &Config) -> Option<(Own, Delta<S>)> {
+        let open = self.open.take()?;
+        if faulty!(config, AfterAtOpening) {
+            self.move_frontier();
+            #[cfg(any(test, feature = "sim"))]
+            self.frontier.clone_from(&open.frontier);
+        }
+        Some((open.own, open.delta))
+    }
+
+    /// Makes an own record that comes after all that is here.
+    pub(crate) fn make_record(&mut self, own: Own, payload: Payload<S>, now: Now) -> Arc<Record<S>> {
+        self.move_frontier();
+        // Its own previous record goes without saying.
+        let after = self.frontier.difference(&Own { first: 1, last: COUNTER_MAX, ..own }.to_dot_set());
+        self.set_frontier(DotSet::from_iter([own.last_dot()]));
+        Arc::new(Record { own, after, time: self.stamp(now), payload, extensions: Vec::new() })
+    }
+
+    /// Returns false if the record is too large for the log.
+    pub(crate) fn log_record(&mut self, config: &Config, record: &Arc<Record<S>>, now: Now) -> bool {
+        let (bytes, limits) = (record.encode(), &config.limits);
+        if !record.fits(bytes.len(), limits) {
+            return false;
+        }
+        let logged = LogRecord { own: record.own, logged_ms: now.wall.0, bytes };
+        self.log.insert(record.clone(), logged.entry(), limits);
+        if self.has_disk() {
+            self.pending.batch.log_put.push(logged);
+        }
+        true
+    }
+
+    /// The fewest dots that cover all that is here.
+    pub(crate) fn newest(&mut self) -> DotSet {
+        // Its causes are taken when it is closed, so it will lie above all that is here now.
+        if let Some(open) = &self.open {
+            return DotSet::from_iter([open.own.last_dot()]);
+        }
+        self.move_frontier();
+        self.frontier.clone()
+    }
+
+    pub(crate) fn may_fold(&self, now: Now) -> bool {
+        now.steady >= self.fold_due
+    }
+
+    pub(crate) fn note_folded(&mut self, config: &Config, now: Now) {
+        self.fold_due = now.steady + config.timing.fold_every_min;
+    }
+
+    /// In lease mode, has the next batch say that counters beyond this one are used; false where it was said before.
+    pub(crate) fn extend_lease(&mut self, last: u64) -> bool {
+        let beyond = self.durability == Durability::Lease && last > self.disk.lease.0;
+        if beyond {
+            self.disk.lease = (last + LEASE, self.next_ticket());
+            self.pending.meta = true;
+        }
+        beyond
+    }
+
+    /// Another writer goes on after this counter.
+    pub(crate) fn restart_lease(&mut self, last: u64) {
+        self.disk.lease = (last, self.disk.last);
+    }
+}

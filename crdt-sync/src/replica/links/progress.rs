@@ -1,0 +1,143 @@
+//! What each peer has, what it was sent, and what it still has to hear of.
+
+use std::collections::VecDeque;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::Links;
+use super::peer::WAYS_MAX;
+use crate::replica::journal::LEAF_DELAY;
+use crate::replica::roster::Roster;
+use crate::{Config, Event, LinkKind, Now, PeerId, Role};
+
+impl<S: DotStore> Links<S> {
+    pub(crate) fn note_has(&mut self, config: &Config, received: &DotSet, link: PeerId, dots: &DotSet) {
+        self.change(link, |peer| peer.note_has(dots, received, config.limits.set_runs_max));
+    }
+
+    pub(crate) fn note_sent(&mut self, link: PeerId, dots: &DotSet) {
+        self.change(link, |peer| peer.sent.union_with(dots));
+    }
+
+    /// These dots came by a hint link, and need not go back there.
+    #[cfg(feature = "engine")]
+    pub(crate) fn set_sent(&mut self, link: PeerId, dots: &DotSet) {
+        self.change(link, |peer| peer.sent.clone_from(dots));
+    }
+
+    pub(crate) fn count_fresh(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.records_fresh += 1);
+    }
+
+    /// Sets whether pushes were left out, and returns whether some were before.
+    pub(crate) fn set_behind(&mut self, link: PeerId, is_behind: bool) -> bool {
+        self.change(link, |peer| core::mem::replace(&mut peer.behind, is_behind))
+    }
+
+    pub(crate) fn leave_all_behind(&mut self) {
+        self.peers.values_mut().for_each(|peer| peer.behind = true);
+    }
+
+    /// Has a peer push records of these writers again, or asks it not to.
+    pub(crate) fn set_pushed(&mut self, to: PeerId, writers: &[ReplicaId], pushed: bool) {
+        let Some(peer) = self.peers.get_mut(&to) else { return };
+        for writer in writers {
+            if pushed {
+                peer.spared.remove(writer);
+            } else if peer.spared.len() < WAYS_MAX {
+                peer.spared.insert(*writer, ());
+            }
+        }
+    }
+
+    /// A peer is to hear of these dots, which it was not sent.
+    pub(crate) fn plan_announcement(&mut self, config: &Config, to: PeerId, mut told: DotSet, is_leaf: bool, now: Now) {
+        let Some(peer) = self.peers.get_mut(&to).filter(|peer| peer.kind != LinkKind::Hint) else { return };
+        if config.role == Role::Tab {
+            // Nobody counts on what a tab has, so only those hear of it who may lack it.
+            told = told.difference(&peer.acked);
+        }
+        peer.announce.union_with(&told);
+        if !peer.announce.is_empty() {
+            let can_wait = is_leaf && told.is_subset(&peer.acked);
+            let due = now.steady + if can_wait { LEAF_DELAY } else { config.timing.announce_after };
+            self.announce_due = Some(self.announce_due.map_or(due, |earlier| earlier.min(due)));
+        }
+    }
+
+    /// The announcements that have gathered, once they are due.
+    pub(crate) fn take_announcements(&mut self, now: Now) -> Vec<(PeerId, DotSet)> {
+        if self.announce_due.take_if(|due| *due <= now.steady).is_none() {
+            return Vec::new();
+        }
+        let waiting = self.peers.iter_mut().filter(|(_, peer)| peer.is_open() && !peer.announce.is_empty());
+        waiting.map(|(link, peer)| (*link, core::mem::take(&mut peer.announce))).into_vec()
+    }
+
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.peers.values_mut().for_each(|peer| peer.announce.subtract(dots));
+    }
+
+    /// Keeps the rows that the peer was not told yet, as far as they fit so many bytes. They count as told.
+    pub(crate) fn retain_untold(&mut self, link: PeerId, rows: &mut Vec<(ReplicaId, DotSet)>, full: usize) {
+        let Some(peer) = self.peers.get_mut(&link) else { return };
+        let (theirs, mut room) = (peer.member(), full);
+        let mut fits = |known: &DotSet| {
+            let bytes = 24 + 24 * known.run_count();
+            let fits = room == full || bytes <= room;
+            room = room.saturating_sub(bytes);
+            fits
+        };
+        rows.retain(|(replica, known)| {
+            let news = Some(*replica) != theirs && peer.told.get(replica) != Some(&known.digest());
+            let told = news && fits(known);
+            if told {
+                peer.told.insert(*replica, known.digest());
+            }
+            told
+        });
+    }
+
+    pub(crate) fn note_retirements(&mut self, link: PeerId, digest: u64) {
+        self.change(link, |peer| peer.retirements_heard = Some(digest));
+    }
+
+    /// The change of the table of retirements after which the peer has to be told the rows. They count as told.
+    pub(crate) fn take_untold_retirements(&mut self, link: PeerId, roster: &Roster, now: Now) -> Option<u64> {
+        let peer = self.peers.get_mut(&link)?;
+        let heard = peer.retirements_heard;
+        // At the end of the next repair it is looked again.
+        if heard == Some(roster.retired_digest().1) || !peer.tables.admits(now.steady) {
+            return None;
+        }
+        // What was told may have been lost on its way, where a link loses frames and a summary shows that they differ.
+        let told = if peer.kind == LinkKind::Stream || heard.is_none() { peer.retirements_told } else { 0 };
+        // Its table may be what this one was once.
+        let knows = if told == roster.newest_change() { None } else { heard };
+        peer.retirements_told = roster.newest_change();
+        Some(knows.and_then(|hash| roster.change_with(hash)).unwrap_or(0).max(told))
+    }
+
+    pub(crate) fn count_repair_bytes(&mut self, link: PeerId, bytes: usize) {
+        self.change(link, |peer| peer.repair_bytes += bytes as u64);
+    }
+
+    /// Reports a repair, unless it was reported.
+    pub(crate) fn note_repairing(&mut self, events: &mut VecDeque<Event>, link: PeerId) {
+        if self.change(link, |peer| !core::mem::replace(&mut peer.repairing, true)) {
+            events.push_back(Event::RepairOpened { peer: link });
+        }
+    }
+
+    /// Returns how many bytes the repair took.
+    pub(crate) fn end_repair(&mut self, events: &mut VecDeque<Event>, link: PeerId, has_succeeded: bool) -> u64 {
+        self.note_repairing(events, link);
+        self.change(link, |peer| {
+            peer.repairing = false;
+            peer.behind &= !has_succeeded;
+            peer.is_repaired |= has_succeeded;
+            core::mem::take(&mut peer.repair_bytes)
+        })
+    }
+}

@@ -1,0 +1,162 @@
+//! Messages wait here until all that they may show is durable. There is no other way to a peer.
+
+use std::collections::VecDeque;
+
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::{Links, Transmit};
+use crate::repair::LogIndex as _;
+use crate::replica::journal::Journal;
+use crate::replica::journal::log::Log;
+use crate::{Answer, Config, Event, LinkKind, Message, Opening, PeerId, SlotMessage, Stats, Ticket, Tier, Verdict};
+
+/// Room for questions and answers on a link that pushes have filled.
+const QUESTIONS_BYTES_MAX: usize = 1_024;
+
+/// An output that waits for the disk.
+pub(super) struct Held<S: DotStore> {
+    ticket: Ticket,
+    pub(super) peer: PeerId,
+    len: usize,
+    message: Message<S>,
+}
+
+impl<S: DotStore> Links<S> {
+    pub(crate) fn held_bytes(&self) -> usize {
+        self.held_bytes
+    }
+
+    pub(crate) fn only_acknowledges(&self) -> bool {
+        self.held.iter().all(|held| matches!(held.message, Message::Have(_)))
+    }
+
+    /// Sends a message once all it may show is durable.
+    pub(crate) fn enqueue(
+        &mut self,
+        config: &Config,
+        journal: &Journal<S>,
+        me: ReplicaId,
+        to: PeerId,
+        message: Message<S>,
+    ) {
+        let ticket =
+            if faulty!(config, ShownBeforeDurable) { journal.durable_ticket() } else { journal.shown_by(me, &message) };
+        let Some(peer) = self.peers.get_mut(&to) else { return };
+        // Nothing overtakes the introduction.
+        let ticket = ticket.max(peer.introduced);
+        if matches!(message, Message::Open(_)) {
+            peer.introduced = ticket;
+        }
+        if ticket <= journal.durable_ticket() {
+            self.ready.push_back((to, message));
+            return;
+        }
+        // Questions come again until they are answered, so they and their answers would pile up behind a slow disk.
+        if peer.held > config.limits.link_bytes_max + QUESTIONS_BYTES_MAX {
+            match message {
+                Message::Answer(answer) if !answer.frontier.is_empty() => {
+                    let busy = Answer { verdict: Verdict::Busy, frontier: DotSet::new(), ..answer };
+                    return self.enqueue(config, journal, me, to, Message::Answer(busy));
+                }
+                // These are sent only once on a stream.
+                Message::Ask(_) | Message::Slot(SlotMessage::Propose { .. } | SlotMessage::Proposed { .. })
+                    if peer.kind == LinkKind::Stream => {}
+                Message::Ask(_) | Message::Slot(_) => return,
+                _ => {}
+            }
+        }
+        let len = len_of(&message, journal.log());
+        peer.held += len;
+        self.held_bytes += len;
+        self.held.push_back(Held { ticket, peer: to, len, message });
+    }
+
+    /// Lets out what has waited for this batch.
+    pub(crate) fn release(&mut self, events: &mut VecDeque<Event>, ticket: Ticket) {
+        for held in core::mem::take(&mut self.held) {
+            if held.ticket > ticket {
+                self.held.push_back(held);
+                continue;
+            }
+            self.held_bytes -= held.len;
+            if let Some(peer) = self.peers.get_mut(&held.peer) {
+                peer.held -= held.len;
+                if peer.closed && peer.held == 0 {
+                    events.push_back(Event::Close { peer: held.peer });
+                }
+            }
+            self.ready.push_back((held.peer, held.message));
+        }
+    }
+
+    /// The store has failed.
+    pub(crate) fn drop_messages(&mut self) {
+        self.held.clear();
+        self.held_bytes = 0;
+        self.peers.values_mut().for_each(|peer| peer.held = 0);
+        self.ready.clear();
+    }
+
+    /// The message that [`encode_next`](Self::encode_next) takes.
+    pub(crate) fn next_message(&self) -> Option<&(PeerId, Message<S>)> {
+        self.ready.front().filter(|_| self.pieces.is_empty())
+    }
+
+    pub(crate) fn poll_transmit(&mut self) -> Option<Transmit> {
+        self.pieces.pop()
+    }
+
+    pub(crate) fn encode_next(
+        &mut self,
+        config: &Config,
+        events: &mut VecDeque<Event>,
+        stats: &mut Stats,
+        postmark: Option<Opening>,
+        on_disk: &DotSet,
+    ) {
+        let Some((peer, message)) = self.ready.pop_front() else { return };
+        // The link may have gone, and what was said on it with it.
+        let Some(link) = self.peers.get_mut(&peer) else { return };
+        link.writer.postmark = postmark;
+        // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
+        let Ok(frame) = link.writer.try_write(&message) else {
+            stats.frames_too_large += 1;
+            link.behind = true;
+            match message {
+                // NotInLog makes the peer open a repair. If one is open already, Have makes it ask again soon.
+                Message::Push(records) if link.kind != LinkKind::Hint => {
+                    let last: DotSet = records.iter().map(|record| record.own.last_dot()).collect();
+                    self.ready.push_front((peer, Message::Have(last.intersection(on_disk))));
+                    self.ready.push_front((peer, Message::NotInLog(last)));
+                }
+                // A repair cannot split a single entry, a summary or a finish, so each later one fails in the same way.
+                Message::Entries { .. } | Message::Hello(_) | Message::Summary(_) | Message::Finish(_)
+                    if !core::mem::replace(&mut link.is_too_narrow, true) =>
+                {
+                    events.push_back(Event::TooLarge { peer });
+                }
+                _ => {}
+            }
+            return;
+        };
+        stats.sent(&message, frame.len());
+        if Tier::of(&message) == Tier::Repair {
+            link.repair_bytes += frame.len() as u64;
+        }
+        let limits = &config.limits;
+        if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {
+            return self.pieces.push(Transmit { peer, frame });
+        }
+        crate::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
+    }
+}
+
+/// About how many bytes a message will be.
+fn len_of<S: DotStore>(message: &Message<S>, log: &Log<S>) -> usize {
+    match message {
+        Message::Push(records) => records.iter().map(|record| log.bytes_of(&record.own.to_dot_set()).max(32)).sum(),
+        Message::Entries { entries, .. } => 64 * entries.entry_count(),
+        Message::Cells { cells, .. } => 13 * cells.len(),
+        _ => 128,
+    }
+}

@@ -1,0 +1,150 @@
+//! Begins and ends a change of the voters. `strong/voters.rs` has the rules.
+//!
+//! The replica that proposed the seal starts the handover at once. Every old voter starts its own a little later. So a
+//! change ends even if its proposer is gone, and nothing about it has to be stored beside the commits.
+
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::{Context, Order};
+use crate::replica::links::peer::{Peer, Rank};
+use crate::replica::view::View;
+use crate::strong::{DECIDES, Handover};
+use crate::{Answer, Ask, Call, Electorate, Now, PeerId, SealError, Steady, Verdict, Voters};
+
+/// A voter leaves the handover to the proposer for so many times [`ask_again`](crate::Timing::ask_again).
+const DEFERS: u32 = 4;
+/// A handover may take so many of them, and so may the commit after it.
+const LASTS: u32 = 20;
+
+#[derive(Default)]
+pub(super) struct Change {
+    /// The revision of the last seal that this replica proposed.
+    proposed: Option<u32>,
+    attempt: Option<Attempt>,
+}
+
+/// One attempt to end a change.
+struct Attempt {
+    revision: u32,
+    call: Call,
+    handover: Handover<DotSet>,
+    /// When it asks those that have not answered.
+    asks_at: Steady,
+    /// When it unseals instead.
+    gives_up_at: Steady,
+    /// When the next attempt takes its place.
+    ends_at: Steady,
+    /// The last dot of the group when it last proposed the end.
+    proposed_at: Option<u64>,
+}
+
+impl Change {
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.attempt.as_ref().filter(|_| DECIDES).map(|attempt| attempt.asks_at)
+    }
+}
+
+impl<S: DotStore> Order<S> {
+    /// The step that begins a change. This replica is to propose it.
+    pub(crate) fn seal(
+        &mut self,
+        view: &View<'_>,
+        present: &Electorate,
+        next: &Voters,
+    ) -> Result<Electorate, SealError> {
+        if present.is_sealed() {
+            return Err(SealError::UnderWay);
+        }
+        let is_synced = |id| view.peers.values().any(|peer| speaker(peer) == Some(id) && peer.is_repaired);
+        if let Some(absent) = next.ids().iter().find(|id| **id != view.id() && !is_synced(**id)) {
+            return Err(SealError::NotLinked(*absent));
+        }
+        let seal = present.seal(next.clone());
+        self.change.proposed = Some(seal.revision);
+        Ok(seal)
+    }
+
+    /// Whether this replica is about to be the only voter, with a store in doubt. No other voter could end that doubt.
+    pub(crate) fn would_stay_in_doubt(&self, view: &View<'_>) -> bool {
+        let is_alone = |all: &Electorate| all.next.as_ref().is_some_and(|next| next.ids() == [view.id()]);
+        DECIDES && self.is_doubted_after_change() && view.voting.electorate().is_some_and(is_alone)
+    }
+
+    /// Keeps an attempt going while this replica has a change to end. Returns the sealed voters then.
+    pub(crate) fn follow_change(&mut self, cx: &mut Context<'_, S>, now: Now) -> Option<Electorate> {
+        let attempt = self.change.attempt.take();
+        let sealed = cx.view.voting.electorate().filter(|electorate| electorate.is_sealed())?;
+        let is_proposer = self.change.proposed == Some(sealed.revision);
+        if !is_proposer && !cx.view.decides() || cx.view.has_failed {
+            return None;
+        }
+        let attempt = attempt.filter(|attempt| attempt.revision == sealed.revision && now.steady < attempt.ends_at);
+        self.change.attempt = Some(attempt.unwrap_or_else(|| self.attempt(cx, sealed.revision, is_proposer, now)));
+        Some(sealed.clone())
+    }
+
+    fn attempt(&mut self, cx: &mut Context<'_, S>, revision: u32, is_proposer: bool, now: Now) -> Attempt {
+        let beat = cx.view.config.timing.ask_again;
+        let asks_at = if is_proposer { now.steady } else { now.steady + beat * DEFERS };
+        Attempt {
+            revision,
+            call: (cx.next_call)(),
+            handover: Handover::default(),
+            asks_at,
+            gives_up_at: asks_at + beat * LASTS,
+            ends_at: asks_at + beat * 2 * LASTS,
+            proposed_at: None,
+        }
+    }
+
+    /// The question of the handover and the links to put it on, if it is due.
+    pub(crate) fn take_question(
+        &mut self,
+        view: &View<'_>,
+        sealed: &Electorate,
+        now: Now,
+    ) -> Option<(Ask, Vec<PeerId>)> {
+        let counts = (self.knows_edits(view) || view.is_successor()) && !self.would_stay_in_doubt(view);
+        let attempt = self.change.attempt.as_mut().filter(|attempt| attempt.asks_at <= now.steady)?;
+        attempt.asks_at = now.steady + view.config.timing.ask_again;
+        if counts {
+            attempt.handover.hear(view.id(), DotSet::new());
+        }
+        let is_awaited = |id| sealed.everybody().any(|other| other == id) && !attempt.handover.has_heard(id);
+        let (call, voters) = (attempt.call.0, Some(sealed.stamp()));
+        let ask = Ask { call, voters, within_ms: 0, need: DotSet::new(), tell: true, slot: false, pass_to: Vec::new() };
+        Some((ask, view.partners(|_, peer| speaker(peer).is_some_and(is_awaited))))
+    }
+
+    /// The step that ends the change and its deadline, if it is to be proposed for the open slot.
+    pub(crate) fn end_of_change(&self, view: &View<'_>, sealed: &Electorate, now: Now) -> Option<(Electorate, Steady)> {
+        let attempt = self.change.attempt.as_ref().filter(|attempt| attempt.proposed_at != Some(view.slot()))?;
+        let has_edits = attempt.handover.has_edits(sealed, view.config, |had| had.is_subset(view.received));
+        if has_edits && attempt.handover.has_successors(sealed) {
+            return Some((sealed.activate(), attempt.ends_at));
+        }
+        (attempt.gives_up_at <= now.steady).then(|| (sealed.unseal(), attempt.ends_at))
+    }
+
+    pub(crate) fn note_end_proposed(&mut self, slot: u64) {
+        self.change.attempt.iter_mut().for_each(|attempt| attempt.proposed_at = Some(slot));
+    }
+
+    /// Returns whether an answer belongs to the handover, and counts it then.
+    pub(crate) fn take_handover(&mut self, view: &View<'_>, from: PeerId, answer: &Answer) -> bool {
+        let attempt = self.change.attempt.as_mut().filter(|attempt| attempt.call.0 == answer.call);
+        let Some(attempt) = attempt.filter(|_| answer.verdict == Verdict::Yes && answer.of.is_none()) else {
+            return false;
+        };
+        let is_asked =
+            |id: &ReplicaId| view.voting.electorate().is_some_and(|all| all.everybody().any(|one| one == *id));
+        let Some(replica) = view.peers.get(&from).and_then(speaker).filter(is_asked) else { return false };
+        attempt.handover.hear(replica, answer.frontier.clone());
+        true
+    }
+}
+
+/// The replica on this link, if it can take part in a change.
+fn speaker(peer: &Peer) -> Option<ReplicaId> {
+    peer.member().filter(|_| peer.is_open() && peer.rank == Rank::Server && peer.takes_part())
+}

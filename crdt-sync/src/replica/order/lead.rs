@@ -1,0 +1,182 @@
+//! This replica as the leader: it collects promises, and offers one record after the other.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use crdt_core::{DotStore, ReplicaId};
+
+use super::{Action, Context, Order};
+use crate::replica::delivery::inbox::missing_cause;
+use crate::replica::links::peer::Peer;
+use crate::replica::view::View;
+use crate::strong::DECIDES;
+use crate::{Ballot, Message, Mode, Now, PeerId, Promise, Record, Reply, Ticket};
+
+/// So often the same is asked before a new attempt is made.
+const TRIES_MAX: u32 = 4;
+/// Whoever was outbid waits for a time between these. The longer one doubles with each time.
+const REST: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(100)];
+
+impl<S: DotStore> Order<S> {
+    pub(crate) fn stop_leading(&mut self) {
+        self.seat.give_up();
+    }
+
+    /// Counts the own vote once it is on disk, and recovers a vote that is in doubt.
+    pub(crate) fn count_own_vote(&mut self, cx: &mut Context<'_, S>, durable: Ticket, now: Now) {
+        if self.written <= durable || faulty!(cx.view.config, VoteBeforeDisk) {
+            let was_campaigning = self.seat.is_campaigning();
+            self.seat.count_own(&cx.view.here());
+            // It was outbid by a Prepare, so no voter tells it. Two that both try again at once could do so for ever.
+            if was_campaigning && !self.seat.is_campaigning() && self.has_to_lead(cx.view, now) {
+                self.rest(cx, now);
+            }
+        }
+        let is_ready = |record: &Arc<Record<S>>| missing_cause(record, cx.view.received, Mode::Causal).is_none();
+        if self.seat.recover(&cx.view.here(), is_ready) {
+            self.seat.vote.is_doubted_next = cx.view.voting.is_sealed();
+            self.write_vote(cx);
+        }
+    }
+
+    pub(crate) fn take_chosen(&mut self, view: &View<'_>) -> Option<Arc<Record<S>>> {
+        self.seat.take_chosen(&view.here()).inspect(|_| self.outbid = 0)
+    }
+
+    /// Whether something has to be decided, and this voter is the one to see to it.
+    pub(super) fn has_to_lead(&self, view: &View<'_>, now: Now) -> bool {
+        self.seat.vote.is_doubted || self.is_overdue(now) || self.has_proposal(view, now)
+    }
+
+    /// Whether this voter has accepted a record for the open slot, and has waited long enough for the decision.
+    fn is_overdue(&self, now: Now) -> bool {
+        self.overdue.is_some_and(|(_, at)| at <= now.steady)
+    }
+
+    /// Starts an attempt to lead where there is a reason. Returns whether one is under way.
+    pub(crate) fn campaign(&mut self, cx: &mut Context<'_, S>, now: Now) -> bool {
+        let here = cx.view.here();
+        if self.seat.vote.open(here.at).is_none() {
+            self.overdue = None;
+        } else if self.overdue.is_none_or(|(at, _)| at != here.at) {
+            // Others that have accepted it get impatient at other times.
+            let wait = cx.draw.between(2 * cx.view.config.timing.ask_again, 4 * cx.view.config.timing.ask_again);
+            self.overdue = Some((here.at, now.steady + wait));
+        }
+        // The voter that is ahead may fall silent before it sends the record, and its link may stay up for long. Each majority
+        // has a voter that has accepted the record, and that one has it chosen once more.
+        let awaits_record = || self.is_behind(cx.view) && !self.is_overdue(now);
+        // What nobody was offered can still be taken back.
+        if !self.has_to_lead(cx.view, now) || awaits_record() || !self.reaches_majority(cx.view) {
+            return false;
+        }
+        if !self.seat.is_campaigning() {
+            if now.steady < self.rests_until {
+                return false;
+            }
+            self.seat.campaign(&cx.view.here());
+            self.asked.clear();
+            (self.again, self.tries) = (None, 0);
+            self.write_vote(cx);
+        }
+        true
+    }
+
+    /// Offers the next record.
+    pub(crate) fn offer_next(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        let waiting = self.next_in_turn(cx.view, now);
+        let is_ready = |record: &Arc<Record<S>>| missing_cause(record, cx.view.received, Mode::Causal).is_none();
+        let Some(record) = self.seat.offer(&cx.view.here(), waiting, is_ready) else { return };
+        self.offered(cx, &record);
+        self.asked.clear();
+        (self.again, self.tries) = (None, 0);
+        // The others need not wait until this voter has it on disk.
+        self.ask_voters(cx, now);
+        self.write_vote(cx);
+    }
+
+    /// Whether a voter has a later slot open. The one that is open here is decided then: to lead would only depose whoever
+    /// does, and the missing record is asked for like any other.
+    fn is_behind(&self, view: &View<'_>) -> bool {
+        let (group, slot) = (view.voting.group(), view.slot());
+        let is_ahead = |peer: &Peer| peer.acked.last(group) > slot && peer.is_open() && view.is_voter(peer);
+        view.peers.values().any(is_ahead) && !faulty!(view.config, AheadCounted)
+    }
+
+    /// Whether so many voters are linked that something can come of an attempt.
+    pub(super) fn reaches_majority(&self, view: &View<'_>) -> bool {
+        let Some(voters) = &view.config.voters else { return false };
+        let others = view.linked_voters().len();
+        others >= if self.seat.vote.is_doubted { view.here().others_to_recover() } else { voters.majority() - 1 }
+    }
+
+    /// The link to the voter that leads, as far as known here.
+    pub(super) fn leader_link(&self, view: &View<'_>) -> Option<PeerId> {
+        let by = DECIDES.then(|| self.seat.newest().by)?;
+        view.partners(|_, peer| view.is_voter(peer) && peer.is(by)).first().copied()
+    }
+
+    /// Puts what there is to ask to each voter that was not asked yet, and after a while to all again.
+    pub(crate) fn ask_voters(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        if !self.seat.is_campaigning() {
+            self.again = None;
+            return;
+        }
+        if self.again.is_some_and(|again| again <= now.steady) {
+            self.again = None;
+            self.asked.clear();
+            self.tries += 1;
+            if self.tries > TRIES_MAX {
+                // What it was to finish may be something that nobody can take in any more.
+                self.seat.give_up();
+                self.rest(cx, now);
+                return;
+            }
+        }
+        let here = cx.view.here();
+        let others = here.voters().iter().filter(|voter| **voter != here.me);
+        let is_open = others.into_iter().any(|voter| self.seat.question(*voter, &here).is_some());
+        // Who leads and has nothing to ask does not go through all links with each input.
+        let links = if is_open { cx.view.voter_links() } else { Vec::new() };
+        for link in links {
+            let voter = cx.view.peers.get(&link).and_then(Peer::member);
+            let voter = voter.filter(|_| !self.asked.contains_key(&link));
+            let question = voter.and_then(|voter| self.seat.question(voter, &cx.view.here()));
+            if let Some(question) = question {
+                self.asked.insert(link, ());
+                cx.actions.push(Action::Send(link, Message::Slot(question)));
+            }
+        }
+        let is_stuck = !self.seat.has_offered(&cx.view.here()) && self.has_to_lead(cx.view, now);
+        if !is_open && !is_stuck {
+            self.again = None;
+        } else if self.again.is_none() {
+            self.again = Some(now.steady + cx.view.config.timing.ask_again * (1 << self.tries));
+        }
+    }
+
+    /// Leaves the lead to others for a while.
+    fn rest(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        let [min, max] = REST;
+        self.outbid = (self.outbid + 1).min(4);
+        self.rests_until = now.steady + cx.draw.between(min, max * (1 << self.outbid));
+    }
+
+    pub(crate) fn take_promise(&mut self, voter: ReplicaId, ballot: Ballot, promise: Promise<Arc<Record<S>>>) {
+        self.seat.promised(voter, ballot, promise);
+    }
+
+    pub(crate) fn take_reply(
+        &mut self,
+        cx: &mut Context<'_, S>,
+        voter: ReplicaId,
+        ballot: Ballot,
+        reply: Reply,
+        now: Now,
+    ) {
+        if matches!(reply, Reply::Outbid(_)) && self.seat.is_campaigning() {
+            self.rest(cx, now);
+        }
+        self.seat.replied(voter, ballot, reply);
+    }
+}

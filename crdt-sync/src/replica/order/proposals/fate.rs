@@ -1,0 +1,146 @@
+//! What becomes of a proposal, and who is told.
+
+use crdt_core::{Dot, DotStore};
+
+use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
+use crate::replica::journal::log::Log;
+use crate::replica::order::{Action, Context, Order};
+use crate::replica::view::View;
+use crate::strong::DECIDES;
+use crate::{Call, Fate, Message, Now, Outcome, Own, PeerId, Record, SlotMessage, Steady};
+
+impl<S: DotStore> Order<S> {
+    /// A record of the group has taken effect here: it has its slot.
+    pub(crate) fn note_slot(&mut self, cx: &mut Context<'_, S>, record: &Record<S>, from: Option<PeerId>) {
+        self.proposals.fastest = from;
+        self.forget_accepted(cx);
+        let hash = record.hash64();
+        let decided = &mut self.proposals.decided;
+        decided.insert(record.own.first, hash);
+        if decided.len() > KEPT_MAX
+            && let Some(oldest) = decided.first_key().copied()
+        {
+            decided.remove(&oldest);
+        }
+        #[cfg(feature = "sim")]
+        self.proposals.taken.push((record.own, hash));
+    }
+
+    /// A repair may have brought a slot before its record came: only that says whose it is.
+    pub(crate) fn note_repeated_slot(&mut self, view: &View<'_>, record: &Record<S>) {
+        let is_asked = |one: &Proposal<S>| one.record.own.first == record.own.first;
+        let proposals = &mut self.proposals;
+        if record.own.replica == view.voting.group() && proposals.waiting.iter().any(is_asked) {
+            proposals.decided.get_or_insert_with(record.own.first, || record.hash64());
+        }
+    }
+
+    /// Whoever was asked says what became of a proposal.
+    pub(crate) fn take_fate(&mut self, view: &View<'_>, from: PeerId, call: u64, fate: Fate, now: Now) {
+        self.proposals.unanswered.remove(&from);
+        let voters = view.voter_links();
+        let asked = |one: &&mut Proposal<S>| one.number == call && one.told.contains_key(&from);
+        let Some(proposal) = self.proposals.waiting.iter_mut().find(asked) else { return };
+        proposal.told.remove(&from);
+        proposal.last_told.take_if(|(link, _)| *link == from);
+        match fate {
+            Fate::Busy => proposal.rests_until = now.steady + PATIENCE,
+            Fate::Dropped if proposal.is_own_affair => {}
+            // It took all the time that there was.
+            Fate::Dropped => proposal.rests_until = proposal.by.min(now.steady + LATER),
+            known => {
+                if known == Fate::Forgotten {
+                    proposal.forgotten_by.push(from);
+                }
+                if known != Fate::Forgotten || voters.iter().all(|link| proposal.forgotten_by.contains(link)) {
+                    proposal.told_fate = Some(known);
+                }
+                proposal.is_out = true;
+                proposal.rests_until = now.steady + PATIENCE;
+            }
+        }
+    }
+
+    /// What became of a proposal whose slot is decided, if that is known here.
+    fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
+        let own = proposal.record.own;
+        let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
+        let hash = self.proposals.decided.get(&own.first).copied().or_else(logged);
+        match hash {
+            _ if faulty!(view.config, PassedIsCommitted) => Some(Fate::Chosen),
+            Some(hash) if hash == proposal.hash => Some(Fate::Chosen),
+            Some(_) => Some(Fate::Passed),
+            None => proposal.told_fate,
+        }
+    }
+
+    /// Answers whoever waits for a slot that is decided, or for longer than it wanted to.
+    pub(crate) fn settle(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        let slot = cx.view.slot();
+        for mut proposal in core::mem::take(&mut self.proposals.waiting) {
+            let is_decided = proposal.record.own.first <= slot;
+            let fate = if is_decided { self.fate_of(cx.view, cx.log, &proposal) } else { None };
+            let is_over = proposal.by <= now.steady;
+            let can_be_dropped = !is_decided && !proposal.may_be_out();
+            match (&mut proposal.origin, fate) {
+                (_, Some(fate)) => self.conclude(cx, &proposal, fate, now),
+                // Who asks may ask others.
+                (Origin::Peer(..), None) if is_decided => self.conclude(cx, &proposal, Fate::Forgotten, now),
+                (Origin::Peer(..), None) if is_over && !can_be_dropped => {}
+                (_, None) if is_over && can_be_dropped => self.conclude(cx, &proposal, Fate::Dropped, now),
+                (Origin::Here { waiting, .. }, None) if is_over => {
+                    if let Some(call) = waiting.take() {
+                        cx.actions.push(Action::Answer(call, Outcome::Undecided));
+                    }
+                    (proposal.by, proposal.rests_until) = (Steady(u64::MAX), now.steady + LATER);
+                    self.proposals.waiting.push(proposal);
+                }
+                _ => self.proposals.waiting.push(proposal),
+            }
+        }
+        let is_kept = |one: &Proposal<S>| matches!(one.origin, Origin::Here { waiting: None, .. });
+        let kept = self.proposals.waiting.iter().filter(|one| is_kept(one)).count();
+        if kept > KEPT_MAX
+            && let Some(oldest) = self.proposals.waiting.iter().position(is_kept)
+        {
+            self.proposals.waiting.remove(oldest);
+        }
+    }
+
+    pub(super) fn conclude(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, fate: Fate, now: Now) {
+        match fate {
+            _ if !DECIDES => {}
+            Fate::Passed => self.line_up(cx, proposal, now),
+            _ => self.proposals.turns.end(proposal.caller()),
+        }
+        let proposals = &mut self.proposals;
+        // Whoever was asked last has done its work, although its answer may be lost.
+        if let (Fate::Chosen, Some((link, _))) = (fate, proposal.last_told) {
+            proposals.unanswered.remove(&link);
+        }
+        match proposal.origin {
+            Origin::Here { waiting: Some(call), .. } => cx.actions.push(answer(call, fate, proposal.record.own)),
+            Origin::Here { name, waiting: None } => {
+                proposals.fates.insert(name, (fate, proposal.record.own));
+                if proposals.fates.len() > KEPT_MAX
+                    && let Some(oldest) = proposals.fates.first_key().copied()
+                {
+                    proposals.fates.remove(&oldest);
+                }
+            }
+            Origin::Peer(link, call) => {
+                cx.actions.push(Action::Send(link, Message::Slot(SlotMessage::Proposed { call, fate })));
+            }
+        }
+    }
+}
+
+pub(super) fn answer<S: DotStore>(call: Call, fate: Fate, own: Own) -> Action<S> {
+    match fate {
+        Fate::Chosen => Action::Answer(call, Outcome::Committed(own)),
+        Fate::Passed => Action::Answer(call, Outcome::Passed),
+        Fate::Busy => Action::Answer(call, Outcome::Busy),
+        Fate::Forgotten => Action::Answer(call, Outcome::Undecided),
+        Fate::Dropped => Action::NoMajority(call),
+    }
+}

@@ -1,0 +1,43 @@
+//! Own proposals that build on edits which can still be issued again.
+//!
+//! Once a voter may have such a proposal, those edits must keep their dots. So it waits until a peer has said what it has.
+
+use crdt_core::DotStore;
+
+use super::{Origin, Proposal};
+use crate::replica::order::{Action, Context, Order};
+use crate::{Fate, Now, Record, Steady};
+
+const HELD: Steady = Steady(u64::MAX);
+
+impl<S: DotStore> Order<S> {
+    /// The only voter has nobody to wait for. A sequencer is read before it is written to.
+    pub(super) fn hold_new_proposal(&mut self, cx: &mut Context<'_, S>) {
+        let is_alone = cx.view.votes() && cx.view.majority() == 1;
+        if !is_alone && !cx.view.voting.is_sequenced() && !(cx.reissuable)().is_empty() {
+            self.proposals.waiting.last_mut().into_iter().for_each(|proposal| proposal.rests_until = HELD);
+        }
+    }
+
+    /// Nothing is left to wait for.
+    pub(crate) fn release_proposals(&mut self) {
+        for proposal in self.proposals.waiting.iter_mut().filter(|one| one.rests_until == HELD) {
+            proposal.rests_until = Steady(0);
+        }
+    }
+
+    /// A proposal leaves. It could never take effect if one of its causes were withdrawn.
+    pub(super) fn keep_causes_of(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
+        if (cx.reissuable)().runs().any(|(id, first, _)| record.after.last(id) >= first) {
+            self.release_proposals();
+            cx.actions.push(Action::KeepDots);
+        }
+    }
+
+    /// The edits were issued again. Whoever has built on them has to propose anew.
+    pub(crate) fn pass_own_proposals(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        let is_here = |one: &mut Proposal<S>| matches!(one.origin, Origin::Here { .. }) && !one.may_be_out();
+        let passed: Vec<_> = self.proposals.waiting.extract_if(.., is_here).collect();
+        passed.iter().for_each(|proposal| self.conclude(cx, proposal, Fate::Passed, now));
+    }
+}

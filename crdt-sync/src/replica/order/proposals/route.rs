@@ -1,0 +1,155 @@
+//! Where a proposal goes: to the voters if this replica leads, and otherwise towards the leader.
+
+use std::sync::Arc;
+
+use crdt_core::DotStore;
+
+use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
+use crate::replica::links::peer::Rank;
+use crate::replica::order::{Action, Context, Order};
+use crate::replica::view::View;
+use crate::strong::DECIDES;
+use crate::{LinkKind, Message, Now, PeerId, Record, SlotMessage};
+
+impl<S: DotStore> Order<S> {
+    /// Whether this voter is to put a proposal to the others, or whoever leads.
+    fn is_led_here(proposal: &Proposal<S>, leader: Option<PeerId>) -> bool {
+        let came_from_there = matches!(proposal.origin, Origin::Peer(link, _) if leader == Some(link));
+        leader.is_none() || came_from_there || proposal.hops > HOPS_MAX || proposal.is_own_affair
+    }
+
+    /// Those that this voter may put to the others at this moment, in the order in which they came.
+    fn eligible(&self, view: &View<'_>, now: Now) -> impl Iterator<Item = &Proposal<S>> {
+        let next = view.slot() + 1;
+        let is_open = move |one: &&Proposal<S>| one.record.own.first == next && one.rests_until <= now.steady;
+        let mut open = self.proposals.waiting.iter().filter(is_open).peekable();
+        let leader = open.peek().and_then(|_| self.leader_link(view));
+        open.filter(move |one| Self::is_led_here(one, leader) && one.record.after.is_subset(view.received))
+    }
+
+    pub(crate) fn has_proposal(&self, view: &View<'_>, now: Now) -> bool {
+        self.eligible(view, now).next().is_some()
+    }
+
+    /// The proposal that is put to the voters next.
+    pub(crate) fn next_in_turn(&self, view: &View<'_>, now: Now) -> Option<Arc<Record<S>>> {
+        self.proposals
+            .turns
+            .choose(self.eligible(view, now).map(|one| (one.caller(), &one.record)), now.steady)
+            .cloned()
+    }
+
+    /// A record is put to the voters.
+    pub(crate) fn offered(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
+        self.keep_causes_of(cx, record);
+        let same = |one: &&mut Proposal<S>| *one.record == *record;
+        self.proposals.waiting.iter_mut().filter(same).for_each(|proposal| proposal.is_out = true);
+    }
+
+    /// Asks others to see to what is not put to the voters here.
+    pub(crate) fn pass_on(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        if self.proposals.waiting.is_empty() || cx.view.voting.is_sequenced() {
+            return;
+        }
+        let (votes, slot, leader) = (cx.view.decides(), cx.view.slot(), self.leader_link(cx.view));
+        for at in 0..self.proposals.waiting.len() {
+            let proposal = &self.proposals.waiting[at];
+            let is_decided = proposal.record.own.first <= slot;
+            let is_awaited = proposal.asked_again_at().is_some_and(|again| now.steady < again);
+            if is_awaited
+                || proposal.rests_until > now.steady
+                || !is_decided && votes && Self::is_led_here(proposal, leader)
+            {
+                continue;
+            }
+            let silent = leader.filter(|link| self.proposals.is_silent(*link, now));
+            if votes
+                && !is_decided
+                && (proposal.last_told.is_some() || silent.is_some())
+                && self.reaches_majority(cx.view)
+            {
+                // The one that leads is silent. If it leads again later, it gets its time again.
+                if let Some(link) = silent {
+                    self.proposals.unanswered.remove(&link);
+                }
+                let proposal = &mut self.proposals.waiting[at];
+                (proposal.is_own_affair, proposal.last_told) = (true, None);
+                continue;
+            }
+            let Some(to) = self.whom_to_ask(cx.view, proposal, is_decided, now) else { continue };
+            let is_sure = cx.view.peers.get(&to).is_some_and(|peer| peer.kind == LinkKind::Stream);
+            let given = proposal.told.get(&to).copied();
+            if given.is_some_and(|until| now.steady < until) && is_sure {
+                // It has heard, and answers when its time is over.
+                continue;
+            }
+            let left = (proposal.by - now.steady).min(WITHIN_MAX);
+            // So that the answer comes in time.
+            let within_ms = u32::try_from((left * 7 / 8).as_millis()).unwrap_or(u32::MAX);
+            let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
+            self.keep_causes_of(cx, &value);
+            let proposal = &mut self.proposals.waiting[at];
+            // Who says nothing about it may have put it to the voters.
+            proposal.is_out |= given.is_some_and(|until| until <= now.steady);
+            // A datagram may arrive once more after its answer, so no answer takes it back.
+            proposal.is_out |= !is_sure;
+            proposal.asked += 1;
+            proposal.told.insert(to, now.steady + left);
+            proposal.last_told = Some((to, now.steady));
+            self.proposals.unanswered.get_or_insert_with(to, || now.steady);
+            cx.actions.push(Action::Send(to, Message::Slot(SlotMessage::Propose { call, hops, within_ms, value })));
+        }
+    }
+
+    /// The voter that leads; for those who don't know it another voter, each time the next one, and where none is linked
+    /// somebody who may know one.
+    fn whom_to_ask(&self, view: &View<'_>, proposal: &Proposal<S>, is_decided: bool, now: Now) -> Option<PeerId> {
+        let from = match proposal.origin {
+            Origin::Peer(link, _) => Some(link),
+            Origin::Here { .. } => None,
+        };
+        // Voters that do not decide would pass it round in a circle.
+        if (!DECIDES || view.lacks_a_slot()) && proposal.hops >= HOPS_MAX {
+            return None;
+        }
+        if view.decides() && !is_decided {
+            return self.leader_link(view).filter(|leader| Some(*leader) != from);
+        }
+        let last = proposal.last_told.map(|(link, _)| link);
+        let mut links = view.voter_links();
+        if links.is_empty() && proposal.hops < HOPS_MAX {
+            links = view.partners(|_, peer| peer.takes_part() && peer.member().is_some() && peer.rank == Rank::Server);
+        }
+        links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
+        let next = match last {
+            Some(last) => links.iter().find(|link| **link > last),
+            None => {
+                let proposals = &self.proposals;
+                links.iter().min_by_key(|link| (proposals.is_silent(**link, now), Some(**link) != proposals.fastest))
+            }
+        };
+        next.or(links.first()).copied()
+    }
+
+    /// Gives a caller that was passed a place in the line, here and at the leader.
+    pub(super) fn line_up(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, now: Now) {
+        let Record { own, after, .. } = &*proposal.record;
+        // A record without its causes could not have been offered, however early it came.
+        let came = if after.is_subset(cx.view.received) { proposal.came } else { now.steady };
+        let open = cx.view.slot() + 1;
+        let is_new = self.proposals.turns.pass(proposal.caller(), own.first, came, open, now.steady);
+        // The leader has not heard of a record that came too late to be passed on. A distant caller may be late each time.
+        if !is_new
+            || own.first >= open
+            || proposal.asked > 0
+            || proposal.hops > HOPS_MAX
+            || cx.view.voting.is_sequenced()
+        {
+            return;
+        }
+        let Some(to) = self.whom_to_ask(cx.view, proposal, false, now) else { return };
+        let (call, hops, value) = (proposal.number, proposal.hops, proposal.record.clone());
+        cx.actions
+            .push(Action::SendIfRoom(to, Message::Slot(SlotMessage::Propose { call, hops, within_ms: 0, value })));
+    }
+}

@@ -1,0 +1,130 @@
+//! This replica as a voter: what it has promised and accepted, and whether it may have forgotten some of that.
+
+use std::sync::Arc;
+
+use crdt_core::{Dot, DotStore};
+
+use super::{Action, Context, Order};
+use crate::replica::delivery::inbox::missing_cause;
+use crate::replica::view::View;
+use crate::strong::DECIDES;
+use crate::{Ballot, Message, Mode, PeerId, Record, Reply, SlotMessage, Ticket};
+
+/// A ballot of a round that is higher by more than this is made up: it would leave no rounds to anybody else.
+const JUMP_MAX: u64 = 1 << 32;
+
+impl<S: DotStore> Order<S> {
+    pub(super) fn write_vote(&mut self, cx: &mut Context<'_, S>) {
+        cx.actions.push(Action::WriteVote(DECIDES.then(|| self.seat.vote.encode())));
+    }
+
+    pub(crate) fn note_written(&mut self, ticket: Ticket) {
+        self.written = ticket;
+    }
+
+    /// A slot is decided. What was accepted for it is in the log now, and must not outlast it in the vote: somebody may remove
+    /// the data.
+    pub(super) fn forget_accepted(&mut self, cx: &mut Context<'_, S>) {
+        let slot = cx.view.slot();
+        let is_decided = |at: u64| at < slot && !faulty!(cx.view.config, OlderSlotsRecord);
+        if DECIDES && self.seat.vote.accepted.take_if(|accepted| is_decided(accepted.at)).is_some() {
+            // In the batch of the record.
+            cx.actions.push(Action::SaveVote(self.seat.vote.encode()));
+        }
+    }
+
+    /// Says whether this store may be an older copy, so that its vote may be one, too. Also where there are no voters yet: it
+    /// may become one.
+    pub(crate) fn doubt_vote(&mut self, cx: &mut Context<'_, S>, is_doubted: bool) {
+        let vote = &mut self.seat.vote;
+        if vote.is_doubted == is_doubted && (is_doubted || !vote.is_doubted_next) {
+            return;
+        }
+        if is_doubted {
+            vote.doubt();
+        } else {
+            (vote.is_doubted, vote.is_doubted_next) = (false, false);
+        }
+        self.write_vote(cx);
+    }
+
+    fn is_doubted(&self) -> bool {
+        self.seat.vote.is_doubted
+    }
+
+    pub(super) fn is_doubted_after_change(&self) -> bool {
+        self.is_doubted() || self.seat.vote.is_doubted_next
+    }
+
+    /// Other voters decide from now on. The promises of the old ones make no majority of them.
+    pub(crate) fn reseat(&mut self, cx: &mut Context<'_, S>) {
+        let seat = &mut self.seat;
+        seat.give_up();
+        if core::mem::take(&mut seat.vote.is_doubted_next) {
+            seat.vote.doubt();
+            // In the batch of the commit that names them.
+            cx.actions.push(Action::SaveVote(seat.vote.encode()));
+        }
+    }
+
+    /// Whether this replica can say what the newest commit is: it votes, and has forgotten nothing.
+    pub(crate) fn knows_order(&self, view: &View<'_>) -> bool {
+        view.votes() && !self.seat.vote.is_doubted && !view.voting.is_sequenced()
+    }
+
+    /// Whether this replica votes, and has all edits that it has acknowledged.
+    pub(crate) fn knows_edits(&self, view: &View<'_>) -> bool {
+        view.votes() && !self.may_lack_edits(view)
+    }
+
+    /// An older copy of a store names older voters. So the repairs that gave this replica its id back may have been with the
+    /// wrong ones. It makes up for that while it recovers its vote on slots.
+    pub(crate) fn may_lack_edits(&self, view: &View<'_>) -> bool {
+        DECIDES && self.is_doubted() && view.voting.electorate().is_some_and(|electorate| electorate.revision > 0)
+    }
+
+    /// What has to be here before somebody is told what the newest commit is, beside what is here.
+    pub(crate) fn open_slot(&self, view: &View<'_>) -> Option<Dot> {
+        let settled = self.seat.vote.settled_at(&view.here());
+        Dot::new(view.voting.group(), settled).filter(|_| settled > view.slot())
+    }
+
+    /// Whether the message has a ballot that is made up.
+    pub(crate) fn is_absurd(&self, message: &SlotMessage<Arc<Record<S>>>) -> bool {
+        message.newest_ballot().round > self.seat.newest().round.saturating_add(JUMP_MAX)
+    }
+
+    pub(crate) fn take_prepare(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot) {
+        let before = self.seat.vote.promised;
+        let answer = self.seat.prepare(ballot, &cx.view.here());
+        if self.seat.vote.promised != before {
+            self.write_vote(cx);
+        }
+        cx.actions.push(Action::Send(from, Message::Slot(answer)));
+    }
+
+    /// A voter offers a record for a slot. It waits here until what it was made on has arrived: whoever has accepted a
+    /// record can hand on everything that it takes to have it.
+    pub(crate) fn take_offer(&mut self, cx: &mut Context<'_, S>, from: PeerId, ballot: Ballot, record: Arc<Record<S>>) {
+        let (at, slot) = (record.own.first - 1, cx.view.slot());
+        let lacks = missing_cause(&record, cx.view.received, Mode::Causal).is_some();
+        if at >= slot && lacks {
+            if self.early.as_ref().is_none_or(|(_, other, _)| *other <= ballot) {
+                self.early = Some((from, ballot, record));
+            }
+            return;
+        }
+        let is_known = self.seat.vote.open(slot).is_some_and(|accepted| accepted.ballot == ballot);
+        let Some(reply) = self.seat.accept(ballot, at, record, &cx.view.here()) else { return };
+        if matches!(reply, Reply::Accepted { .. }) && !is_known {
+            self.write_vote(cx);
+        }
+        cx.actions.push(Action::Send(from, Message::Slot(SlotMessage::Accepted { ballot, reply })));
+    }
+
+    pub(crate) fn take_early_offer(&mut self, cx: &mut Context<'_, S>) {
+        if let Some((from, ballot, record)) = self.early.take() {
+            self.take_offer(cx, from, ballot, record);
+        }
+    }
+}

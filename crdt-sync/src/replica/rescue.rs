@@ -1,0 +1,147 @@
+//! Rescue: notices that own edits have taken dots which a peer already has, and saves these edits.
+//!
+//! That happens if a store was put back unnoticed, or somebody else has used the id. `docs/restores.md` has the cases.
+
+mod checkpoints;
+pub(super) mod guard;
+mod openings;
+pub(super) mod peek;
+mod reissue;
+pub(super) mod screen;
+mod unshown;
+mod watch;
+
+use std::collections::VecDeque;
+
+use crdt_core::{Causal, Dot, DotSet, DotStore, ReplicaId};
+
+use self::checkpoints::Checkpoints;
+use self::guard::Guard;
+use self::openings::Openings;
+use self::reissue::{Moves, Reissue};
+use self::screen::Suspicion;
+use self::unshown::Unshown;
+use self::watch::Watch;
+use super::identity::is_copied;
+use super::journal::log::Log;
+use super::view::View;
+use crate::few::Few;
+use crate::schedule::Draw;
+use crate::{Event, LinkKind, Loaded, Message, Now, PeerId, Steady};
+
+pub(super) struct Rescue<S: DotStore> {
+    unshown: Unshown,
+    openings: Openings,
+    reissue: Reissue<S>,
+    moves: Moves<S>,
+    suspicion: Suspicion,
+    guard: Guard,
+    watch: Watch<S>,
+    links: Few<PeerId, Link>,
+    /// The checkpoints changed. That alone needs no batch: an opening ignores those whose edits were shown.
+    has_new_checkpoints: bool,
+}
+
+#[derive(Default)]
+struct Link {
+    /// Unshown edits wait until the peer has said what it has, or so many more repairs have failed. On some links none succeeds.
+    tries_left: u8,
+    /// The records that have waited for that.
+    held_back: DotSet,
+    /// The dot whose record it was asked for as a proof, and until when the replica waits for that.
+    proof: Option<(Dot, Steady)>,
+    /// After so many more repairs it is told again of the earlier openings of its store.
+    reminders_left: u8,
+}
+
+/// What this part reads, and where its actions go.
+pub(super) struct Context<'a, S: DotStore> {
+    pub(super) view: &'a View<'a>,
+    pub(super) state: &'a Causal<S>,
+    pub(super) log: &'a Log<S>,
+    pub(super) draw: &'a mut Draw,
+    pub(super) events: &'a mut VecDeque<Event>,
+    pub(super) actions: Vec<Action<S>>,
+}
+
+pub(super) enum Action<S: DotStore> {
+    Send(PeerId, Message<S>),
+    SaveMeta,
+    /// The same, before any edit leaves.
+    SaveMetaFirst,
+    /// Own edits have their final dots, so peers can be asked for them.
+    AskForAcknowledgements,
+    /// Commits that build on own edits need not wait any longer.
+    ReleaseProposals,
+}
+
+impl<S: DotStore> Rescue<S> {
+    /// `draw` makes further ids of `fresh`.
+    pub(super) fn open(
+        view: &View<'_>,
+        state: &Causal<S>,
+        loaded: &Loaded,
+        fresh: ReplicaId,
+        draw: Draw,
+        now: Now,
+    ) -> Self {
+        let (meta, identity) = (loaded.meta.as_ref(), view.identity);
+        let former = identity.former().map(|former| (former.replica, former.last));
+        let ids = former.into_iter().chain([(identity.id(), identity.writer().last())]);
+        let mut rescue = Self {
+            unshown: Unshown::default(),
+            openings: Openings::open(meta, &loaded.received, identity.instance(), ids, now.steady),
+            reissue: Reissue::Never,
+            moves: Moves::new(fresh, draw),
+            suspicion: Suspicion::default(),
+            guard: Guard::default(),
+            watch: Watch::new(),
+            links: Few::new(),
+            has_new_checkpoints: false,
+        };
+        if view.has_rows {
+            // The original of a copy may have shown what the copy takes for unshown.
+            let meta = meta.filter(|_| !is_copied(loaded) && view.has_disk());
+            rescue.unshown = Unshown::open(meta, identity.writer());
+            rescue.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();
+            if let Some(meta) = meta {
+                rescue.set_checkpoint(view, state, Checkpoints::load(&loaded.checkpoints, &meta.unshown), fresh);
+            }
+            rescue.has_new_checkpoints = rescue.checkpoint_firsts(state).is_empty();
+        }
+        rescue
+    }
+
+    pub(super) fn is_on(&self) -> bool {
+        self.unshown.is_on
+    }
+
+    pub(super) fn has_unshown(&self) -> bool {
+        self.unshown.is_pending()
+    }
+
+    pub(super) fn guard(&mut self) -> &mut Guard {
+        &mut self.guard
+    }
+
+    pub(super) fn watch(&mut self) -> &mut Watch<S> {
+        &mut self.watch
+    }
+
+    pub(super) fn add_link(&mut self, link: PeerId, kind: LinkKind) {
+        self.links.insert(link, Link { tries_left: if kind == LinkKind::Hint { 0 } else { 3 }, ..Link::default() });
+    }
+
+    pub(super) fn remove_link(&mut self, link: PeerId) {
+        self.links.remove(&link);
+    }
+
+    /// How many more repairs on this link may fail before it gets unshown edits all the same.
+    pub(super) fn tries_left(&self, link: PeerId) -> u8 {
+        self.links.get(&link).map_or(0, |link| link.tries_left)
+    }
+
+    pub(super) fn set_tries_left(&mut self, link: PeerId, tries: u8) {
+        self.links.get_mut(&link).into_iter().for_each(|link| link.tries_left = tries);
+    }
+}

@@ -1,0 +1,354 @@
+//! A proof that a store was put back, which needs no file system and no log.
+//!
+//! Each opening of a store draws a nonce, [`Open::instance`](crate::Open::instance). The store keeps the nonces of its last
+//! openings, each with the counter at which it began. Whoever gets an edit from its writer also learns the nonce, and remembers
+//! how far that opening has got. If the writer hears this later and does not know it, its store is an older copy. It gives up
+//! the id.
+//!
+//! This also works after the store has used the lost dots again. By then no set of dots shows that anything is wrong.
+//!
+//! **How a peer learns the nonce.** A stream names it once, in its introduction. Datagrams, hints and parcels arrive alone, so
+//! each one that brings edits of its sender has a postmark.
+//!
+//! **How the writer hears of it.** A peer tells it when they meet, and in parcels. The two may never meet again, so replicas
+//! also pass on what they remember, a little at a time.
+
+use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
+
+use super::{Action, Context, Rescue};
+use crate::replica::links::peer::Peer;
+use crate::replica::view::View;
+use crate::schedule::Allowance;
+use crate::{LinkKind, Message, Meta, Now, Opening, PeerId, Role, Steady};
+
+/// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.
+const OWN_MAX: usize = 16;
+/// How many openings of one other id a replica remembers. Only the writer can tell which of them was lost.
+const PER_ID_MAX: usize = 4;
+/// How many it remembers in all.
+const HEARD_MAX: usize = 1_024;
+/// How many it passes on at a time, to a peer or in a parcel.
+const PASSED_ON_MAX: usize = 32;
+/// To how many peers it passes them on in one round.
+const FAN_OUT: usize = 4;
+
+pub(super) struct Openings {
+    /// The openings of this store, oldest first, each with the last counter of its id when it began.
+    pub(super) own: Vec<Opening>,
+    heard: Heard,
+    /// Whether `heard` has news that the store lacks.
+    is_unsaved: bool,
+    /// How often a batch may take `heard` along. It is stored with all that is known of the members, which can be large.
+    saves: Allowance<8, 5_000>,
+    /// When `heard` was last passed on.
+    passed_on: Steady,
+}
+
+/// Openings of others, each with the last counter that it was heard to have. The first one is the next to be forgotten.
+#[derive(Clone)]
+struct Heard(Vec<Opening>);
+
+impl Heard {
+    /// Returns whether this is news. Hearsay never pushes out the opening of another id that a writer has named itself.
+    fn add(&mut self, new: Opening, is_from_writer: bool) -> bool {
+        let Self(rows) = self;
+        let known = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
+        if new.last <= known.map_or(0, |at| rows[at].last) {
+            return false;
+        }
+        let mut place = known.unwrap_or(0);
+        if let Some(at) = known {
+            rows.remove(at);
+        } else if rows.iter().filter(|old| old.replica == new.replica).count() >= PER_ID_MAX {
+            let of_id = rows.iter().enumerate().filter(|(_, old)| old.replica == new.replica);
+            let Some((oldest, _)) = of_id.min_by_key(|(_, old)| old.last).filter(|(_, old)| old.last < new.last) else {
+                return false;
+            };
+            rows.remove(oldest);
+            place = oldest;
+        } else if rows.len() >= HEARD_MAX {
+            if !is_from_writer {
+                return false;
+            }
+            rows.remove(0);
+        }
+        rows.insert(if is_from_writer { rows.len() } else { place }, new);
+        true
+    }
+
+    /// Notes how far the replica at a stream has got. Returns whether that is news.
+    fn add_linked(&mut self, peer: &Peer, received: &DotSet) -> bool {
+        let Some(open) = peer.open.as_ref().filter(|_| peer.kind == LinkKind::Stream && is_writer(peer)) else {
+            return false;
+        };
+        let last = peer.acked.last(open.replica).min(received.last(open.replica));
+        // An opening without new edits loses none.
+        let has_edits = last > 0 && !self.0.iter().rev().any(|old| old.replica == open.replica && old.last >= last);
+        has_edits && self.add(Opening { replica: open.replica, nonce: open.instance, last }, true)
+    }
+}
+
+fn is_writer(peer: &Peer) -> bool {
+    peer.member().is_some() && !peer.only_reads()
+}
+
+impl Openings {
+    /// Adds a new opening under these ids, each with its last counter.
+    pub(super) fn open(
+        meta: Option<&Meta>,
+        received: &DotSet,
+        nonce: u64,
+        ids: impl Iterator<Item = (ReplicaId, u64)>,
+        now: Steady,
+    ) -> Self {
+        let (own, heard) = meta.map(|meta| (meta.openings.clone(), meta.heard.clone())).unwrap_or_default();
+        let (heard, saves) = (Heard(heard), Allowance::new(Steady(0)));
+        let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
+        let ids: Vec<_> = ids.collect();
+        // A copy that takes a fresh id has the edits of its original, and may be the only one that has them.
+        if let Some(was) = meta.map(|meta| meta.replica).filter(|was| ids.last().is_some_and(|(id, _)| id != was))
+            && let Some(maker) = openings.maker_of(was, received.last(was))
+        {
+            openings.heard.add(maker, true);
+        }
+        ids.into_iter().for_each(|(replica, last)| openings.begin(Opening { replica, nonce, last }));
+        openings
+    }
+
+    /// This opening may write under an id from now on.
+    pub(super) fn begin(&mut self, opening: Opening) {
+        if !self.own.contains(&opening) {
+            self.own.push(opening);
+            self.own.drain(..self.own.len().saturating_sub(OWN_MAX));
+        }
+    }
+
+    /// The own opening that has made the dot `last` of an id, if the store still knows it.
+    fn maker_of(&self, replica: ReplicaId, last: u64) -> Option<Opening> {
+        let maker = self.own.iter().rfind(|own| own.replica == replica && own.last < last)?;
+        Some(Opening { last, ..*maker })
+    }
+
+    /// Whether this store has never been as far as a peer has heard.
+    pub(super) fn is_behind(&self, heard: Opening) -> bool {
+        self.successor_of(heard).is_some_and(|(next, _)| heard.last > next.last)
+    }
+
+    /// For an opening that got further than this store knows: the first dot that it made after the store was copied. None if
+    /// the store does not know the opening at all.
+    pub(super) fn went_on_at(&self, heard: Opening) -> Option<Dot> {
+        let (next, _) = self.successor_of(heard).filter(|(_, is_known)| *is_known)?;
+        Dot::new(heard.replica, next.last + 1)
+    }
+
+    /// The own opening at whose start this one has ended, and whether this one is known. If not, it has to be older than all.
+    fn successor_of(&self, heard: Opening) -> Option<(Opening, bool)> {
+        let own: Vec<&Opening> = self.own.iter().filter(|own| own.replica == heard.replica).collect();
+        let known = own.iter().rposition(|own| own.nonce == heard.nonce);
+        Some((**own.get(known.map_or(0, |at| at + 1))?, known.is_some()))
+    }
+}
+
+/// Learning and keeping the openings of others.
+impl<S: DotStore> Rescue<S> {
+    pub(crate) fn own_openings(&self) -> &[Opening] {
+        &self.openings.own
+    }
+
+    /// What the store keeps of the openings of others, including those that are linked now.
+    pub(crate) fn heard_openings(&self, view: &View<'_>) -> Vec<Opening> {
+        let mut heard = self.openings.heard.clone();
+        for peer in view.peers.values().filter(|_| view.has_rows) {
+            heard.add_linked(peer, view.received);
+        }
+        heard.0
+    }
+
+    /// A batch has edits of others. It should also say which openings made them, as a crash ends links unseen.
+    pub(crate) fn remember_openings_in_batch(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        if self.openings.saves.admits(now.steady) {
+            self.remember_openings(cx);
+        }
+    }
+
+    /// Notes how far the replicas at all links have got, and has the next batch store all news.
+    pub(crate) fn remember_openings(&mut self, cx: &mut Context<'_, S>) {
+        for peer in cx.view.peers.values().filter(|_| cx.view.has_rows) {
+            if self.openings.heard.add_linked(peer, cx.view.received) {
+                cx.actions.push(Action::SaveMeta);
+            }
+        }
+        if core::mem::take(&mut self.openings.is_unsaved) {
+            cx.actions.push(Action::SaveMeta);
+        }
+    }
+
+    /// The replica at this link leaves.
+    pub(crate) fn remember_opening(&mut self, cx: &mut Context<'_, S>, link: PeerId) {
+        if let Some(peer) = cx.view.peers.get(&link).filter(|_| cx.view.has_rows) {
+            if self.openings.heard.add_linked(peer, cx.view.received) {
+                cx.actions.push(Action::SaveMeta);
+            }
+        }
+    }
+
+    /// Says which opening has made the own dots up to `last`. A replica without a store can't be put back, and has no postmark.
+    pub(crate) fn postmark(&self, view: &View<'_>, last: u64) -> Option<Opening> {
+        let (replica, last) = (view.id(), last.min(view.identity.writer().last()));
+        let has_store = view.has_rows && view.has_disk() && view.config.role == Role::Replica;
+        let present = Opening { replica, nonce: view.identity.instance(), last };
+        (has_store && last > 0).then(|| self.openings.maker_of(replica, last).unwrap_or(present))
+    }
+
+    /// The postmark for a frame that arrives alone, if it brings own edits.
+    pub(crate) fn postmark_for(&self, view: &View<'_>, link: PeerId, message: &Message<S>) -> Option<Opening> {
+        view.peers.get(&link).filter(|peer| peer.kind != LinkKind::Stream)?;
+        let me = view.id();
+        self.postmark(
+            view,
+            match message {
+                Message::Push(records) => {
+                    records.iter().filter(|record| record.own.replica == me).map(|record| record.own.last).max()?
+                }
+                Message::Finish(_) => view.on_disk.last(me),
+                _ => return None,
+            },
+        )
+    }
+
+    /// Remembers the postmark of a frame. Call this before its edits are stored.
+    pub(crate) fn remember_postmark(&mut self, view: &View<'_>, from: PeerId, postmark: Option<Opening>) {
+        let is_trusted = |id| view.has_rows && view.may_witness(from, id);
+        if let Some(postmark) =
+            postmark.filter(|postmark| is_trusted(postmark.replica) && postmark.replica != view.id())
+        {
+            self.openings.is_unsaved |= self.openings.heard.add(postmark, true);
+        }
+    }
+
+    /// A peer that may write says how far an opening of somebody else has got.
+    pub(crate) fn hear_opening(&mut self, view: &View<'_>, heard: Opening, is_from_writer: bool) {
+        if view.has_rows && heard.replica != view.id() && !view.roster.retired().contains_key(&heard.replica) {
+            self.openings.is_unsaved |= self.openings.heard.add(self.as_far_as_received(view, heard), is_from_writer);
+        }
+    }
+
+    /// Whether this is an opening of this store that was lost. A tab has none to lose: it takes a fresh id each time.
+    pub(crate) fn is_lost_opening(&self, view: &View<'_>, heard: Opening) -> bool {
+        let is_own = view.has_rows && view.config.role == Role::Replica && heard.replica == view.id();
+        is_own && self.openings.is_behind(heard)
+    }
+
+    /// An edit that never arrived here can't be lost here.
+    fn as_far_as_received(&self, view: &View<'_>, heard: Opening) -> Opening {
+        Opening { last: heard.last.min(view.received.last(heard.replica)), ..heard }
+    }
+}
+
+/// Telling the writer.
+impl<S: DotStore> Rescue<S> {
+    /// The openings that may be told, newest first.
+    fn openings_to_tell(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
+        self.openings
+            .heard
+            .0
+            .iter()
+            .rev()
+            .map(|heard| self.as_far_as_received(view, *heard))
+            .filter(|heard| heard.last > 0)
+    }
+
+    /// Another opening, or another id, has introduced itself at a link.
+    pub(crate) fn meet_opening(&mut self, cx: &mut Context<'_, S>, from: PeerId, id: ReplicaId) {
+        // The link of the earlier opening may not be known to be down yet.
+        let is_earlier = |(link, peer): &(&PeerId, &Peer)| **link != from && peer.is(id);
+        let earlier: Vec<PeerId> = cx.view.peers.iter().filter(is_earlier).map(|(link, _)| *link).collect();
+        earlier.into_iter().for_each(|link| self.remember_opening(cx, link));
+        if let (Some(peer), Some(link)) = (cx.view.peers.get(&from), self.links.get_mut(&from)) {
+            link.reminders_left = if peer.kind == LinkKind::Datagram { 4 } else { 1 };
+        }
+    }
+
+    /// Tells the replica at a link what was heard of its id, and of its former one, before its present opening.
+    pub(crate) fn tell_opening(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
+        let Some(open) = cx.view.peers.get(&to).filter(|peer| is_writer(peer)).and_then(|peer| peer.open.as_ref())
+        else {
+            return;
+        };
+        let ids = [Some(open.replica), open.former];
+        let is_earlier = |heard: &Opening| ids.contains(&Some(heard.replica)) && heard.nonce != open.instance;
+        for opening in self.openings_to_tell(cx.view).filter(is_earlier).collect::<Vec<_>>() {
+            cx.actions.push(Action::Send(to, Message::Heard(opening)));
+        }
+    }
+
+    /// A repair ends. A datagram may have been lost, and the last edits of the earlier opening may have only just arrived.
+    pub(crate) fn tell_opening_again(&mut self, cx: &mut Context<'_, S>, to: PeerId) {
+        if let Some(link) = self.links.get_mut(&to).filter(|link| link.reminders_left > 0) {
+            link.reminders_left -= 1;
+            self.tell_opening(cx, to);
+        }
+    }
+
+    /// Now and then, tells a few peers of their own openings, and of those whose writers are not linked here.
+    pub(crate) fn pass_on_openings(&mut self, cx: &mut Context<'_, S>, now: Now) {
+        if now.steady - self.openings.passed_on < cx.view.config.timing.content_hash_every {
+            return;
+        }
+        self.openings.passed_on = now.steady;
+        self.openings.heard.0.retain(|heard| !cx.view.roster.retired().contains_key(&heard.replica));
+        let linked: Vec<ReplicaId> = cx.view.peers.values().filter_map(Peer::member).collect();
+        let absent: Vec<Opening> =
+            self.openings_to_tell(cx.view).filter(|heard| !linked.contains(&heard.replica)).collect();
+        let peers = cx.view.partners(|link, peer| is_writer(peer) && cx.view.has_room(link));
+        for to in self.some_of(cx, &peers, FAN_OUT) {
+            self.tell_opening(cx, to);
+            self.some_of(cx, &absent, PASSED_ON_MAX)
+                .into_iter()
+                .for_each(|heard| cx.actions.push(Action::Send(to, Message::Heard(heard))));
+        }
+    }
+
+    /// At most `count` neighbours, from a random place on.
+    fn some_of<T: Copy>(&mut self, cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
+        let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
+        all.iter().cycle().skip(start).take(count.min(all.len())).copied().collect()
+    }
+
+    /// The openings that a parcel passes on. Those of its receiver's ids come first.
+    pub(crate) fn openings_for_parcel(&self, view: &View<'_>, receiver: &[ReplicaId]) -> Vec<Opening> {
+        let mut openings: Vec<Opening> = self.openings_to_tell(view).collect();
+        openings.sort_by_key(|heard| !receiver.contains(&heard.replica));
+        openings.truncate(PASSED_ON_MAX);
+        openings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn opening(id: usize, nonce: u64, last: u64) -> Opening {
+        Opening { replica: ReplicaId::from_u128(id as u128 + 1), nonce, last }
+    }
+
+    #[test]
+    fn the_furthest_openings_of_an_id_stay() {
+        let mut heard = Heard(Vec::new());
+        for last in [5, 1, 7, 3, 6] {
+            assert!(heard.add(opening(0, last, last), false));
+        }
+        assert!(!heard.add(opening(0, 1, 1), false) && !heard.add(opening(0, 5, 4), true));
+        heard.0.sort_by_key(|row| row.last);
+        assert_eq!(heard.0, [3, 5, 6, 7].map(|last| opening(0, last, last)));
+    }
+
+    #[test]
+    fn hearsay_is_forgotten_first_and_pushes_nothing_out() {
+        let mut heard = Heard(Vec::new());
+        assert!((1..HEARD_MAX).all(|id| heard.add(opening(id, 1, 1), true)));
+        assert!(heard.add(opening(0, 1, 1), false) && !heard.add(opening(HEARD_MAX, 1, 1), false));
+        assert!(heard.add(opening(HEARD_MAX, 1, 1), true));
+        assert!(heard.0.into_iter().eq((1..=HEARD_MAX).map(|id| opening(id, 1, 1))));
+    }
+}

@@ -1,0 +1,110 @@
+//! Asks a peer for its entries under the dots of own edits, without merging anything.
+//!
+//! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
+//! the entries that come, and cancels. Peers of every release answer that.
+
+use crdt_core::{Causal, Checkpoint, Delta, Dot, DotSet, DotStore, Merge as _, Writer};
+
+use super::{Action, Context, Rescue};
+use crate::schedule::Draw;
+use crate::{CancelReason, Message, PeerId, RepairId};
+
+/// True repairs have smaller names.
+const NAMES_FROM: u64 = 1 << 20;
+/// A question for entries, and what has come so far.
+pub(super) struct Peek {
+    link: PeerId,
+    repair: RepairId,
+    /// The first dot in question.
+    first: Dot,
+    may_move: bool,
+    /// What the peer has received, once it has said so.
+    received: Option<DotSet>,
+    /// The dots in question that have an entry there, and later ones with a running total, which may include the edits.
+    live: DotSet,
+    differs: Option<Dot>,
+}
+
+/// What a peer has under the dots in question.
+#[derive(Clone, Copy)]
+pub(crate) enum Sight {
+    /// More is to come, or the edits can't move anyway.
+    Nothing,
+    /// Another entry, first under this dot.
+    Differs(Dot),
+    /// No entry from this dot on.
+    Empty(Dot),
+    /// From this dot on, only entries under dots that have none here.
+    Unlike(Dot),
+    /// Equal entries, or it did not say. Two runs can make equal entries, such as an increment by one.
+    Unclear,
+}
+
+impl<S: DotStore> Rescue<S> {
+    /// The link on which an answer is to come.
+    pub(crate) fn peeks_at(&self) -> Option<PeerId> {
+        self.suspicion.peek.as_ref().map(|peek| peek.link)
+    }
+
+    /// Returns the name of the repair that carries the question.
+    pub(crate) fn begin_peek(&mut self, draw: &mut Draw, link: PeerId, first: Dot, may_move: bool) -> RepairId {
+        let repair = RepairId(NAMES_FROM + draw.next() % NAMES_FROM);
+        self.suspicion.peek =
+            Some(Peek { link, repair, first, may_move, received: None, live: DotSet::new(), differs: None });
+        repair
+    }
+
+    /// Cancels the question on this link if nothing has come yet. Returns the first dot in question.
+    pub(crate) fn cancel_peek(&mut self, cx: &mut Context<'_, S>, link: PeerId) -> Option<Dot> {
+        let peek = self.suspicion.peek.take_if(|peek| peek.link == link && peek.received.is_none())?;
+        cx.actions.push(Action::Send(link, Message::Cancel { repair: peek.repair, reason: CancelReason::Busy }));
+        Some(peek.first)
+    }
+
+    /// Takes a message if it answers such a question.
+    pub(crate) fn take_peek(&mut self, cx: &mut Context<'_, S>, from: PeerId, message: &Message<S>) -> Option<Sight> {
+        let peek = self.suspicion.peek.as_mut().filter(|peek| peek.link == from)?;
+        let (repair, first) = (peek.repair, peek.first);
+        let is_asked = |dot: &Dot| dot.replica() == first.replica() && *dot >= first;
+        let is_whole = match message {
+            Message::Summary(summary) if summary.repair == repair => {
+                peek.received = Some(summary.received.clone());
+                return Some(Sight::Nothing);
+            }
+            Message::Entries { repair: of, entries, .. } if *of == repair => {
+                peek.live.extend(entries.entry_dots().intersection(cx.view.received).iter().filter(is_asked));
+                peek.live.extend(totals_in(entries, first).iter().filter(is_asked));
+                peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
+                return Some(Sight::Nothing);
+            }
+            Message::Finish(finish) if finish.repair == repair => true,
+            Message::Cancel { repair: of, .. } if *of == repair => false,
+            _ => return None,
+        };
+        let peek = self.suspicion.peek.take()?;
+        if is_whole {
+            cx.actions.push(Action::Send(from, Message::Cancel { repair, reason: CancelReason::Busy }));
+        }
+        let theirs = peek.received.filter(|_| is_whole).unwrap_or_default();
+        if !peek.may_move {
+            // After a sync, both have the same entries under the same dots.
+            let only_here = cx.state.live_within(&theirs).difference(&peek.live).iter().find(is_asked);
+            self.watch.merged(&DotSet::new(), peek.differs.or(only_here).as_slice(), cx.events);
+            return Some(Sight::Nothing);
+        }
+        Some(match peek.differs {
+            Some(dot) => Sight::Differs(dot),
+            None if !theirs.contains(first) => Sight::Unclear,
+            None if peek.live.is_empty() => Sight::Empty(first),
+            None if cx.state.live_within(&peek.live).is_empty() => Sight::Unlike(first),
+            None => Sight::Unclear,
+        })
+    }
+}
+
+/// The dots of the running totals that the writer of this dot has among these entries.
+fn totals_in<S: DotStore>(entries: &Delta<S>, of: Dot) -> DotSet {
+    let mut state = Causal::<S>::new();
+    state.merge(entries);
+    Checkpoint::new(&state, &Writer::resume(of.replica(), state.seen().last(of.replica()))).totals().entry_dots()
+}

@@ -1,0 +1,243 @@
+//! Issues edits again under a fresh id, if they have taken dots that a peer has: the store was put back, or somebody else has
+//! used the id.
+//!
+//! A replica sets a checkpoint when it opens under its old id, and when its last link goes (`checkpoints.rs`). It holds its
+//! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
+//! (`screen.rs`).
+
+use crdt_core::{Causal, Checkpoint, Dot, DotRun, DotSet, DotStore, ReplicaId};
+
+use super::checkpoints::Checkpoints;
+use super::{Action, Context, Rescue};
+use crate::replica::view::View;
+use crate::schedule::Draw;
+use crate::{Opening, Own};
+
+/// What becomes of the unshown edits.
+pub(super) enum Reissue<S: DotStore> {
+    /// They keep their dots.
+    Never,
+    /// They keep their dots, although a message that was held back has shown that another run uses the id.
+    Missed { other_run: Dot },
+    /// They can still move to this fresh id.
+    Possible(Checkpoints<S>, ReplicaId),
+    /// They had the dots `from`, and have the dots `to`.
+    Done { from: DotRun, to: DotRun },
+}
+
+/// What outlasts the checkpoints of one time without a link.
+pub(super) struct Moves<S: DotStore> {
+    /// The old and the new dots of the latest moves, oldest first. Callers may still name the old ones.
+    done: Vec<(DotRun, DotRun)>,
+    /// The last checkpoint that was dropped. The next one reads only what was written since.
+    dropped: Option<Checkpoint<S>>,
+    /// The random id of this opening, and what makes further ones of it.
+    fresh: ReplicaId,
+    draw: Draw,
+}
+
+impl<S: DotStore> Moves<S> {
+    const DONE_MAX: usize = 16;
+
+    pub(super) fn new(fresh: ReplicaId, draw: Draw) -> Self {
+        Self { done: Vec::new(), dropped: None, fresh, draw }
+    }
+
+    fn unused_id(&mut self) -> ReplicaId {
+        ReplicaId::from_u128(u128::from_be_bytes(self.fresh.to_bytes()) ^ u128::from(self.draw.next() | 1))
+    }
+
+    fn note(&mut self, from: DotRun, to: DotRun) {
+        self.done.push((from, to));
+        self.done.drain(..self.done.len().saturating_sub(Self::DONE_MAX));
+        self.dropped = None;
+    }
+}
+
+impl<S: DotStore> Rescue<S> {
+    /// The last link has gone, and no record is open. Somebody else may use the id before the next link is up.
+    pub(crate) fn renew_checkpoint(&mut self, cx: &mut Context<'_, S>) {
+        if self.reissuable(cx.state).is_empty() {
+            self.keep_dots(cx);
+        }
+        if matches!(self.reissue, Reissue::Never | Reissue::Done { .. }) {
+            self.set_checkpoint_behind(cx.view, cx.state, Checkpoints::none());
+        }
+    }
+
+    /// Sets a checkpoint before the next edit. Nobody was shown the edits of these earlier ones.
+    pub(super) fn set_checkpoint_behind(
+        &mut self,
+        view: &View<'_>,
+        state: &Causal<S>,
+        mut checkpoints: Checkpoints<S>,
+    ) {
+        match self.moves.dropped.take() {
+            Some(dropped) => checkpoints.push(dropped.advance(state, view.identity.writer())),
+            None => checkpoints.begin(state, view.identity.writer()),
+        }
+        checkpoints.firsts().for_each(|first| self.unshown.add(first));
+        self.suspicion = Default::default();
+        self.reissue = Reissue::Possible(checkpoints, self.moves.unused_id());
+    }
+
+    /// The replica goes on under an id that was never used. The edits so far can still move: a server may refuse an id before it
+    /// says what it has under it.
+    pub(crate) fn follow_fresh_writer(&mut self, cx: &mut Context<'_, S>) {
+        if self.reissuable(cx.state).is_empty() {
+            self.keep_dots(cx);
+        } else if let Reissue::Possible(checkpoints, _) = &mut self.reissue {
+            checkpoints.follow(cx.state, cx.view.identity.writer());
+        }
+    }
+
+    /// The replica was opened with these checkpoints in its store.
+    pub(super) fn set_checkpoint(
+        &mut self,
+        view: &View<'_>,
+        state: &Causal<S>,
+        mut checkpoints: Checkpoints<S>,
+        fresh: ReplicaId,
+    ) {
+        let is_resumed = view.id() != fresh;
+        if is_resumed || !checkpoints.is_empty() {
+            checkpoints.begin(state, view.identity.writer());
+            self.reissue = Reissue::Possible(checkpoints, if is_resumed { fresh } else { self.id_beside(view, fresh) });
+        }
+    }
+
+    /// The replica has taken its former id back. A peer that was absent may still have lost edits of it.
+    pub(crate) fn follow_former_writer(&mut self, cx: &mut Context<'_, S>, temporary: ReplicaId) {
+        self.keep_dots(cx);
+        if matches!(self.reissue, Reissue::Never) && self.unshown.is_on && cx.view.has_disk() {
+            self.suspicion = Default::default();
+            self.set_checkpoint(cx.view, cx.state, Checkpoints::none(), self.id_beside(cx.view, temporary));
+        }
+        self.unshown.resume(cx.view.identity.writer());
+        self.openings.begin(Opening {
+            replica: cx.view.id(),
+            nonce: cx.view.identity.instance(),
+            last: cx.view.identity.writer().last(),
+        });
+    }
+
+    /// Another unused id, for a replica that has used the fresh one which it was given.
+    fn id_beside(&self, view: &View<'_>, used: ReplicaId) -> ReplicaId {
+        ReplicaId::from_u128(u128::from_be_bytes(used.to_bytes()) ^ u128::from(view.identity.instance() | 1))
+    }
+
+    /// The dots of the edits that can still be issued again.
+    pub(crate) fn reissuable(&self, state: &Causal<S>) -> DotSet {
+        if let Reissue::Possible(checkpoints, _) = &self.reissue { checkpoints.dots(state) } else { DotSet::new() }
+    }
+
+    /// The first of these edits in each opening, oldest first.
+    pub(crate) fn checkpoint_firsts(&self, state: &Causal<S>) -> Vec<Dot> {
+        let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
+        checkpoints.firsts().filter(|first| state.seen().contains(*first)).collect()
+    }
+
+    /// The first of these edits under an id since the last opening.
+    pub(super) fn first_of_this_run(&self, state: &Causal<S>, id: ReplicaId) -> Option<Dot> {
+        let Reissue::Possible(checkpoints, _) = &self.reissue else { return None };
+        checkpoints.firsts_of_this_run().find(|first| first.replica() == id && state.seen().contains(*first))
+    }
+
+    /// Whether it still holds a checkpoint.
+    pub(crate) fn may_reissue(&self) -> bool {
+        matches!(self.reissue, Reissue::Possible(..))
+    }
+
+    /// A record of unshown edits was closed. The first one of an opening takes its checkpoint to the store.
+    pub(super) fn store_checkpoint_of(&mut self, state: &Causal<S>, own: Own) {
+        self.has_new_checkpoints |= self.first_of_this_run(state, own.replica) == Dot::new(own.replica, own.first);
+    }
+
+    /// What a batch has to store of the checkpoints, if they have changed.
+    pub(crate) fn take_checkpoints(&mut self, view: &View<'_>, state: &Causal<S>) -> Option<Vec<u8>> {
+        if !core::mem::take(&mut self.has_new_checkpoints) {
+            return None;
+        }
+        let bytes = match &self.reissue {
+            Reissue::Possible(checkpoints, _) if !faulty!(view.config, CheckpointsForgotten) => {
+                checkpoints.encode(state)
+            }
+            _ => Vec::new(),
+        };
+        let were_stored = core::mem::replace(&mut self.unshown.has_stored_checkpoints, !bytes.is_empty());
+        (were_stored || !bytes.is_empty()).then_some(bytes)
+    }
+
+    /// The old and the new dots of the edits that were issued again.
+    pub(crate) fn reissued(&self) -> Option<(DotRun, DotRun)> {
+        if let Reissue::Done { from, to } = self.reissue { Some((from, to)) } else { None }
+    }
+
+    /// Others may rely on the dots of all edits from now on.
+    pub(crate) fn keep_dots(&mut self, cx: &mut Context<'_, S>) {
+        self.report_named(cx);
+        if let Reissue::Possible(checkpoints, _) = &mut self.reissue {
+            self.moves.dropped = checkpoints.pop();
+            self.has_new_checkpoints = true;
+            self.reissue = self.suspicion.other_run.map_or(Reissue::Never, |other_run| Reissue::Missed { other_run });
+            cx.actions.push(Action::AskForAcknowledgements);
+            cx.actions.push(Action::ReleaseProposals);
+        }
+    }
+
+    /// A peer has the very edits of the opening that began with this dot. So it has those of all earlier ones.
+    pub(super) fn keep_dots_of_opening(&mut self, cx: &mut Context<'_, S>, first: Dot) {
+        let Reissue::Possible(checkpoints, _) = &mut self.reissue else { return };
+        checkpoints.drop_through(first);
+        let (firsts, is_last) = (checkpoints.firsts().collect(), checkpoints.dots(cx.state).is_empty());
+        if is_last {
+            self.suspicion.named = None;
+            self.show(cx);
+            self.keep_dots(cx);
+        } else {
+            self.unshown.begin_at(firsts);
+            self.has_new_checkpoints = true;
+            cx.actions.push(Action::SaveMeta);
+            cx.actions.push(Action::AskForAcknowledgements);
+        }
+    }
+
+    /// Dots that somebody may have got before the edits were issued again, with the new ones in their place.
+    pub(crate) fn with_reissued(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
+        for (from, to) in &self.moves.done {
+            let from = DotSet::from_iter([*from]);
+            if !dots.is_disjoint(&from) {
+                dots.subtract(&from.difference(received));
+                // The new dots travel together, so the last one stands for all.
+                dots.insert(to.last());
+            }
+        }
+        dots
+    }
+
+    /// Gives up all checkpoints. Returns the one that begins with this dot, and the id to which its edits may move.
+    pub(crate) fn take_checkpoint(&mut self, first: Dot) -> Option<(Checkpoint<S>, ReplicaId)> {
+        let Reissue::Possible(checkpoints, fresh) = &mut self.reissue else { return None };
+        Some((checkpoints.take(first)?, *fresh))
+    }
+
+    /// These dots name no own edits any more.
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.unshown.withdraw(dots);
+        self.watch.forget(dots);
+    }
+
+    pub(crate) fn note_moved(&mut self, cx: &mut Context<'_, S>, from: DotRun, to: DotRun) {
+        self.suspicion = Default::default();
+        self.keep_dots(cx);
+        self.reissue = Reissue::Done { from, to };
+        self.moves.note(from, to);
+    }
+
+    /// A dot of another run, if edits had to keep their dots although that run was noticed. It names it once.
+    pub(crate) fn take_missed(&mut self) -> Option<Dot> {
+        let Reissue::Missed { other_run } = self.reissue else { return None };
+        self.reissue = Reissue::Never;
+        Some(other_run)
+    }
+}

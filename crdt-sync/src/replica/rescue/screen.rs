@@ -1,0 +1,211 @@
+//! Looks for lost edits in what peers say, while the replica's own edits can still be issued again.
+//!
+//! A peer that names the dot of an unshown edit did not get it from this run. It has another edit under that dot, or it got this
+//! very edit from a copy of the store. In the second case the edit must not be issued again, or it would count twice.
+//!
+//! So the replica compares the peer's record with its own, at one checkpoint after the other. On a link it asks for that record,
+//! and meanwhile takes nothing that names these dots. If there is no record, it asks for the entries (`peek.rs`).
+//!
+//! Then weaker signs decide. The peer has heard another
+//! opening get further than this store knows (`openings.rs`), it has another entry under one of the dots, or it has more dots
+//! of the id than were made here. Only a copy that goes on under the same id can give these signs falsely.
+//!
+//! Without any of that the message goes on, and [`Event::Contested`](crate::Event::Contested) hands the edits to the application.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
+
+use super::peek::Peek;
+use super::peek::Sight;
+use super::reissue::Reissue;
+use super::{Context, Rescue};
+use crate::replica::journal::log::Log;
+use crate::replica::view::View;
+use crate::{Now, Opening, PeerId, Record, Steady};
+
+/// How long the replica waits for a peer's record.
+const PROOF_WITHIN: Duration = Duration::from_secs(10);
+/// What peers have shown of the dots that can still be issued again.
+#[derive(Default)]
+pub(super) struct Suspicion {
+    /// The greatest one that a peer has named in a message which was held back.
+    pub(super) named: Option<Dot>,
+    /// A dot that a peer has from another run. That run may have made it, or only sent it.
+    pub(super) other_run: Option<Dot>,
+    /// The smallest dot that another run is known to have made.
+    made_elsewhere: Option<Dot>,
+    /// Until then, repairs with all peers wait for a proof. It never moves forward, so no peer can stall the others for long.
+    all_wait_until: Option<Steady>,
+    /// The question for a peer's entries that is not answered yet.
+    pub(super) peek: Option<Peek>,
+}
+
+/// What one message or parcel shows of its sender.
+pub(crate) struct Shown<'a, S: DotStore> {
+    /// Dots that it knows. Only the greatest one of each id matters.
+    pub(crate) dots: &'a DotSet,
+    pub(crate) records: &'a [Arc<Record<S>>],
+    pub(crate) entries: Option<&'a Delta<S>>,
+    pub(crate) openings: &'a [Opening],
+}
+
+impl<'a, S: DotStore> Shown<'a, S> {
+    pub(crate) fn of(dots: &'a DotSet) -> Self {
+        Self { dots, records: &[], entries: None, openings: &[] }
+    }
+}
+
+pub(crate) enum Finding {
+    /// No dot that can be issued again was named.
+    Nothing,
+    /// The peer has the same edits under all dots that it has named.
+    Same,
+    /// The peer has another edit under this first dot of an opening.
+    Clash(Dot),
+    /// The peer has this first dot of an opening, and has not shown its record.
+    Open(Dot),
+}
+
+impl<S: DotStore> Rescue<S> {
+    pub(crate) fn is_screening(&self, view: &View<'_>) -> bool {
+        matches!(self.reissue, Reissue::Possible(..))
+            && !view.identity.is_frozen()
+            && !faulty!(view.config, UnshownUnchecked)
+    }
+
+    /// Whether the peer's entries could tell more than is known. They could only show that the clash begins in an earlier opening.
+    pub(crate) fn is_unclear(&self, state: &Causal<S>, first: Dot) -> bool {
+        self.suspicion.other_run.is_none() || self.first_of_this_run(state, first.replica()) != Some(first)
+    }
+
+    /// The dot whose record a peer was asked for, and until when the replica waits for that.
+    pub(crate) fn proof_of(&self, link: PeerId) -> Option<(Dot, Steady)> {
+        self.links.get(&link)?.proof
+    }
+
+    /// Begins to wait for a peer's record of a dot, unless it does already. Returns until when, and whether the wait is new.
+    pub(crate) fn await_proof(&mut self, link: PeerId, first: Dot, now: Now) -> Option<(Steady, bool)> {
+        let proof = &mut self.links.get_mut(&link)?.proof;
+        let asked = proof.filter(|(asked, _)| *asked == first);
+        let (_, due) = *proof.insert(asked.unwrap_or((first, now.steady + PROOF_WITHIN)));
+        self.suspicion.all_wait_until.get_or_insert(due);
+        Some((due, asked.is_none()))
+    }
+
+    /// This peer has no proof. Returns whether another one may still bring one.
+    pub(crate) fn give_up_proof(&mut self, from: PeerId, now: Now) -> bool {
+        if let Some((_, due)) = self.links.get_mut(&from).and_then(|link| link.proof.as_mut()) {
+            *due = now.steady;
+        }
+        self.links.values().any(|other| other.proof.is_some_and(|(_, due)| due > now.steady))
+    }
+
+    pub(crate) fn stalls_repairs(&self, now: Now) -> bool {
+        self.suspicion.all_wait_until.is_some_and(|until| now.steady < until)
+    }
+
+    pub(crate) fn resume_repairs(&mut self, now: Now) {
+        self.suspicion.all_wait_until = Some(now.steady);
+    }
+
+    /// Whether a peer may simply have got the edits from the program: no store was put back, and the program may hand out its
+    /// state without saying so.
+    pub(crate) fn may_be_handed_out(&self, view: &View<'_>) -> bool {
+        !view.has_disk() && !self.guard.is_on() && self.suspicion.other_run.is_none()
+    }
+
+    /// The peer that has named own dots has these very edits.
+    pub(crate) fn acquit(&mut self) {
+        self.suspicion.named = None;
+    }
+
+    pub(crate) fn note_sight(&mut self, view: &View<'_>, state: &Causal<S>, sight: Sight) {
+        // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
+        let is_vouched =
+            |first: Dot| self.guard.is_on() && self.first_of_this_run(state, first.replica()) == Some(first);
+        let made = match sight {
+            Sight::Nothing => return,
+            Sight::Differs(dot) => Some(dot),
+            // A tab of an earlier release may have sent them and left no mark. To move them would bring back what was deleted since.
+            Sight::Empty(_) if self.guard.is_shared() && self.suspicion.other_run.is_none() => None,
+            // Nothing is left there that could count twice.
+            Sight::Empty(first) => {
+                Some(first).filter(|first| is_vouched(*first) || self.guard.has_kept(first.replica()))
+            }
+            Sight::Unlike(first) => Some(first).filter(|first| is_vouched(*first) && !view.has_disk()),
+            Sight::Unclear => None,
+        };
+        if let Some(made) = made {
+            let earlier = self.suspicion.made_elsewhere.filter(|earlier| earlier.replica() == made.replica());
+            self.suspicion.made_elsewhere = Some(earlier.map_or(made, |earlier| earlier.min(made)));
+            self.suspicion.other_run.get_or_insert(made);
+        }
+    }
+
+    /// The hash of the own record that begins with the first dot of a checkpoint.
+    pub(crate) fn own_hash(&self, log: &Log<S>, first: Dot) -> Option<u64> {
+        self.guard.hash_of(first).or_else(|| log.hash_of(first))
+    }
+
+    /// Notes the signs of another run. Returns the greatest dot in question that peers have named.
+    pub(crate) fn note_signs(&mut self, state: &Causal<S>, shown: &Shown<'_, S>) -> Option<Dot> {
+        let dots = self.reissuable(state);
+        let lost: Vec<Opening> =
+            shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
+        let lost_of = |id| lost.iter().filter(move |heard| heard.replica == id);
+        let last_of = |id| lost_of(id).map(|heard| heard.last).fold(shown.dots.last(id), u64::max);
+        // Whoever has an edit of a later id has the same edits of the earlier ones.
+        let names = |first: Dot| Dot::new(first.replica(), last_of(first.replica())).filter(|last| *last >= first);
+        let named = self.checkpoint_firsts(state).into_iter().rev().find_map(names)?;
+        let id = named.replica();
+        let differing = shown.entries.map(|entries| state.equivocations(entries)).unwrap_or_default();
+        let made = lost_of(id).filter_map(|heard| self.openings.went_on_at(*heard));
+        let made = made.chain(differing.into_iter().filter(|dot| dots.contains(*dot)));
+        let is_of_id = |dot: &Dot| dot.replica() == id;
+        let suspicion = &mut self.suspicion;
+        suspicion.made_elsewhere = made.chain(suspicion.made_elsewhere).filter(is_of_id).min();
+        if named.counter() > dots.last(id) || lost_of(id).next().is_some() || suspicion.made_elsewhere.is_some() {
+            suspicion.other_run = suspicion.other_run.filter(is_of_id).max(Some(named));
+        }
+        suspicion.named = suspicion.named.filter(is_of_id).max(Some(named));
+        suspicion.named
+    }
+
+    /// Compares the sender's records up to the dot that it has named with the own ones, which must be closed. It drops the
+    /// checkpoints whose edits the sender has as well.
+    pub(crate) fn compare(&mut self, cx: &mut Context<'_, S>, records: &[Arc<Record<S>>], named: Dot) -> Finding {
+        let is_named = |first: &Dot| first.replica() == named.replica() && *first <= named;
+        for first in self.checkpoint_firsts(cx.state).into_iter().filter(is_named) {
+            let dot = DotSet::from_iter([first]);
+            match records.iter().find(|record| record.own.touches(&dot)).zip(self.own_hash(cx.log, first)) {
+                _ if faulty!(cx.view.config, ReissuedWithoutProof) => return Finding::Clash(first),
+                Some((theirs, mine)) if theirs.hash64() != mine => return Finding::Clash(first),
+                Some(_) => self.keep_dots_of_opening(cx, first),
+                None => return Finding::Open(first),
+            }
+        }
+        self.acquit();
+        Finding::Same
+    }
+
+    /// Where the clash begins, by the signs alone.
+    ///
+    /// Only edits that can't have been in the copy may move. Those are the edits from the opening on in which the two runs are
+    /// known to differ, or else the edits of this run.
+    pub(crate) fn clash_by_signs(&self, view: &View<'_>, state: &Causal<S>) -> Option<Dot> {
+        let other_run = self.suspicion.other_run?;
+        match self.suspicion.made_elsewhere {
+            Some(made) if view.received.contains(made) => {
+                let of_id = self.checkpoint_firsts(state).into_iter().filter(|first| first.replica() == made.replica());
+                of_id.reduce(|earlier, later| if later <= made { later } else { earlier })
+            }
+            _ => self.first_of_this_run(state, other_run.replica()).filter(|first| *first <= other_run),
+        }
+    }
+
+    pub(crate) fn is_unknown_opening(&self, heard: Opening) -> bool {
+        self.openings.is_behind(heard)
+    }
+}

@@ -1,0 +1,219 @@
+//! Edits that nobody was shown yet, in a store that may have been put back.
+//!
+//! Sometimes nothing on a machine shows that its store is an older copy. The replica keeps its id, and its next edits take
+//! dots that peers already have. So it notes the first dot that it makes after an opening, or while it has no link. It sends
+//! none of these dots on a link before the peer has said what it has. A peer that has one of them did not get it from here.
+//! `reissue.rs` then moves the edits to a fresh id. Where it can't, [`Event::Contested`] hands them to the application before
+//! anything is merged.
+//!
+//! A later peer may have got the dots from the first one, so its summary proves nothing. The replica asks each peer for the
+//! record of the first dot since the opening instead. If that differs from its own, it gives up its id. Both logs must still
+//! hold the record. `openings.rs` does without logs.
+
+use std::sync::Arc;
+
+use crdt_core::{Dot, DotSet, DotStore, Writer};
+
+use super::{Action, Context, Rescue};
+use crate::repair::{LogIndex as _, RepairAction};
+use crate::replica::links::peer::Peer;
+use crate::replica::view::View;
+use crate::{Event, Message, Meta, Own, Payload, PeerId, Record};
+
+/// Which own edits have not left this replica, and which records it compares with those of its peers.
+#[derive(Default)]
+pub(super) struct Unshown {
+    /// Off for a store that keeps the state in its own form, until its driver turns it on (`guard.rs`).
+    pub(super) is_on: bool,
+    /// One dot for each id of this replica. Nobody was shown that dot or a later one of its id. It may not be made yet.
+    firsts: DotSet,
+    /// Dots that a store which was put back would have made twice.
+    probes: DotSet,
+    /// Whether the store holds checkpoints, so that a batch has to delete them.
+    pub(super) has_stored_checkpoints: bool,
+}
+
+impl Unshown {
+    /// For a replica that goes on with this writer. `meta` is that of its store, if that tells what was shown.
+    pub(super) fn open(meta: Option<&Meta>, writer: &Writer) -> Self {
+        let mut firsts = meta.map(|meta| meta.unshown.clone()).unwrap_or_default();
+        let is_resumed = meta.is_some_and(|meta| meta.replica == writer.id());
+        let next = Dot::new(writer.id(), writer.last() + 1).filter(|_| is_resumed);
+        let probes = firsts.iter().chain(next).collect();
+        firsts.extend(next.filter(|_| firsts.last(writer.id()) == 0));
+        Self { is_on: true, firsts, probes, has_stored_checkpoints: false }
+    }
+
+    /// The replica goes on with a writer that it had before.
+    pub(super) fn resume(&mut self, writer: &Writer) {
+        self.probes.extend(Dot::new(writer.id(), writer.last() + 1));
+    }
+
+    /// Nobody was shown this dot, which may not be made yet.
+    pub(super) fn add(&mut self, first: Dot) {
+        self.firsts.extend(Some(first).filter(|_| self.firsts.last(first.replica()) == 0));
+    }
+
+    /// A peer has all edits before these, which are the first ones of their openings.
+    pub(super) fn begin_at(&mut self, openings: Vec<Dot>) {
+        self.firsts = DotSet::new();
+        openings.into_iter().for_each(|first| self.add(first));
+    }
+
+    /// These dots name no own edits any more.
+    pub(super) fn withdraw(&mut self, dots: &DotSet) {
+        self.firsts.subtract(dots);
+        self.probes.subtract(dots);
+    }
+
+    pub(super) fn is_pending(&self) -> bool {
+        !self.firsts.is_empty()
+    }
+
+    fn covers(&self, own: Own) -> bool {
+        (1..=own.last).contains(&self.firsts.last(own.replica))
+    }
+}
+
+impl<S: DotStore> Rescue<S> {
+    /// The first edit of each id that was made and not shown. The store keeps them.
+    pub(crate) fn first_unshown(&self, view: &View<'_>) -> DotSet {
+        self.unshown.firsts.intersection(view.received)
+    }
+
+    /// Whether a record depends on, or removes, a dot that nobody was shown.
+    pub(crate) fn names_unshown(&self, view: &View<'_>, record: &Record<S>) -> bool {
+        let removed = if let Payload::Edit(delta) = &record.payload { Some(delta.retired()) } else { None };
+        let firsts = self.first_unshown(view);
+        let is_in = |dots: &DotSet| firsts.iter().any(|dot| dots.last(dot.replica()) >= dot.counter());
+        is_in(&record.after) || removed.is_some_and(is_in)
+    }
+
+    /// A record of own edits was closed.
+    pub(crate) fn note_unshown(&mut self, cx: &mut Context<'_, S>, own: Own) {
+        // A record names the edits that it was made on. So it waits with them, also if they have another id.
+        let waits = !self.first_unshown(cx.view).is_empty() || !cx.view.peers.values().any(Peer::is_open);
+        // Others may send what is in a shared store. If it cannot move anyway, `watch.rs` looks after it.
+        let is_kept = cx.view.has_disk() && !self.guard.is_shared() || self.may_reissue();
+        if self.unshown.is_on && is_kept && waits && self.unshown.firsts.last(own.replica) == 0 {
+            self.unshown.firsts.extend(Dot::new(own.replica, own.first));
+        }
+        if self.unshown.covers(own) {
+            self.store_checkpoint_of(cx.state, own)
+        } else {
+            self.keep_dots(cx)
+        }
+        if (own.first..=own.last).contains(&self.unshown.firsts.last(own.replica)) {
+            cx.actions.push(Action::SaveMeta);
+        }
+    }
+
+    /// From now on others may have all edits. The store says so before any frame shows one.
+    pub(crate) fn show(&mut self, cx: &mut Context<'_, S>) {
+        self.report_named(cx);
+        if cx.view.has_disk() && !self.first_unshown(cx.view).is_empty() {
+            cx.actions.push(Action::SaveMetaFirst);
+        }
+        self.unshown.firsts = DotSet::new();
+        if !self.reissuable(cx.state).is_empty() {
+            self.keep_dots(cx);
+        }
+    }
+
+    /// Reports a clash that was held back for a proof which never came.
+    pub(super) fn report_named(&mut self, cx: &mut Context<'_, S>) {
+        if let Some(dot) = self.suspicion.named.take() {
+            self.check_unshown(cx, &DotSet::from_iter([dot]));
+        }
+    }
+
+    /// Leaves out the records that this peer may not be shown yet.
+    pub(crate) fn hold_back(
+        &mut self,
+        cx: &mut Context<'_, S>,
+        to: PeerId,
+        mut records: Vec<Arc<Record<S>>>,
+    ) -> Vec<Arc<Record<S>>> {
+        if !records.iter().any(|record| self.unshown.covers(record.own)) {
+            return records;
+        }
+        if let Some(link) = self.links.get_mut(&to).filter(|link| link.tries_left > 0) {
+            for record in records.extract_if(.., |record| self.unshown.covers(record.own)) {
+                link.held_back.insert_run(record.own.replica, record.own.first, record.own.last);
+            }
+        } else {
+            self.show(cx);
+        }
+        records
+    }
+
+    /// The records that were held back on this link, and that its peer still lacks.
+    pub(crate) fn take_held_back(&mut self, view: &View<'_>, to: PeerId) -> Option<DotSet> {
+        let peer = view.peers.get(&to).filter(|peer| !peer.takes_nothing)?;
+        Some(core::mem::take(&mut self.links.get_mut(&to)?.held_back).difference(&peer.acked).difference(&peer.sent))
+    }
+
+    /// Somebody has these dots. Call this before any of its data is merged.
+    pub(crate) fn check_unshown(&mut self, cx: &mut Context<'_, S>, theirs: &DotSet) {
+        if faulty!(cx.view.config, UnshownUnchecked) {
+            return;
+        }
+        for first in self.unshown.firsts.clone().iter() {
+            let id = first.replica();
+            let (theirs, mine) = (theirs.last(id), cx.view.received.last(id));
+            if theirs < first.counter() {
+                continue;
+            }
+            if mine >= first.counter() {
+                let dots = Own { replica: id, first: first.counter(), last: mine }.to_dot_set();
+                let entries = cx.state.restrict(&dots).encode();
+                self.suspicion.named.take_if(|named| named.replica() == id);
+                self.watch.forget(&dots);
+                cx.events.push_back(Event::Contested { dots, entries });
+                self.unshown.probes.extend(Dot::new(id, theirs.min(mine)));
+            }
+            let others = self.unshown.firsts.difference(&[first].into_iter().collect());
+            self.show(cx);
+            self.unshown.firsts = others;
+            self.unshown.firsts.extend(Dot::new(id, mine + 1).filter(|_| theirs <= mine));
+        }
+    }
+
+    /// Looks at a step of a repair before it is carried out.
+    pub(crate) fn follow_repair(&mut self, cx: &mut Context<'_, S>, action: &RepairAction<S>) {
+        match action {
+            RepairAction::Has { peer: from, received } => {
+                let (Some(peer), Some(link)) = (cx.view.peers.get(from), self.links.get_mut(from)) else { return };
+                let is_first = core::mem::take(&mut link.tries_left) > 0;
+                if !is_first || peer.only_reads() {
+                    return;
+                }
+                let is_member = peer.member().is_some();
+                self.check_unshown(cx, received);
+                let probes = self.unshown.probes.intersection(received);
+                let mut probes: DotSet =
+                    probes.iter().filter(|dot| cx.log.holds(&[*dot].into_iter().collect())).collect();
+                if is_member {
+                    probes.union_with(&self.watch.doubt(*from, received, cx.state, cx.log));
+                }
+                if is_member && !probes.is_empty() {
+                    cx.actions.push(Action::Send(*from, Message::Want(probes)));
+                }
+            }
+            RepairAction::Ended { peer, tier: None } => {
+                if let (Some(peer), Some(link)) = (cx.view.peers.get(peer), self.links.get_mut(peer)) {
+                    link.tries_left = link.tries_left.saturating_sub(1);
+                    if link.tries_left == 0 && !peer.only_reads() {
+                        cx.actions.push(Action::ReleaseProposals);
+                    }
+                }
+            }
+            RepairAction::Send(_, Message::Entries { .. } | Message::Finish(_))
+            | RepairAction::PushFromLog { .. }
+            | RepairAction::Ended { .. } => {
+                self.show(cx);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! What the later parts may read of the earlier ones. It does not name the data type, so code on it is compiled once.
+
+mod rank;
+mod voters;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::identity::Identity;
+use super::links::peer::Peer;
+use super::roster::{Roster, Standing};
+use super::voting::Voting;
+use crate::few::Few;
+use crate::{Config, Durability, FrameError, LinkKind, Open, Payload, PeerId, Record};
+
+pub(super) struct View<'a> {
+    pub(super) config: &'a Config,
+    pub(super) roster: &'a Roster,
+    pub(super) identity: &'a Identity,
+    pub(super) voting: &'a Voting,
+    pub(super) peers: &'a Few<PeerId, Peer>,
+    pub(super) seen: &'a DotSet,
+    pub(super) received: &'a DotSet,
+    /// What is durable of that.
+    pub(super) on_disk: &'a DotSet,
+    pub(super) frontier: &'a DotSet,
+    /// The frontier covers all edits.
+    pub(super) is_closed: bool,
+    /// False for a store that keeps the state in its own form.
+    pub(super) has_rows: bool,
+    pub(super) has_failed: bool,
+}
+
+impl View<'_> {
+    #[inline]
+    pub(super) fn id(&self) -> ReplicaId {
+        self.identity.id()
+    }
+
+    #[inline]
+    pub(super) fn has_disk(&self) -> bool {
+        self.config.durability != Durability::Memory
+    }
+
+    /// The dots of the own edits of this run.
+    pub(super) fn written(&self) -> DotSet {
+        let mut dots = DotSet::new();
+        for (id, last) in self.identity.names(self.received) {
+            dots.insert_run(id, 1, last);
+        }
+        // In this order it costs this replica's runs, and not a look at every writer.
+        dots.intersection(self.received)
+    }
+
+    /// The replicas at the other ends of open links.
+    pub(super) fn linked_replicas(&self) -> impl Iterator<Item = ReplicaId> {
+        self.peers.values().filter(|peer| peer.is_open()).filter_map(Peer::member)
+    }
+
+    /// Open links to peers that keep data and satisfy a condition.
+    pub(super) fn partners(&self, mut fits: impl FnMut(PeerId, &Peer) -> bool) -> Vec<PeerId> {
+        let open = self.peers.iter().filter(|(_, peer)| peer.is_open() && peer.kind != LinkKind::Hint);
+        open.filter(|(id, peer)| fits(**id, peer)).map(|(id, _)| *id).into_vec()
+    }
+
+    /// Whether this is a client whose only link leads to its home. It passes nothing on, and after a crash its home sends
+    /// again what it had not stored.
+    pub(super) fn is_leaf(&self) -> bool {
+        !self.has_rows && self.peers.len() == 1 && self.peers.values().all(|peer| peer.is_home)
+    }
+
+    /// Whether the link is up and has room for a message that could be left out.
+    pub(super) fn has_room(&self, link: PeerId) -> bool {
+        self.peers.get(&link).is_some_and(|peer| peer.held + peer.backlog <= self.config.limits.link_bytes_max)
+    }
+
+    /// The largest frame that reaches a peer in one piece.
+    pub(super) fn frame_bytes_max(&self, to: PeerId) -> usize {
+        let limits = &self.config.limits;
+        let Some(peer) = self.peers.get(&to) else { return limits.frame_bytes_max };
+        if peer.kind == LinkKind::Datagram {
+            return limits.datagram_bytes_max;
+        }
+        let theirs = peer.open.as_ref().map_or(usize::MAX, |open| open.frame_bytes_max as usize);
+        limits.frame_bytes_max.min(theirs).min(peer.path_bytes_max)
+    }
+
+    /// How many ids fit a frame, each with its place in the dictionary and a counter.
+    pub(super) fn ids_per_frame(&self, peer: PeerId) -> usize {
+        (self.frame_bytes_max(peer) / 2 / 32).min(self.config.limits.dictionary_ids_max).max(1)
+    }
+
+    /// Whether a repair that this side opens without need could change anything.
+    pub(super) fn is_worth_a_repair(&self, peer: &Peer) -> bool {
+        let lacks_nothing = || peer.acked.is_subset(self.received);
+        let has_unsent = || !self.received.is_subset(&peer.acked);
+        !(peer.only_reads() || peer.takes_nothing && has_unsent() && lacks_nothing())
+    }
+
+    /// Whether another run than this one writes under that id: this replica itself, or who is linked with it.
+    pub(super) fn is_linked_with_another(&self, id: ReplicaId, instance: u64) -> bool {
+        let is_other = |open: &Open| open.replica == id && open.instance != instance;
+        id == self.id() || self.peers.iter().any(|(_, peer)| peer.open.as_ref().is_some_and(is_other))
+    }
+
+    /// Whether others keep the data, and all of them have these on disk. Who is linked and has not caught up yet lacks some,
+    /// as far as anybody knows.
+    pub(super) fn all_have(&self, dots: &DotSet) -> bool {
+        let lacks = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
+        dots.is_subset(self.roster.stable())
+            && self.roster.active().next().is_some()
+            && !self.linked_replicas().any(lacks)
+    }
+
+    /// Refuses counters absurdly far above all that is known of their replicas: one forged dot must not end an id's
+    /// life.
+    pub(super) fn check_jump(&self, dots: &DotSet) -> Result<(), FrameError> {
+        if dots.highest() <= self.config.limits.counter_jump_max {
+            return Ok(());
+        }
+        dots.runs().try_for_each(|(replica, _, last)| self.check_last(replica, last))
+    }
+
+    fn check_last(&self, replica: ReplicaId, last: u64) -> Result<(), FrameError> {
+        let last_max = self.seen.last(replica).saturating_add(self.config.limits.counter_jump_max);
+        if last > last_max { Err(FrameError::CounterJump) } else { Ok(()) }
+    }
+
+    pub(super) fn check_record<S: DotStore>(&self, record: &Record<S>) -> Result<(), FrameError> {
+        self.check_last(record.own.replica, record.own.last)?;
+        self.check_jump(&record.after)?;
+        match &record.payload {
+            Payload::Edit(delta) => self.check_jump(delta.retired()),
+            Payload::Retire { .. } => Ok(()),
+        }
+    }
+}

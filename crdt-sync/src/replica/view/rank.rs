@@ -1,0 +1,86 @@
+//! What the peer on a link is believed. `flow/admit.rs` applies this to each message.
+
+use std::borrow::Cow;
+
+use crdt_core::{DotSet, DotStore, ReplicaId};
+
+use super::View;
+use crate::replica::links::peer::{Peer, Rank};
+use crate::{Electorate, Payload, PeerId, Record};
+
+impl View<'_> {
+    pub(crate) fn rank(&self, link: PeerId) -> Rank {
+        self.peers.get(&link).map_or(Rank::Server, |peer| peer.rank)
+    }
+
+    /// Whether only servers speak for this id. Any server may get a vote, and has another id for a while after a restart.
+    ///
+    /// Without voters, its own id is not reserved: only its clients can tell a lone server that its store was put back.
+    pub(crate) fn is_reserved(&self, id: ReplicaId) -> bool {
+        let is_its = |peer: &Peer| peer.rank == Rank::Server && peer.names().any(|name| name == id);
+        let is_voter = |all: &Electorate| all.everybody().any(|voter| voter == id);
+        let is_server = || self.identity.is_own(id) || self.peers.values().any(is_its);
+        let is_named = self.voting.is_named(id);
+        self.voting.has_order()
+            && (is_named || self.voting.electorate().is_some_and(|all| is_voter(all) || is_server()))
+    }
+
+    /// Whether the peer on this link may introduce itself under an id.
+    pub(crate) fn may_go_by(&self, link: PeerId, id: ReplicaId) -> bool {
+        self.rank(link) == Rank::Server
+            || !(self.identity.is_own(id) || id == self.voting.group() || self.is_reserved(id))
+    }
+
+    /// Whether the peer on this link is believed if it says how far an id was used.
+    pub(crate) fn may_witness(&self, link: PeerId, id: ReplicaId) -> bool {
+        match self.rank(link) {
+            Rank::Reader => false,
+            Rank::Writer => !self.is_reserved(id),
+            Rank::Server => true,
+        }
+    }
+
+    /// Those of these dots whose existence is believed, if the peer on this link names them.
+    pub(crate) fn credible<'d>(&self, link: PeerId, dots: &'d DotSet) -> Cow<'d, DotSet> {
+        match self.rank(link) {
+            Rank::Reader => Cow::Owned(dots.intersection(self.received)),
+            Rank::Writer if self.voting.has_order() => Cow::Owned(dots.difference(&self.unvouched([dots]))),
+            Rank::Writer | Rank::Server => Cow::Borrowed(dots),
+        }
+    }
+
+    /// The dots of reserved ids in these sets that no server has brought.
+    pub(crate) fn unvouched<'d>(&self, sets: impl IntoIterator<Item = &'d DotSet>) -> DotSet {
+        let (mut dots, mut checked) = (DotSet::new(), None);
+        for set in sets.into_iter().filter(|_| self.voting.has_order()) {
+            for (id, first, last) in set.difference(self.seen).runs() {
+                if checked.is_none_or(|(before, _)| before != id) {
+                    checked = Some((id, self.is_reserved(id)));
+                }
+                if checked == Some((id, true)) {
+                    dots.insert_run(id, first, last);
+                }
+            }
+        }
+        dots
+    }
+
+    /// The reserved dots that a record builds on, or removes, and that no server has brought.
+    pub(crate) fn unvouched_causes<S: DotStore>(&self, record: &Record<S>) -> DotSet {
+        let removed = match &record.payload {
+            Payload::Edit(delta) => delta.retired().difference(delta.own()),
+            Payload::Retire { .. } => DotSet::new(),
+        };
+        self.unvouched([&record.after, &removed])
+    }
+
+    /// How many questions may wait if one more of this link is to. Clients can't take the places of higher ranks.
+    pub(crate) fn calls_max_for(&self, link: PeerId) -> usize {
+        let all = self.config.limits.calls_max;
+        match self.rank(link) {
+            Rank::Reader => all - all / 2,
+            Rank::Writer => all - all / 4,
+            Rank::Server => all,
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Who votes, who of them is linked, and which slot is open.
+
+use crdt_core::ReplicaId;
+use crdt_core::small::{Nested as _, Sort as _};
+
+use super::View;
+use crate::replica::links::peer::Peer;
+use crate::replica::voting::may_vote;
+use crate::strong::{DECIDES, Here};
+use crate::{Electorate, Own, PeerId, Voters};
+
+impl View<'_> {
+    pub(crate) fn votes(&self) -> bool {
+        let is_voter = self.config.voters.as_ref().is_some_and(|voters| voters.contains(self.id()));
+        is_voter && may_vote(self.config) && !self.identity.is_frozen() && !self.has_failed
+    }
+
+    /// Whether this is the replica that speaks, and has its vote.
+    pub(crate) fn is_me(&self, voter: ReplicaId) -> bool {
+        voter == self.id() && self.votes()
+    }
+
+    pub(crate) fn majority(&self) -> usize {
+        self.config.voters.as_ref().map_or(usize::MAX, Voters::majority)
+    }
+
+    /// The last dot of the group that is here. The slot after it is open.
+    pub(crate) fn slot(&self) -> u64 {
+        self.received.last(self.voting.group())
+    }
+
+    /// Whether a commit is here without an earlier one. A rescued store, here or at a peer, can cause that. Others
+    /// would take its vote as proof that it has all commits, so it neither proposes nor votes until the gap is filled.
+    pub(crate) fn lacks_a_slot(&self) -> bool {
+        let last = self.slot();
+        last > 0 && !Own { replica: self.voting.group(), first: 1, last }.is_within(self.received)
+    }
+
+    /// Whether this replica has a vote on slots.
+    #[inline(always)]
+    pub(crate) fn decides(&self) -> bool {
+        DECIDES && self.votes() && !self.voting.is_sequenced() && !self.lacks_a_slot()
+    }
+
+    /// Whether this replica is about to get a vote, and can keep its id and its word.
+    pub(crate) fn is_successor(&self) -> bool {
+        let me = self.id();
+        let joins = |all: &Electorate| !all.voters.contains(me) && all.everybody().any(|id| id == me);
+        let keeps_id = || {
+            self.identity.former().is_none() && !self.identity.is_frozen() && !self.roster.retired().contains_key(&me)
+        };
+        DECIDES && self.voting.electorate().is_some_and(joins) && may_vote(self.config) && keeps_id()
+    }
+
+    /// Whether a question is meant for other voters, or for another revision.
+    pub(crate) fn is_for_others(&self, stamp: Option<u32>) -> bool {
+        self.voting.electorate().zip(stamp).is_some_and(|(electorate, stamp)| !electorate.answers(stamp, self.config))
+    }
+
+    pub(crate) fn is_voter(&self, peer: &Peer) -> bool {
+        let voters = self.config.voters.as_ref();
+        peer.takes_part() && peer.member().is_some_and(|id| voters.is_some_and(|voters| voters.contains(id)))
+    }
+
+    /// The links to voters.
+    pub(crate) fn voter_links(&self) -> Vec<PeerId> {
+        self.partners(|_, peer| self.is_voter(peer))
+    }
+
+    /// The other voters that are linked, each once: two relays have two links to each other.
+    pub(crate) fn linked_voters(&self) -> Vec<ReplicaId> {
+        let Some(voters) = &self.config.voters else { return Vec::new() };
+        let mut linked: Vec<ReplicaId> = self.linked_replicas().filter(|id| voters.contains(*id)).into_vec();
+        linked.order();
+        linked.dedup();
+        linked
+    }
+
+    /// The voters that can only be reached through a home.
+    pub(crate) fn far_voters(&self, voters: &Voters) -> Vec<ReplicaId> {
+        let is_near = |voter| self.is_me(voter) || self.linked_replicas().any(|linked| linked == voter);
+        voters.ids().iter().copied().filter(|voter| !is_near(*voter)).into_vec()
+    }
+
+    /// Whether this replica may only read at all replicas that could take its commits to the voters.
+    pub(crate) fn may_not_commit(&self) -> bool {
+        let mut members = self.peers.values().filter(|peer| peer.is_open() && peer.member().is_some()).peekable();
+        !self.votes()
+            && !self.voting.is_sequenced()
+            && members.peek().is_some()
+            && members.all(|peer| peer.takes_nothing)
+    }
+
+    /// What this voter knows when it votes.
+    pub(crate) fn here(&self) -> Here<'_> {
+        Here { config: self.config, me: self.id(), at: self.slot() }
+    }
+}
