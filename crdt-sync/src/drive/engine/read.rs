@@ -9,7 +9,7 @@ use super::pieces::Joined;
 use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
-use crate::drive::Data;
+use crate::drive::core::Data;
 use crate::{FrameError, Now, ParcelError, Replica};
 
 impl<S: Data> Rider<S> {
@@ -22,7 +22,8 @@ impl<S: Data> Rider<S> {
         if faulty!(self.config, CursorBeforeBatch)
             && let Some((number, last)) = messages.last()
         {
-            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }.save(&self.hint.core);
+            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }
+                .save(&self.hint.core.driver());
         }
         let mut messages = messages.iter();
         while messages.len() > 0 {

@@ -11,10 +11,12 @@ use tokio::task::spawn_blocking;
 use super::RelayNode;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
+use super::presence::Presence;
 use super::shelf::Shelf;
 use super::voters::Electorate;
-use crate::drive::tcp::Service;
-use crate::drive::{Node, NodeError};
+use crate::drive::core::error::NodeError;
+use crate::drive::net::tcp::Service;
+use crate::drive::node::Node;
 use crate::{Replica, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
@@ -190,7 +192,7 @@ impl Documents {
             config.timing.announce_after = Duration::ZERO;
             let node = Node::<Document>::open(store, config)?;
             electorate.join(&node)?;
-            node.core.pass_on_presence();
+            node.core.observe(Presence::default())?;
             Ok(Some(node))
         };
         Self::with(Arc::new(opener), open_max, peers, engine)
@@ -206,7 +208,7 @@ impl Documents {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
-        tokio::spawn(super::aside::task(async move { table.enter(scope, who).await }))
+        tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }))
             .await
             .expect("opening a store does not panic")
     }

@@ -13,8 +13,8 @@ use super::RelayNode;
 use super::config::RelayPeer;
 use super::rooms::Rooms;
 use crate::ScopeId;
-use crate::drive::tcp::Service;
-use crate::drive::websocket::{self, Greeting};
+use crate::drive::net::tcp::Service;
+use crate::drive::net::websocket::{self, Greeting};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.
@@ -47,7 +47,7 @@ pub(super) struct Peers {
 impl Peers {
     pub(super) fn new(list: Vec<RelayPeer>, rooms: Arc<Rooms>) -> Arc<Self> {
         Arc::new(Self {
-            mark: u64::from_le_bytes(crate::drive::random()).into(),
+            mark: u64::from_le_bytes(crate::drive::core::random::random()).into(),
             list: Mutex::new(list),
             warned: Mutex::default(),
             rooms,
@@ -67,7 +67,7 @@ impl Peers {
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
             let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), document, why };
-            websocket::dial(node, peer.address.clone(), greeting)
+            websocket::dial(node.core.driver(), peer.address.clone().into(), Box::new(greeting))
         };
         self.list().iter().map(link).collect()
     }
@@ -95,7 +95,9 @@ struct ToPeer {
 }
 
 impl Greeting for ToPeer {
-    const TO_HOME: bool = false;
+    fn is_to_home(&self) -> bool {
+        false
+    }
 
     /// One that is no peer any more is shown nothing.
     fn token(&self) -> Option<String> {
