@@ -1,7 +1,7 @@
 // What both entries give.
-export type { Batch, Change } from "./change.js";
-export type { Bytes } from "./bytes.js";
-export type { Hub, HubHost, HubStatus, Port } from "./connect/port.js";
+export type { Batch, Change } from "./fields/change.js";
+export type { Bytes } from "./base/bytes.js";
+export type { Hub, HubHost, HubStatus, Port } from "./document/port.js";
 export {
   createDoc,
   type Doc,
@@ -14,9 +14,9 @@ export {
   type Receipt,
   type Signal,
   type StoredDoc,
-} from "./doc.js";
-export { CrdtError, type CrdtErrorCode } from "./errors.js";
-export type { Field, Path } from "./field.js";
+} from "./document/doc.js";
+export { CrdtError, type CrdtErrorCode } from "./base/errors.js";
+export type { Field, Path } from "./base/field.js";
 export type { BoundedCounter, Counter, GCounter, PnCounter } from "./fields/counter.js";
 export type { Flag } from "./fields/flag.js";
 export type { Item, ListField } from "./fields/list.js";
@@ -26,12 +26,12 @@ export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
 export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";
-export type { Health } from "./health.js";
-export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./level.js";
-export { connect, type Link, type LinkStatus } from "./link.js";
-export type { Progress } from "./load.js";
-export type { Notice } from "./notice.js";
-export { openPresence, type Presence, type PresenceOptions, type Present } from "./presence.js";
+export type { Health } from "./document/health.js";
+export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./calls/level.js";
+export { connect, type Link, type LinkStatus } from "./document/link.js";
+export type { Progress } from "./store/load.js";
+export type { Notice } from "./document/notice.js";
+export { openPresence, type Presence, type PresenceOptions, type Present } from "./document/presence.js";
 export {
   type FieldOf,
   type FieldOptions,
@@ -45,11 +45,11 @@ export {
   type Struct,
   t,
   type ValueOptions,
-} from "./schema.js";
-export type { Session } from "./session.js";
-export type { Span } from "./span.js";
-export type { Splice } from "./splice.js";
-export type { Status } from "./status.js";
+} from "./fields/schema.js";
+export type { Session } from "./calls/session.js";
+export type { Span } from "./calls/span.js";
+export type { Splice } from "./fields/splice.js";
+export type { Status } from "./document/status.js";
 export type { Kept, Store } from "./store/store.js";
-export type { UndoHistory, UndoOptions } from "./undo.js";
-export type { Value } from "./values.js";
+export type { UndoHistory, UndoOptions } from "./fields/undo.js";
+export type { Value } from "./base/values.js";

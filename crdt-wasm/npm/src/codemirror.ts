@@ -1,17 +1,17 @@
 import { Annotation, EditorSelection, EditorState, type Extension, type Text, Transaction } from "@codemirror/state";
 import { EditorView, type PluginValue, ViewPlugin, type ViewUpdate } from "@codemirror/view";
 
-import { outsideBreaks, wholeBreaks } from "./codemirror/breaks.js";
-import { AS_THEY_ARE } from "./editor/breaks.js";
-import { Composition } from "./editor/composition.js";
-import type { Target } from "./editor/events.js";
-import { Mirror, type Offer } from "./editor/mirror.js";
-import { movedSelection, type Piece, piecesOf, splicesOf } from "./editor/pieces.js";
+import { outsideBreaks, wholeBreaks } from "./editors/codemirror/breaks.js";
+import { AS_THEY_ARE } from "./editors/breaks.js";
+import { Composition } from "./editors/composition.js";
+import type { Target } from "./editors/events.js";
+import { Mirror, type Offer } from "./editors/mirror.js";
+import { movedSelection, type Piece, piecesOf, splicesOf } from "./editors/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { soon } from "./host.js";
+import { soon } from "./base/host.js";
 
-export { cursors } from "./codemirror/cursors.js";
-export type { User } from "./selections.js";
+export { cursors } from "./editors/codemirror/cursors.js";
+export type { User } from "./editors/selections.js";
 
 /**
  * An extension for CodeMirror 6 that keeps an editor and a text the same. What others type appears at once, and the selection stays

@@ -3,7 +3,7 @@
 export * from "./all.js";
 
 import packed from "./inline.js";
-import { unpack } from "./unpack.js";
-import { startSync } from "./wasm.js";
+import { unpack } from "./seam/unpack.js";
+import { startSync } from "./seam/wasm.js";
 
 startSync(() => unpack(...packed));

@@ -4,16 +4,16 @@ import type { Node } from "prosemirror-model";
 import { AllSelection, Plugin, type PluginView, TextSelection } from "prosemirror-state";
 import type { EditorView } from "prosemirror-view";
 
-import { AS_LINE_FEEDS } from "./editor/breaks.js";
-import { Composition } from "./editor/composition.js";
-import type { Target } from "./editor/events.js";
-import { Mirror, type Offer } from "./editor/mirror.js";
-import { movedSelection, piecesOf, type Splices } from "./editor/pieces.js";
+import { AS_LINE_FEEDS } from "./editors/breaks.js";
+import { Composition } from "./editors/composition.js";
+import type { Target } from "./editors/events.js";
+import { Mirror, type Offer } from "./editors/mirror.js";
+import { movedSelection, piecesOf, type Splices } from "./editors/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { passFilters, UNFILTERED } from "./prosemirror/filters.js";
-import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./prosemirror/lines.js";
-import { adopt, follow } from "./prosemirror/step.js";
-import { compose } from "./splice.js";
+import { passFilters, UNFILTERED } from "./editors/prosemirror/filters.js";
+import { offsetAt, paragraphOf, positionAt, splitLines, textOf } from "./editors/prosemirror/lines.js";
+import { adopt, follow } from "./editors/prosemirror/step.js";
+import { compose } from "./fields/splice.js";
 
 /** The transaction that led to a document. A view is only told of the document. */
 interface Cause {

@@ -1,8 +1,8 @@
 import { useMemo, useSyncExternalStore } from "react";
 
-import { CrdtError } from "./errors.js";
-import type { Field } from "./field.js";
-import type { Achieved, Answer, Level, ReadOptions } from "./level.js";
+import { CrdtError } from "./base/errors.js";
+import type { Field } from "./base/field.js";
+import type { Achieved, Answer, Level, ReadOptions } from "./calls/level.js";
 
 /** Anything that you can read and subscribe to: a field, a document, a presence. */
 export type Watched<V> = Pick<Field<V>, "snapshot" | "subscribe">;

@@ -1,5 +1,5 @@
-import type { Bytes } from "./bytes.js";
-import type { Port } from "./connect/port.js";
+import type { Bytes } from "./base/bytes.js";
+import type { Port } from "./document/port.js";
 
 /** Options of {@link portPair}. */
 export interface PathOptions {

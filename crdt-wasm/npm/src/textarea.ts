@@ -1,12 +1,12 @@
-import { difference } from "./difference.js";
-import { AS_LINE_FEEDS, HIDDEN } from "./editor/breaks.js";
-import { Composition } from "./editor/composition.js";
-import { listen, type Target } from "./editor/events.js";
-import { Mirror } from "./editor/mirror.js";
-import { growthOf, movedSelection, piecesOf, type Splices } from "./editor/pieces.js";
+import { difference } from "./editors/difference.js";
+import { AS_LINE_FEEDS, HIDDEN } from "./editors/breaks.js";
+import { Composition } from "./editors/composition.js";
+import { listen, type Target } from "./editors/events.js";
+import { Mirror } from "./editors/mirror.js";
+import { growthOf, movedSelection, piecesOf, type Splices } from "./editors/pieces.js";
 import type { TextField } from "./fields/text.js";
-import { later } from "./host.js";
-import { spliced } from "./splice.js";
+import { later } from "./base/host.js";
+import { spliced } from "./fields/splice.js";
 
 /** What a `<textarea>` has, and an `<input>` that holds text. */
 export interface TextArea {

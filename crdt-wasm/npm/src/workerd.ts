@@ -4,6 +4,6 @@
 export * from "./all.js";
 
 import module from "./crdt.wasm";
-import { startSync } from "./wasm.js";
+import { startSync } from "./seam/wasm.js";
 
 startSync(() => module);

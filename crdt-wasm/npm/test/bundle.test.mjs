@@ -11,7 +11,7 @@ import { build } from "esbuild";
 
 import packed from "../dist/inline.js";
 import forNode from "../dist/inline-node.js";
-import { unpack } from "../dist/unpack.js";
+import { unpack } from "../dist/seam/unpack.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));

@@ -14,18 +14,18 @@ for (const name of ["dist", "test", "package.json"]) cpSync(join(here, name), jo
 link("node_modules");
 
 const FAULTS = [
-  ["a frame leaves before it is stored", "keeper.js", "await this.stall.during(() => this.kept.append(rows))", "void this.kept.append(rows)", "store", "nothing is shown"],
-  ["a failed store is taken for a good one", "keeper.js", "() => this.kept.append(rows)", "() => this.kept.append(rows).catch(() => {})", "store", "a store that fails"],
+  ["a frame leaves before it is stored", "store/keeper.js", "await this.stall.during(() => this.kept.append(rows))", "void this.kept.append(rows)", "store", "nothing is shown"],
+  ["a failed store is taken for a good one", "store/keeper.js", "() => this.kept.append(rows)", "() => this.kept.append(rows).catch(() => {})", "store", "a store that fails"],
   ["a cut write is kept", "store/file.js", "held.takenOver || isCut", "held.takenOver", "store", "a write that was cut"],
   ["a snapshot is not made anew", "fields/base.js", "at.known()?.stale();", "void 0;", "doc", "snapshots are frozen"],
   ["a snapshot is always made anew", "fields/base.js", "read.fresh = true;", "", "doc", "snapshots are frozen"],
-  ["nested edits are told one by one", "core.js", "if (--this.#depth === 0)", "if (--this.#depth >= 0)", "doc", "listeners hear"],
-  ["a listener's error stops the others", "listeners.js", "soon(() => {", "((f) => f())(() => {", "doc", "a listener that was"],
-  ["texts are ordered as the language does it", "values.js", "return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);", "return a - b;", "values", "the order of names"],
-  ["half characters are let through", "values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
-  ["dropped documents are kept", "machine.js", "dropped?.register(", "void (", "leak", "documents that were only dropped"],
-  ["used handles are kept", "core.js", "seam.release(this.doc, handle);", "void 0;", "leak", "keys that were touched"],
-  ["a port that is closed is forgotten to be told", "link.js", "if (frame === null)", "if (false)", "link", "two documents on a message channel"],
+  ["nested edits are told one by one", "fields/core.js", "if (--this.#depth === 0)", "if (--this.#depth >= 0)", "doc", "listeners hear"],
+  ["a listener's error stops the others", "base/listeners.js", "soon(() => {", "((f) => f())(() => {", "doc", "a listener that was"],
+  ["texts are ordered as the language does it", "base/values.js", "return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);", "return a - b;", "values", "the order of names"],
+  ["half characters are let through", "base/values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
+  ["dropped documents are kept", "seam/machine.js", "dropped?.register(", "void (", "leak", "documents that were only dropped"],
+  ["used handles are kept", "fields/core.js", "seam.release(this.doc, handle);", "void 0;", "leak", "keys that were touched"],
+  ["a port that is closed is forgotten to be told", "document/link.js", "if (frame === null)", "if (false)", "link", "two documents on a message channel"],
 ];
 
 for (const [fault, file, from, to, where, name] of FAULTS) {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { connect, CrdtError, createDoc, openPresence, t } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
-import { Reader } from "../dist/bytes.js";
+import { Reader } from "../dist/base/bytes.js";
 import { hex, make, meet, schema, sleep, until } from "./help.mjs";
 
 test("snapshots are frozen, and the same object until something in them changes", () => {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
-import { seam } from "../dist/wasm.js";
+import { seam } from "../dist/seam/wasm.js";
 import { hex, make, meet, sleep } from "./help.mjs";
 
 /** Two replicas that had the same, edited without hearing each other, and met. */

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
-import { seam } from "../dist/wasm.js";
+import { seam } from "../dist/seam/wasm.js";
 import { hex, meet } from "./help.mjs";
 
 const schema = { todo: t.list(t.struct({ title: t.lwwRegister(), done: t.ewFlag(), tags: t.map(t.ewFlag()) })), lines: t.map(t.list(t.text())) };

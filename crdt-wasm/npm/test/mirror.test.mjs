@@ -4,10 +4,10 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 
-import { AS_LINE_FEEDS, AS_THEY_ARE, HIDDEN } from "../dist/editor/breaks.js";
-import { Mirror } from "../dist/editor/mirror.js";
-import { inverse, rebase } from "../dist/editor/pieces.js";
-import { spliced } from "../dist/splice.js";
+import { AS_LINE_FEEDS, AS_THEY_ARE, HIDDEN } from "../dist/editors/breaks.js";
+import { Mirror } from "../dist/editors/mirror.js";
+import { inverse, rebase } from "../dist/editors/pieces.js";
+import { spliced } from "../dist/fields/splice.js";
 import { chance } from "./chance.mjs";
 
 /** Replaces up to three places of a text by some of these words. */

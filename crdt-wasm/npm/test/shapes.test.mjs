@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
-import { fold, load } from "../dist/load.js";
+import { fold, load } from "../dist/store/load.js";
 
 const options = { schema: { cells: t.map(t.mvRegister()), votes: t.map(t.counter()) }, documentId: "d" };
 const PARTS = 16;

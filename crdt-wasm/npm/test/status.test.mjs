@@ -10,7 +10,7 @@ import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
 
-import { load } from "../dist/load.js";
+import { load } from "../dist/store/load.js";
 import { make, schema, until } from "./help.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { connect, createDoc, t } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
-import { compose } from "../dist/splice.js";
+import { compose } from "../dist/fields/splice.js";
 import { hex, meet, until } from "./help.mjs";
 
 const schema = { body: t.text(), notes: t.map(t.struct({ text: t.text() })), pages: t.map(t.text()) };

@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { byCodePoint, decodeValue, encodeValue } from "../dist/values.js";
-import { Reader } from "../dist/bytes.js";
+import { byCodePoint, decodeValue, encodeValue } from "../dist/base/values.js";
+import { Reader } from "../dist/base/bytes.js";
 
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 

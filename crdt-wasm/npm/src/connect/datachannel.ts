@@ -1,4 +1,4 @@
-import type { Port } from "./port.js";
+import type { Port } from "../document/port.js";
 
 /** The part of `RTCDataChannel` that is used. */
 export interface DataChannelLike {

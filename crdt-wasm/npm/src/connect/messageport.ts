@@ -1,4 +1,4 @@
-import type { Port } from "./port.js";
+import type { Port } from "../document/port.js";
 
 /** The part of `MessagePort` that is used. It can be the port of a page, a worker or Node, or a worker itself. */
 export interface MessagePortLike {

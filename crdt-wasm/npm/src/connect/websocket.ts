@@ -1,6 +1,6 @@
-import { CrdtError } from "../errors.js";
-import { later, steady } from "../host.js";
-import type { Hub, Port } from "./port.js";
+import { CrdtError } from "../base/errors.js";
+import { later, steady } from "../base/host.js";
+import type { Hub, Port } from "../document/port.js";
 
 /** The part of `WebSocket` that is used. */
 export interface WebSocketLike {

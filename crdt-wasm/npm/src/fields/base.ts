@@ -1,15 +1,15 @@
-import type { Bytes } from "../bytes.js";
-import type { Batch } from "../change.js";
-import type { Core } from "../core.js";
-import { type Field, type Path, START_SNAPSHOT } from "../field.js";
-import { CrdtError, type CrdtErrorCode } from "../errors.js";
-import { Listeners } from "../listeners.js";
-import { placed, spell } from "../path.js";
-import type { Move } from "../moves.js";
-import { type AnyType, KINDS } from "../schema.js";
-import type { Splice } from "../splice.js";
-import { encodeValue, type Value } from "../values.js";
-import { ok, seam } from "../wasm.js";
+import type { Bytes } from "../base/bytes.js";
+import type { Batch } from "./change.js";
+import type { Core } from "./core.js";
+import { type Field, type Path, START_SNAPSHOT } from "../base/field.js";
+import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
+import { Listeners } from "../base/listeners.js";
+import { placed, spell } from "../base/path.js";
+import type { Move } from "../seam/moves.js";
+import { type AnyType, KINDS } from "./schema.js";
+import type { Splice } from "./splice.js";
+import { encodeValue, type Value } from "../base/values.js";
+import { ok, seam } from "../seam/wasm.js";
 
 /** What is needed where a place is read or listened to: most that are written are neither. */
 class Reading<V> {

@@ -1,7 +1,7 @@
 import { Base } from "./base.js";
-import { type Weak, weak } from "../host.js";
-import type { AnyType } from "../schema.js";
-import type { Value } from "../values.js";
+import { type Weak, weak } from "../base/host.js";
+import type { AnyType } from "./schema.js";
+import type { Value } from "../base/values.js";
 
 /** What maps and lists have in common: fields of one type, each under a key or an id. */
 export abstract class Entries<V, S, K extends string | number> extends Base<V> {

@@ -1,10 +1,10 @@
 import type { Base } from "./base.js";
 import { Entries } from "./entries.js";
 import { counterOf, Order } from "./order.js";
-import { hex, type Reader, unhex, Writer } from "../bytes.js";
-import { attempt } from "../host.js";
-import { type Move, movedId } from "../moves.js";
-import { answerOf, seam } from "../wasm.js";
+import { hex, type Reader, unhex, Writer } from "../base/bytes.js";
+import { attempt } from "../base/host.js";
+import { type Move, movedId } from "../seam/moves.js";
+import { answerOf, seam } from "../seam/wasm.js";
 
 /** An item of a list: a field with an id, which changes only with the notice `reissued`. Use the id as the `key` of a component. */
 export type Item<F> = F & { readonly id: string };

@@ -2,8 +2,8 @@ import { Base } from "./base.js";
 import { type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
-import { decodeValue, readValue, type Value } from "../values.js";
-import { answerOf, seam } from "../wasm.js";
+import { decodeValue, readValue, type Value } from "../base/values.js";
+import { answerOf, seam } from "../seam/wasm.js";
 
 /**
  * A map from strings to values. If a key is written several times at the same time, the value with the later clock wins on all

@@ -2,9 +2,9 @@ import { Entries } from "./entries.js";
 import { type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
-import { KINDS } from "../schema.js";
-import { readValue, type Value } from "../values.js";
-import { answerOf, seam } from "../wasm.js";
+import { KINDS } from "./schema.js";
+import { readValue, type Value } from "../base/values.js";
+import { answerOf, seam } from "../seam/wasm.js";
 
 /**
  * A map with a field under each key, from which no key can be removed. Keys are strings, or numbers if the schema says so. `F` is

@@ -1,10 +1,10 @@
 import { Base } from "./base.js";
-import { utf8 } from "../bytes.js";
-import type { Core } from "../core.js";
-import { type Path, START_SNAPSHOT } from "../field.js";
-import { type AnyType, KINDS, type Schema } from "../schema.js";
-import type { Value } from "../values.js";
-import { answerOf, ok, seam } from "../wasm.js";
+import { utf8 } from "../base/bytes.js";
+import type { Core } from "./core.js";
+import { type Path, START_SNAPSHOT } from "../base/field.js";
+import { type AnyType, KINDS, type Schema } from "./schema.js";
+import type { Value } from "../base/values.js";
+import { answerOf, ok, seam } from "../seam/wasm.js";
 
 type Plain = { readonly [name: string]: unknown };
 

@@ -1,10 +1,10 @@
 import { Base } from "./base.js";
-import { isBytes, Writer } from "../bytes.js";
-import type { Batch } from "../change.js";
-import { Listeners } from "../listeners.js";
-import { type Splice, spliced } from "../splice.js";
-import { writeText } from "../values.js";
-import { answerOf, bytesOf, seam } from "../wasm.js";
+import { isBytes, Writer } from "../base/bytes.js";
+import type { Batch } from "./change.js";
+import { Listeners } from "../base/listeners.js";
+import { type Splice, spliced } from "./splice.js";
+import { writeText } from "../base/values.js";
+import { answerOf, bytesOf, seam } from "../seam/wasm.js";
 
 /** What may be inserted at once. */
 const BYTES_MAX = 128 << 20;

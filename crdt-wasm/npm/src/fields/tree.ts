@@ -1,4 +1,4 @@
-import { byCodePoint } from "../values.js";
+import { byCodePoint } from "../base/values.js";
 
 /** The keys of one tree are all strings, or all numbers. */
 export type Key = string | number;

@@ -2,8 +2,8 @@
 import { mkdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
-import { unhex } from "../bytes.js";
-import { CrdtError } from "../errors.js";
+import { unhex } from "../base/bytes.js";
+import { CrdtError } from "../base/errors.js";
 import { move } from "./disk.js";
 import { findFolder, readJoining } from "./escaped.js";
 import { type Flat, openFlat } from "./flat.js";

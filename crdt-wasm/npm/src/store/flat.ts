@@ -9,7 +9,7 @@ import { uptime } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 
-import { CrdtError } from "../errors.js";
+import { CrdtError } from "../base/errors.js";
 import { move } from "./disk.js";
 import { CLOSED, isData, isRunning, orNothing } from "./hold.js";
 import { syncFolder } from "./id.js";

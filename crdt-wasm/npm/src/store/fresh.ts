@@ -1,5 +1,5 @@
-import { hex } from "../bytes.js";
-import { randomBytes } from "../host.js";
+import { hex } from "../base/bytes.js";
+import { randomBytes } from "../base/host.js";
 
 /** A new id. If it replaces one as a precaution, it keeps the second half of that, and so its rights in bounded counters. */
 export function freshId(former?: string): string {

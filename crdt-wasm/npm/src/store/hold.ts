@@ -5,7 +5,7 @@ import { mkdir, open, readdir, readFile, readlink, rename, rm, statfs, utimes, w
 import { hostname } from "node:os";
 import { join } from "node:path";
 
-import { CrdtError } from "../errors.js";
+import { CrdtError } from "../base/errors.js";
 import { hasCode, move } from "./disk.js";
 
 /** The data of a folder, which nobody else writes. */

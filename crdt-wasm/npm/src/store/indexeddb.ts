@@ -1,5 +1,5 @@
-import { hex, unhex } from "../bytes.js";
-import { CrdtError } from "../errors.js";
+import { hex, unhex } from "../base/bytes.js";
+import { CrdtError } from "../base/errors.js";
 import { freshId } from "./fresh.js";
 import { lendId } from "./locks.js";
 import { newer } from "./newer.js";

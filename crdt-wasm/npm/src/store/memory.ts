@@ -1,5 +1,5 @@
-import { hex } from "../bytes.js";
-import { randomBytes } from "../host.js";
+import { hex } from "../base/bytes.js";
+import { randomBytes } from "../base/host.js";
 import { packRows, splitRows, type Kept, type Store } from "./store.js";
 
 /**

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-import { CrdtError } from "../errors.js";
+import { CrdtError } from "../base/errors.js";
 import { move } from "./disk.js";
 import { orNothing } from "./hold.js";
 

@@ -1,4 +1,4 @@
-import { CrdtError } from "../errors.js";
+import { CrdtError } from "../base/errors.js";
 
 /** The error for stored data that only a newer version can read. */
 export function newer(what: string): CrdtError {

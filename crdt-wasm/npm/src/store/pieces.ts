@@ -3,7 +3,7 @@ import fs, { constants } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
-import { CrdtError } from "../errors.js";
+import { CrdtError } from "../base/errors.js";
 import { newer } from "./newer.js";
 import { countRows, joinRows } from "./store.js";
 

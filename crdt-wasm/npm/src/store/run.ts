@@ -1,7 +1,7 @@
 // A profile is restored while its browser is closed. So a page can trust what was stored during the present run of the browser.
 // Browsers do not name their runs. Pages draw a name, and pass it on only in ways that end when the browser does.
 
-import { attempt } from "../host.js";
+import { attempt } from "../base/host.js";
 
 declare const sessionStorage: Record<string, string | undefined>;
 declare function addEventListener(type: string, listener: () => void): void;

@@ -1,16 +1,16 @@
 // For each check, a fault that is put into the package, and a story in which the check must find it.
-import { Acks } from "../../dist/acks.js";
-import { Asks } from "../../dist/asks.js";
-import { Telling } from "../../dist/changes.js";
-import { Deferred } from "../../dist/deferred.js";
+import { Acks } from "../../dist/document/acks.js";
+import { Asks } from "../../dist/calls/asks.js";
+import { Telling } from "../../dist/fields/changes.js";
+import { Deferred } from "../../dist/base/deferred.js";
 import { Base } from "../../dist/fields/base.js";
-import { Keeper } from "../../dist/keeper.js";
-import { Links } from "../../dist/link.js";
-import { Listeners } from "../../dist/listeners.js";
-import { Machine } from "../../dist/machine.js";
-import { Inside } from "../../dist/replica.js";
-import { Stall } from "../../dist/stall.js";
-import { StatusField } from "../../dist/status.js";
+import { Keeper } from "../../dist/store/keeper.js";
+import { Links } from "../../dist/document/link.js";
+import { Listeners } from "../../dist/base/listeners.js";
+import { Machine } from "../../dist/seam/machine.js";
+import { Inside } from "../../dist/document/replica.js";
+import { Stall } from "../../dist/store/stall.js";
+import { StatusField } from "../../dist/document/status.js";
 import { CASES } from "./cases.mjs";
 
 /** `instead` gets the real method, and the arguments. */

@@ -1,0 +1,138 @@
+import type { Asks, Seen } from "./asks.js";
+import type { Commits } from "./commits.js";
+import type { Receipt } from "../document/doc.js";
+import { CrdtError } from "../base/errors.js";
+import type { Answer, Level, ReadOptions, Within } from "./level.js";
+
+/**
+ * The reads and edits of one client, wherever it goes. It sees everything that it has written, and never older data than before.
+ * Whoever sees one of its edits also sees its earlier edits, and what it had read before. Made by {@link Doc.session}.
+ *
+ * The client carries a token from replica to replica. A replica that does not have all of it yet waits for the rest.
+ */
+export class Session {
+  #token: string;
+  /** What was taken over from other tabs. */
+  #heard = "";
+  /** Resolves when all edits and commits so far have ended. It holds none of their results. */
+  #edits: Promise<void> = Promise.resolve();
+  /** How many edits and commits ended because the store hung, and how many of those the token names. */
+  #stalled = 0;
+  #named = 0;
+
+  /** @internal */
+  constructor(
+    private readonly asks: Asks,
+    private readonly commits: Commits,
+    private readonly change: <R>(f: () => R, options: { origin?: unknown }) => Receipt<R>,
+    /** The counter of the last edit that was made here. */
+    private readonly made: () => number,
+    token: string,
+  ) {
+    this.#token = asks.join(token, "");
+  }
+
+  /** What the client has seen, also in other tabs. */
+  #seen(): string {
+    const { elsewhere } = this.asks;
+    if (elsewhere !== this.#heard) this.#token = this.asks.join(this.#token, (this.#heard = elsewhere));
+    return this.#token;
+  }
+
+  /** The client has seen more: everything in this token is stored. */
+  #note(before: string, token: string): void {
+    // Meanwhile it may have seen something by another call.
+    this.#token = this.#token === before ? token : this.asks.join(token, this.#token);
+    this.asks.tellTabs(this.#token);
+  }
+
+  /**
+   * Reads once everything is here that this client has read and written before, and the read has this level. The function is called
+   * once, and must not be async.
+   *
+   * ```ts
+   * const { value } = await session.read("eventual", { within: 300 }, () => doc.root.title.value);
+   * ```
+   * @throws as {@link Doc.readAt}.
+   */
+  async read<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
+    const before = this.#seen();
+    try {
+      const answer = await this.asks.spans.around("read", () => this.asks.read(before, level, options, f), level);
+      this.#note(before, answer.token);
+      return answer;
+    } catch (error) {
+      // Whoever shows that has seen it.
+      if (CrdtError.is(error) && error.best) this.#note(before, error.best.token);
+      throw error;
+    }
+  }
+
+  /**
+   * Edits once everything is here that this client has read and written before. Resolves when the edit is stored.
+   *
+   * @throws `NOT_YET` if edits that the client has seen have not arrived in time. Then nothing has changed. Also what
+   * {@link Doc.edit} throws, and `STORAGE`. After `STORE_STALLED` the edit stands.
+   */
+  edit<R>(f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
+    return this.#track(this.asks.spans.around("edit", () => this.#edit(f, options)));
+  }
+
+  #track<R>(edit: Promise<R>): Promise<R> {
+    const before = this.#edits;
+    const failed = (error: unknown) => {
+      if (CrdtError.is(error) && error.code === "STORE_STALLED") this.#stalled++;
+    };
+    this.#edits = edit.catch(failed).then(() => before);
+    return edit;
+  }
+
+  async #edit<R>(f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
+    const before = this.#seen();
+    let seen: Seen | undefined;
+    try {
+      return await this.asks.after(before, options, () => {
+        const made = this.made();
+        try {
+          return this.change(f, options);
+        } finally {
+          // If the function throws, what it has written stays. So the token has to name it.
+          seen = this.asks.seen(before, made);
+        }
+      });
+    } finally {
+      if (seen) {
+        await this.asks.reach(seen.ticket);
+        this.#note(before, seen.token);
+      }
+    }
+  }
+
+  /** Commits after everything that this client has read and written before; see {@link Doc.commit}. */
+  async commit<R>(f: () => R, options: Within): Promise<R> {
+    const before = this.#seen();
+    const commit = () => this.commits.commit(before, f, options, (token) => this.#note(before, token));
+    return this.#track(this.asks.spans.around("commit", commit));
+  }
+
+  /**
+   * What the client has read and written so far, as some 50 characters for a cookie, a URL or `localStorage`. Pass it to
+   * `doc.session` of another replica, also to one written in Rust. It names only what is stored here, so a crash can't take
+   * anything of it back.
+   *
+   * A token is not a proof of identity, and grants no access.
+   * @throws `STORE_STALLED` if an edit of this client waits for a store that hangs.
+   */
+  async token(): Promise<string> {
+    await this.#edits;
+    const stalled = this.#stalled;
+    if (stalled > this.#named) {
+      const before = this.#seen();
+      const { token, ticket } = this.asks.seen(before);
+      await this.asks.reach(ticket);
+      this.#note(before, token);
+      this.#named = stalled;
+    }
+    return this.#seen();
+  }
+}

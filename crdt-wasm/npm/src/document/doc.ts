@@ -1,0 +1,623 @@
+import { type Bytes, hex, isBytes, utf8 } from "../base/bytes.js";
+import type { Batch } from "../fields/change.js";
+import { broadcast, canBroadcast, isBroadcast } from "./broadcast.js";
+import type { Hub, Port } from "./port.js";
+import { notAsync } from "../calls/asks.js";
+import { CrdtError } from "../base/errors.js";
+import { type Field, START_SNAPSHOT } from "../base/field.js";
+import type { BoundedCounter } from "../fields/counter.js";
+import { type Health, readHealth } from "./health.js";
+import { disposable, randomBytes, steady } from "../base/host.js";
+import { Keeper } from "../store/keeper.js";
+import type { Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "../calls/level.js";
+import { connect, type Link, linksOf } from "./link.js";
+import { Listeners } from "../base/listeners.js";
+import { dropLoaded, load, type Progress } from "../store/load.js";
+import type { Notice } from "./notice.js";
+import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
+import { Inside } from "./replica.js";
+import { checkSchema, type Root, type Schema, type Snapshot } from "../fields/schema.js";
+import { Session } from "../calls/session.js";
+import type { Span } from "../calls/span.js";
+import type { Status } from "./status.js";
+import type { Store } from "../store/store.js";
+import { UndoHistory, type UndoOptions } from "../fields/undo.js";
+import type { Value } from "../base/values.js";
+import { answerOf, seam } from "../seam/wasm.js";
+
+/** What {@link Doc.edit} returns. */
+export interface Receipt<R> {
+  /** What the function returned. */
+  readonly value: R;
+  /**
+   * The names of the edits, as `replica:number`. Empty if nothing changed. For an `edit` inside another `edit` it is empty, too:
+   * the outer receipt has the names.
+   */
+  readonly dots: readonly string[];
+  /**
+   * Resolves when all edits made or received so far would survive a crash. No other replica gets own edits before that. Without a
+   * store it resolves at once. Rejects with `STORAGE` if the store fails, and with `POISONED` if the package crashes first.
+   *
+   * Rejects with `STORE_STALLED` if the store is silent for ten seconds. The edits stand then, and are stored when it answers. To
+   * wait for that again, use `doc.edit(() => {}).stored`.
+   */
+  readonly stored: Promise<void>;
+  /**
+   * Waits until others have confirmed that they have these edits on disk. Takes one round trip.
+   *
+   * ```ts
+   * await doc.edit(() => doc.root.orders.add("tea")).acked("majority", { within: 2_000 });
+   * ```
+   * @throws `UNKNOWN` if too few of them have confirmed it in time. The edits stand and go on to spread, so do not make them again.
+   * To find out more, call `acked` again.
+   */
+  acked(by: Ack, options: Within): Promise<Acked>;
+}
+
+/** Which replica has which edits, and how large the document is. */
+export interface Inspection {
+  /** The edits that this replica has. For each replica that wrote them: ranges of numbers, first and last included. */
+  readonly seen: { readonly [replica: string]: readonly (readonly [from: number, to: number])[] };
+  /** The edits that other replicas are known to have stored. */
+  readonly peers: readonly { readonly replica: string; readonly has: Inspection["seen"] }[];
+  /** Bytes of messages. */
+  readonly bytes: { readonly sent: number; readonly received: number };
+  /** Edits that cannot be applied yet, because they build on edits that have not arrived. */
+  readonly waiting: number;
+  /** How many values, elements and counts the document has. */
+  readonly entries: number;
+}
+
+/** What documents with and without a store have in common. */
+export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
+  /** @internal */
+  readonly inside: Inside;
+  /** The fields, to read and to edit. */
+  readonly root: Root<S>;
+  readonly path = Object.freeze([]);
+  /** The whole document as frozen plain data; see {@link Field.snapshot}. */
+  readonly snapshot: () => Snapshot<S>;
+  /** Calls a function after each change; see {@link Field.subscribe}. */
+  readonly subscribe: (listener: () => void) => () => void;
+  /** @internal */
+  readonly [START_SNAPSHOT]: () => Snapshot<S>;
+  /** Whether the document is stored and synced. */
+  readonly status: Pick<Field<Status>, "snapshot" | "subscribe">;
+
+  /** @internal */
+  constructor(inside: Inside) {
+    this.inside = inside;
+    const { root } = inside.core;
+    this.root = root.face as Root<S>;
+    this.snapshot = root.snapshot as () => Snapshot<S>;
+    this.subscribe = root.subscribe;
+    this[START_SNAPSHOT] = root[START_SNAPSHOT] as () => Snapshot<S>;
+    this.status = inside.status;
+  }
+
+  /** The name of the document. Replicas merge only if they have the same name. */
+  get documentId(): string {
+    return this.inside.documentId;
+  }
+
+  /**
+   * The id under which this replica writes now. It changes if another replica turns out to use the same id, and if a server lends
+   * one or confirms an earlier one.
+   */
+  get replicaId(): string {
+    return this.inside.machine.replica;
+  }
+
+  /**
+   * Combines many edits into one: listeners are called once, at the end. Each edit is visible at once, also inside the function.
+   * An `edit` inside another `edit` becomes part of it.
+   *
+   * It is not a transaction. If it writes more than about 10 kB, or makes more than 60,000 writes, other replicas may get its writes
+   * in several steps, in order. A write to a `boundedCounter` uses 20 of those bytes for each replica that this one has given rights to.
+   * For all or nothing, write one value, or use {@link commit}.
+   *
+   * If the function throws, the edits before that stay, listeners are called, and the error is passed on.
+   *
+   * @throws `ASYNC_EDIT` if the function returns a promise: what comes after its first `await` would not be part of the edit.
+   */
+  edit<R>(f: () => R, options: { origin?: unknown } = {}): Receipt<R> {
+    const { inside } = this;
+    const before = inside.made;
+    const value = notAsync(inside.core.step(f, options.origin), "edit");
+    const { made } = inside;
+    let stored: Promise<void> | undefined;
+    const replica = made > before ? inside.machine.replica : "";
+    return {
+      value,
+      get dots() {
+        return Array.from({ length: made - before }, (_, at) => `${replica}:${before + 1 + at}`);
+      },
+      get stored() {
+        return (stored ??= inside.stored());
+      },
+      acked: (by, options) => inside.asks.spans.around("acked", () => inside.asks.acked(replica, made, by, options)),
+    };
+  }
+
+  /**
+   * Starts to record the edits that are made here, so that they can be undone. If several histories want an edit, the newest gets it.
+   *
+   * ```ts
+   * const history = doc.undo({ fields: [doc.root.body] });
+   * doc.root.body.insert(0, "Hi");
+   * history.undo();
+   * ```
+   */
+  undo(options: UndoOptions = {}): UndoHistory {
+    return new UndoHistory(this.inside.core, options);
+  }
+
+  /**
+   * Edits only if no other commit comes first. So what the function has checked still holds when its edits take effect, on all
+   * replicas. Declare the data as `t.red`, so that nothing else edits it.
+   *
+   * ```ts
+   * await doc.commit(() => {
+   *   if (doc.root.owners.has("ada")) throw new Error("this name is taken");
+   *   doc.root.owners.set("ada", "user 1");
+   * }, { within: 2_000 });
+   * ```
+   * The function sees every commit that was answered before, and its own edits. It may run several times, so it must only read and
+   * edit fields. Its edits take effect together or not at all, and listeners get them like edits from elsewhere. Takes two round
+   * trips to the server, which asks the voters each time.
+   *
+   * @returns what the function returned, once most voters and this replica have stored the commit.
+   * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
+   * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
+   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place. After
+   * `DISPOSED`, `STORAGE`, `STORE_STALLED` and `POISONED`, look into the data.
+   */
+  commit<R>(f: () => R, options: Within): Promise<R> {
+    const { asks, commits } = this.inside;
+    return asks.spans.around("commit", () => commits.commit("", f, options));
+  }
+
+  /**
+   * Fetches rights from the servers that have them, until this replica can count down by `amount`. Needs no voters. Spend them at
+   * once: nobody can fetch rights back from a page.
+   *
+   * ```ts
+   * const sold = (await doc.rights(seats, 2, { within: 2_000 })) && seats.tryDecrement(2);
+   * ```
+   * @returns `false` if fewer exist anywhere, as far as this replica knows. One that has never synced knows of none.
+   * @throws `NOT_YET` if there are enough, but they did not come in time. Those that come stay here.
+   */
+  rights(counter: BoundedCounter, amount: number, options: Within): Promise<boolean> {
+    this.inside.keepsId = true;
+    const { asks } = this.inside;
+    return asks.spans.around("rights", () => asks.rights(counter, amount, options));
+  }
+
+  /**
+   * Reads once the data is as good as this level asks for. The function is called once, and must not be async. The answer says what
+   * the read got, and a crash of this replica can't take back what it shows.
+   *
+   * ```ts
+   * const likes = await doc.readAt("bounded", { ms: 5_000, within: 300 }, () => doc.root.likes.size);
+   * console.log(`${likes.value} likes, ${likes.ageMs} ms ago`);
+   * ```
+   * @throws `NOT_YET` if the level can't be reached in time; then `best` is the answer that there was. `UNAVAILABLE` if the level
+   * needs voters, and the document has none. `STORE_STALLED` if the store hangs.
+   */
+  readAt<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
+    const { asks } = this.inside;
+    return asks.spans.around("read", () => asks.read("", level, options, f), level);
+  }
+
+  /**
+   * Reads at once, and again as {@link readAt} does. The first answer also shows edits that are not stored yet.
+   *
+   * ```ts
+   * const [atOnce, sure] = doc.readTwice("quorum", { within: 300 }, () => doc.root.likes.size);
+   * show(atOnce.value);
+   * show((await sure).value);
+   * ```
+   */
+  readTwice<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): [atOnce: Omit<Answer<R>, "token">, sure: Promise<Answer<R>>] {
+    this.inside.core.notInEdit("reading at a level");
+    const ageMs = this.health().voters?.ageMs ?? null;
+    return [{ value: notAsync(f(), "a read"), achieved: ["eventual"], ageMs }, this.readAt(level, options, f)];
+  }
+
+  /** Whether this replica can do its work now, for the check of a load balancer. It asks nobody. To watch a page, use {@link status}. */
+  health(): Health {
+    const { machine, keeper } = this.inside;
+    return readHealth(answerOf(seam.health(machine.doc, steady(), Date.now())), keeper?.stall.isStalled ?? false);
+  }
+
+  /**
+   * Calls a function whenever a call with a time limit has ended, also one of a session. Feed your metrics or traces from it:
+   *
+   * ```ts
+   * doc.onSpan(({ name, outcome, ms }) => histogram.record(ms, { name, outcome }));
+   * ```
+   * A call that began while nobody listened is not reported.
+   * @returns a function that removes the listener.
+   */
+  onSpan(listener: (span: Span) => void): () => void {
+    if (this.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    return this.inside.asks.spans.add(listener);
+  }
+
+  /**
+   * Waits until a function returns something other than `undefined`, `null`, `false`, `0` or `""`, and resolves to that. The function
+   * is called at once, and again after each change of the data, of `status`, or of the status of a link.
+   *
+   * ```ts
+   * await doc.until(() => doc.root.votes.size >= 3, { within: 60_000 });
+   * ```
+   * @throws `NOT_YET` if that did not happen in time.
+   */
+  until<R>(f: () => R, options: Within): Promise<R> {
+    const { asks } = this.inside;
+    return asks.spans.around("until", () => asks.until(f, options, this.status));
+  }
+
+  /**
+   * Starts a session, or goes on with the one of a token, wherever that was made. Tabs of one browser that are linked with each other
+   * share what their user has seen.
+   *
+   * @throws `BAD_BYTES`, `TOO_LARGE` or `WRONG_DOCUMENT` if the token can't be used here. Then go on without it.
+   */
+  session(token = ""): Session {
+    const { inside } = this;
+    return new Session(inside.asks, inside.commits, (f, options) => this.edit(f, options), () => inside.made, token);
+  }
+
+  /**
+   * Calls a function with what changed, once after each edit and once after each batch of edits from elsewhere. Adding the first
+   * listener reads the keys of all maps.
+   * @returns a function that removes the listener.
+   */
+  onChange(listener: (batch: Batch) => void): () => void {
+    return this.inside.core.onChange(listener);
+  }
+
+  /**
+   * Calls a function with the bytes of each edit made here, once it is stored. Use it to send edits over a transport of your own:
+   * a replica that merges the bytes has the edit. `origin` is what was passed to `edit`. If bytes get lost, `deltaSince` gives
+   * what is missing. The bytes hold the whole document after a very large edit, or after many edits behind a slow store. They
+   * have no origin then.
+   * @returns a function that removes the listener.
+   */
+  onDelta(listener: (bytes: Bytes, origin: unknown) => void): () => void {
+    const { inside } = this;
+    const { core, deltas } = inside;
+    core.notInEdit("onDelta");
+    seam.set_deltas(inside.machine.doc, 1);
+    core.eager = true;
+    const end = deltas.add(listener);
+    return () => {
+      end();
+      if (!deltas.empty) return;
+      core.eager = false;
+      if (inside.machine.usable) seam.set_deltas(inside.machine.doc, 0);
+    };
+  }
+
+  /**
+   * Calls a function with events that the people who run the application may want to know. The first listener also gets earlier
+   * notices.
+   * @returns a function that removes the listener.
+   */
+  onNotice(listener: (notice: Notice) => void): () => void {
+    if (this.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    return this.inside.onNotice(listener);
+  }
+
+  /**
+   * Merges bytes from another replica: the result of `encode`, `deltaSince` or `onDelta`, in any order and any number of times. It also
+   * takes the bytes of a Rust `Causal`. Sessions and reads at a level then rely on that state having all causes of its edits.
+   *
+   * @returns `grew`: whether something was new; `waiting`: how many deltas wait for others that they build on.
+   * @throws `BAD_BYTES`, `UNSUPPORTED_FORMAT`, `TOO_LARGE` or `WRONG_DOCUMENT`; then nothing has changed.
+   */
+  merge(bytes: Uint8Array, options: { origin?: unknown } = {}): { grew: boolean; waiting: number } {
+    this.inside.core.notInEdit("merge");
+    return this.inside.merge(asBytes(bytes), options.origin);
+  }
+
+  /** Syncs through a port or a hub, as `connect(doc, to)` does. Inside `edit`, the link opens when the edit has ended. */
+  connect(to: Port | Hub): Link {
+    return linksOf(this.inside).connect(to);
+  }
+
+  /** Tries at once to open the links that are offline or were refused. A `webSocket` calls its `token` function again. */
+  reconnect(): void {
+    linksOf(this.inside).reconnect();
+  }
+
+  /** The {@link snapshot}, for `JSON.stringify`. */
+  toJSON(): Snapshot<S> {
+    return this.snapshot();
+  }
+
+  /** Shows state of this replica to others, as {@link openPresence} does. */
+  presence<P extends Value>(options: PresenceOptions = {}): Presence<P> {
+    return openPresence<P>(this, options);
+  }
+
+  /** Which replica has which edits, and how large the document is. */
+  inspect(): Inspection {
+    const from = answerOf(seam.inspect(this.inside.machine.doc));
+    const runs = (count: number, replica: () => string) => {
+      const all: Record<string, [number, number][]> = {};
+      for (; count > 0; count--) (all[replica()] ??= []).push([from.float(), from.float()]);
+      return all;
+    };
+    const id = () => hex(from.raw(16));
+    const seen = runs(from.u32(), id);
+    const peers = Array.from({ length: from.u32() }, () => ({ replica: id(), has: runs(from.u32(), id) }));
+    const bytes = { sent: from.float(), received: from.float() };
+    return { seen, peers, bytes, waiting: from.u32(), entries: from.float() };
+  }
+}
+
+/** A document in memory. Made by {@link createDoc}. */
+export class MemoryDoc<S extends Schema> extends Doc<S> {
+  /**
+   * The whole document as bytes. Replicas with the same edits give the same bytes. Takes time in proportion to the size of the
+   * document. The id of this replica is not included.
+   */
+  encode(): Bytes {
+    return this.inside.export("encode", seam.encode)[0];
+  }
+
+  /** Which edits this replica has. Pass it to `deltaSince` of another replica. */
+  version(): Bytes {
+    return this.inside.export("version", seam.version)[0];
+  }
+
+  /** The changes, removals included, that a replica with this version does not have yet. */
+  deltaSince(version: Uint8Array): Bytes {
+    return this.inside.export("deltaSince", since(version))[0];
+  }
+
+  /**
+   * Closes the document, its links and its presence. After that, reading, editing and subscribing throw `DISPOSED`. `status`,
+   * unsubscribing and the snapshots that were read last still work, so that a page can be taken down in any order.
+   */
+  dispose(): void {
+    void this.inside.close();
+  }
+
+  declare readonly [Symbol.dispose]: () => void;
+}
+
+/**
+ * A document with a store. Made by {@link openDoc}. You may send the bytes that it returns to others, so they contain only stored
+ * edits.
+ */
+export class StoredDoc<S extends Schema> extends Doc<S> {
+  /** The whole document as bytes, once it is stored. @throws `STORAGE` or `STORE_STALLED`, as a rejection. */
+  async encode(): Promise<Bytes> {
+    return this.inside.exportStored("encode", seam.encode);
+  }
+
+  /**
+   * Which edits this replica has, once they are stored. Pass it to `deltaSince` of another replica. @throws `STORAGE` or `STORE_STALLED`, as a
+   * rejection.
+   */
+  async version(): Promise<Bytes> {
+    return this.inside.exportStored("version", seam.version);
+  }
+
+  /**
+   * The changes, removals included, that a replica with this version does not have yet, once they are stored. @throws `STORAGE`
+   * or `STORE_STALLED`, as a rejection.
+   */
+  async deltaSince(version: Uint8Array): Promise<Bytes> {
+    return this.inside.exportStored("deltaSince", since(version));
+  }
+
+  /** @internal Told of the promise that it ends. */
+  ending: ((end: Promise<void>) => void) | undefined;
+
+  /**
+   * Closes the document, its links and listeners. Resolves when all edits are stored and the store is closed. If the same program
+   * opens the document again before that, {@link openDoc} waits.
+   * @throws `STORAGE`, as a rejection, if the last write fails. It resolves if the store had failed before, as that was reported.
+   */
+  async dispose(): Promise<void> {
+    const end = this.inside.close();
+    this.ending?.(end);
+    await end;
+  }
+
+  declare readonly [Symbol.asyncDispose]: () => Promise<void>;
+}
+
+disposable(MemoryDoc.prototype, MemoryDoc.prototype.dispose);
+disposable(StoredDoc.prototype, StoredDoc.prototype.dispose, Symbol.asyncDispose);
+
+const since = (version: Uint8Array) => (doc: number) => seam.delta_since(doc, asBytes(version));
+
+function asBytes(bytes: unknown): Uint8Array {
+  if (isBytes(bytes)) return bytes;
+  throw new CrdtError("BAD_BYTES", "not a Uint8Array");
+}
+
+/** Options of all documents. */
+export interface DocOptions<S extends Schema> extends VoterOptions {
+  /** The fields; see {@link t}. Fields in the data that the schema does not name are kept and passed on. */
+  schema: S;
+  /** The name of the document. Replicas with the same name sync with each other, in every language. Others are refused. */
+  documentId: string;
+  /** Bytes of another replica to start from. */
+  initial?: Uint8Array;
+}
+
+/**
+ * Creates a replica of a document in memory, with a new replica id.
+ *
+ * ```ts
+ * using doc = createDoc({ schema: { visits: t.gCounter() }, documentId: "home" });
+ * doc.root.visits.increment();
+ * ```
+ * @throws `SCHEMA` for an invalid schema, and what {@link Doc.merge} throws for `initial`.
+ */
+export function createDoc<const S extends Schema>({ schema, documentId = newDocumentId(), initial, ...voters }: CreateOptions<S>): MemoryDoc<S> {
+  const inside = new Inside(documentId, schema, scopeOf(documentId), voters);
+  const doc = new MemoryDoc<S>(inside);
+  try {
+    startFrom(inside, schema, initial);
+  } catch (error) {
+    doc.dispose();
+    throw error;
+  }
+  return doc;
+}
+
+/** Takes in where it starts from, and keeps that for who has to draw it again. */
+function startFrom(inside: Inside, schema: Schema, initial: Uint8Array | undefined): void {
+  const bytes = initial && asBytes(initial);
+  if (bytes) inside.merge(bytes, undefined);
+  inside.startFrom(() => {
+    const start = new Inside(inside.documentId, schema, scopeOf(inside.documentId));
+    if (bytes) start.merge(bytes, undefined);
+    return start;
+  });
+}
+
+/** What {@link createDoc} takes. */
+export interface CreateOptions<S extends Schema> extends Omit<DocOptions<S>, "documentId"> {
+  /** As for {@link openDoc}. If you leave it out, a new document is created, and others can join it by its `documentId`. */
+  documentId?: string | undefined;
+}
+
+/** What {@link openDoc} takes. */
+export interface OpenOptions<S extends Schema> extends DocOptions<S> {
+  /** Where the document is stored. */
+  store: Store;
+  /** Connections to open at the start. */
+  links?: readonly (Port | Hub)[];
+  /**
+   * Whether to sync with the other tabs and workers of this origin that use the same store, by `broadcast()`. The default is
+   * `true` if the store and the browser allow it, and `links` has no `broadcast()` itself.
+   */
+  tabs?: boolean;
+  /**
+   * Called with the progress now and then, and once at the end. The store is read in steps of about 8 ms, so the page can draw
+   * and respond in between. If the function throws, opening continues. For the progress of syncing, see {@link Doc.status}.
+   */
+  onProgress?: (progress: Progress) => void;
+  /**
+   * Cancels opening: the promise rejects at once with the signal's reason, and everything is closed again. Once the document is
+   * open, the signal has no effect.
+   */
+  signal?: Signal;
+}
+
+/** The part of `AbortSignal` that is used. */
+export interface Signal {
+  readonly aborted: boolean;
+  readonly reason: any;
+  addEventListener(type: "abort", listener: () => void): void;
+  removeEventListener(type: "abort", listener: () => void): void;
+}
+
+/**
+ * Opens a document from a store. Resolves when the stored data is loaded; it does not wait for the network.
+ *
+ * If the store allows it, several replicas can have the document open at once, such as the tabs of a page. Tabs sync with each
+ * other automatically. All other connections are given in `links`.
+ * @throws `STORAGE` if the store can't be opened, `BAD_BYTES` if its data is damaged, `UNSUPPORTED_FORMAT` if a newer version
+ * wrote it, the reason of `signal`, and what {@link createDoc} throws.
+ */
+export async function openDoc<const S extends Schema>(options: OpenOptions<S>): Promise<StoredDoc<S>> {
+  const { signal } = options;
+  const opening = open(options);
+  if (!signal) return opening;
+  return new Promise((resolve, reject) => {
+    const abort = () => {
+      reject(signal.reason);
+      // It may have been too late to notice on the way.
+      noteEnding(options, opening.then((doc) => doc.dispose()));
+    };
+    if (signal.aborted) return abort();
+    signal.addEventListener("abort", abort);
+    opening.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
+/** What is being closed, by store and document: who opens it again waits for that. */
+const endings = new WeakMap<Store, Map<string, Promise<unknown>>>();
+
+function noteEnding({ store, documentId }: Pick<OpenOptions<Schema>, "store" | "documentId">, end: Promise<unknown>): void {
+  const ends = endings.get(store) ?? new Map<string, Promise<unknown>>();
+  endings.set(store, ends);
+  const all = Promise.allSettled([ends.get(documentId), end]).then(() => {
+    if (ends.get(documentId) === all) ends.delete(documentId);
+  });
+  ends.set(documentId, all);
+}
+
+/** All of it, step by step; what was opened is closed in peace when it is given up. */
+async function open<const S extends Schema>(options: OpenOptions<S>): Promise<StoredDoc<S>> {
+  const { schema, documentId, initial, store, links = [], signal, onProgress } = options;
+  const goOn = () => {
+    if (signal?.aborted) throw signal.reason;
+  };
+  const progress = new Listeners<[Progress]>();
+  if (onProgress) progress.add(onProgress);
+  const tell = (how: Progress) => {
+    if (!signal?.aborted) progress.emit(Object.freeze(how));
+  };
+  goOn();
+  const scope = scopeOf(documentId);
+  await endings.get(store)?.get(documentId);
+  goOn();
+  checkSchema(schema);
+  const kept = await wrapped(() => store.open(documentId, (id) => options.voters?.includes(id) ?? false));
+  let doc: StoredDoc<S> | undefined;
+  try {
+    goOn();
+    tell({ phase: "store", done: 0, total: 0 });
+    const rows = await wrapped(() => kept.load());
+    goOn();
+    const loaded = await load(rows, tell, goOn);
+    let inside: Inside;
+    try {
+      inside = new Inside(documentId, schema, scope, options, { kept, loaded, Keeper });
+    } catch (error) {
+      dropLoaded(loaded);
+      throw error;
+    }
+    doc = new StoredDoc<S>(inside);
+    doc.ending = (end) => noteEnding(options, end);
+    await inside.keeper?.tidy();
+    goOn();
+    startFrom(inside, schema, initial);
+    for (const link of links) connect(doc, link);
+    if (kept.tabs && options.tabs !== false && canBroadcast() && !links.some(isBroadcast)) connect(doc, broadcast());
+    return doc;
+  } catch (error) {
+    await (doc ? doc.dispose() : kept.close());
+    throw error;
+  }
+}
+
+async function wrapped<T>(call: () => Promise<T>): Promise<T> {
+  try {
+    return await call();
+  } catch (cause) {
+    if (CrdtError.is(cause)) throw cause;
+    const why = cause instanceof Error ? cause.message : String(cause);
+    throw new CrdtError("STORAGE", `the store can't be opened: ${why}`, { cause });
+  }
+}
+
+function scopeOf(documentId: string): Uint8Array {
+  if (typeof documentId !== "string" || documentId === "") throw new CrdtError("BAD_VALUE", "documentId must be a string");
+  return answerOf(seam.scope_of(utf8(documentId))).raw(16);
+}
+
+/** A random name for a new document. */
+export function newDocumentId(): string {
+  return hex(randomBytes(16));
+}

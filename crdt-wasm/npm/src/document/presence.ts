@@ -1,0 +1,183 @@
+import { hex } from "../base/bytes.js";
+import type { Doc } from "./doc.js";
+import type { Field } from "../base/field.js";
+import { later, randomBytes, steady } from "../base/host.js";
+import { linksOf } from "./link.js";
+import { Listeners } from "../base/listeners.js";
+import { CrdtError } from "../base/errors.js";
+import { decodeValue, encodeValue, type Value } from "../base/values.js";
+
+/** Options of {@link openPresence}. */
+export interface PresenceOptions {
+  /**
+   * After how many milliseconds of silence somebody counts as gone; 30,000 by default. Pages in the background get 150,000,
+   * because browsers let them speak only once a minute. Somebody who leaves properly, or whose link to this replica ends, is gone
+   * at once.
+   */
+  timeoutMs?: number;
+}
+
+/** Somebody who is connected. */
+export interface Present<P> {
+  /** The `doc.replicaId` of the replica. */
+  readonly replica: string;
+  readonly state: P;
+}
+
+/** Who else is connected, and the state that they show. */
+export interface Presence<P extends Value> extends Pick<Field<readonly Present<P>[]>, "snapshot" | "subscribe"> {
+  /**
+   * Shows this state to others; `undefined` hides it. At most 4 KiB. @throws `TOO_LARGE`, `DISPOSED` after `close`, and
+   * `BAD_VALUE` or `OUT_OF_RANGE` for what is no {@link Value}.
+   */
+  set(state: P | undefined): void;
+  /** Leaves, and others see it at once. Disposing of the document does this, too. */
+  close(): void;
+}
+
+const BYTES_MAX = 4096;
+const TIMEOUT_MS = 30_000;
+/** How long a page in the background may be silent: it misses one beat of two. */
+const BACKGROUND_MS = 150_000;
+const SHOWN = ["visibilitychange", "pageshow"];
+
+interface Other<P> {
+  readonly sequence: number;
+  readonly present: Present<P> | undefined;
+  /** When it is gone, if nothing more is heard of it. */
+  readonly until: number;
+}
+
+/**
+ * Shows state of this replica to others as long as it is connected, such as a cursor or a name. It is never stored, and is not
+ * part of the document.
+ */
+export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOptions = {}): Presence<P> {
+  // Each replica repeats its state with a rising number. Receivers pass news on, so it reaches all that are linked in any way.
+  // The clock of the receiver decides who is gone, as that of the sender may be wrong.
+  const links = linksOf(doc.inside);
+  const timeoutMs = options.timeoutMs ?? TIMEOUT_MS;
+  // One run of one page: a page that was loaded again starts anew.
+  const run = hex(randomBytes(8));
+  const others = new Map<string, Other<P>>();
+  const listeners = new Listeners<[]>();
+  let state: P | undefined;
+  let sequence = 0;
+  let all: readonly Present<P>[] = Object.freeze([]);
+  let cancel = () => {};
+  let closed = false;
+
+  type Listen = (type: string, f: () => void, capture: boolean) => void;
+  const page = globalThis as {
+    readonly addEventListener?: Listen;
+    readonly removeEventListener?: Listen;
+    readonly document?: { readonly visibilityState: string };
+  };
+
+  const update = () => {
+    const list = [...others.values()].flatMap(({ present }) => present ?? []);
+    list.sort((left, right) => (left.replica < right.replica ? -1 : 1));
+    if (list.length === all.length && list.every((present, at) => present === all[at])) return;
+    all = Object.freeze(list);
+    doc.inside.deferred.add(() => listeners.emit());
+  };
+
+  // Each time with a new number: it is what says that somebody is still there.
+  const hidden = () => page.document?.visibilityState === "hidden";
+  const say = () => {
+    const silent = hidden() ? [BACKGROUND_MS] : [];
+    const shown = state === undefined ? [] : [state, ...silent];
+    links.machine.quietly(() => links.say(encodeValue([run, ++sequence, doc.replicaId, ...shown])));
+  };
+
+  const hear = (from: string, bytes: Uint8Array) => {
+    let message: Value;
+    try {
+      message = decodeValue(bytes);
+    } catch {
+      return; // somebody's own use of these frames
+    }
+    if (!Array.isArray(message) || bytes.length > 2 * BYTES_MAX) return;
+    const [who, number, replica, shown, silent] = message as Value[];
+    if (typeof who !== "string" || typeof number !== "number" || typeof replica !== "string" || who === run) return;
+    const known = others.get(who);
+    if (known && known.sequence >= number) return;
+    links.say(bytes, from);
+    // What says the same keeps its object, so that nobody draws it again.
+    const same = known?.present?.replica === replica && shown !== undefined && equal(known.present.state, shown);
+    const present = shown === undefined ? undefined : same ? known?.present : Object.freeze({ replica, state: shown as P });
+    const silentMs = Math.max(timeoutMs, typeof silent === "number" ? Math.min(silent, BACKGROUND_MS) : 0);
+    others.set(who, { sequence: number, present, until: steady() + silentMs });
+    // A newcomer has heard nothing yet.
+    if (!known && state !== undefined) say();
+    update();
+  };
+
+  const beat = () => {
+    for (const [who, { until }] of others) if (steady() > until) others.delete(who);
+    if (state !== undefined) say();
+    update();
+    cancel = later(beat, timeoutMs / 3);
+  };
+
+  const endWithDocument = links.onEnd(() => close());
+  const endHearing = links.onSaid(hear);
+  const endMoving = links.onMoved(() => {
+    if (state !== undefined) say();
+  });
+  // A page that goes may have no time left to say so, but its link ends. Whoever is there still is heard of again.
+  const endLeaving = links.onLeft((replica) => {
+    for (const [who, { present }] of others) if (present?.replica === replica) others.delete(who);
+    update();
+  });
+  cancel = later(beat, timeoutMs / 3);
+  // Nor shall others wait for the time to run out where a third one passes it on.
+  const leave = () => {
+    const before = state;
+    state = undefined;
+    if (before !== undefined) say();
+    state = before;
+  };
+  // First of all, before the links go.
+  page.addEventListener?.("pagehide", leave, true);
+  // Others may have given up a page that comes back. One that is closed is hidden first: it must not ask for the time of a page in the
+  // background, so that one asks a second later.
+  const shown = () => {
+    if (hidden()) {
+      cancel();
+      cancel = later(beat, 1_000);
+    } else if (state !== undefined) say();
+  };
+  for (const type of SHOWN) page.addEventListener?.(type, shown, false);
+  say();
+
+  const close = () => {
+    if (closed) return;
+    closed = true;
+    cancel();
+    leave();
+    page.removeEventListener?.("pagehide", leave, true);
+    for (const type of SHOWN) page.removeEventListener?.(type, shown, false);
+    for (const end of [endWithDocument, endHearing, endMoving, endLeaving]) end();
+    others.clear();
+    update();
+  };
+
+  return {
+    snapshot: () => all,
+    subscribe: (listener) => listeners.add(listener),
+    set(next) {
+      if (closed) throw new CrdtError("DISPOSED", "this presence was closed");
+      const length = next === undefined ? 0 : encodeValue(next).length;
+      if (length > BYTES_MAX) throw new CrdtError("TOO_LARGE", `${length} bytes of presence; the limit is ${BYTES_MAX}`);
+      const left = next === undefined && state !== undefined;
+      state = next;
+      if (left || next !== undefined) say();
+    },
+    close,
+  };
+}
+
+function equal(left: Value, right: Value): boolean {
+  return hex(encodeValue(left)) === hex(encodeValue(right));
+}

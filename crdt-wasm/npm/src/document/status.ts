@@ -1,0 +1,118 @@
+import type { Deferred } from "../base/deferred.js";
+import { type Field, START_SNAPSHOT } from "../base/field.js";
+import { soon } from "../base/host.js";
+import { Listeners } from "../base/listeners.js";
+
+/** Whether a document is stored and synced. */
+export interface Status {
+  /**
+   * The best state of all links, those to other tabs too. `synced`: both ends had the same data, and new edits are sent at once. To
+   * tell users whether their work is safe, use {@link server}.
+   */
+  readonly link: "offline" | "connecting" | "syncing" | "synced";
+  /**
+   * The best state of the links to servers, such as a `webSocket`.
+   *
+   * * `none`: the document has no such link.
+   * * `refused`: the server does not accept this client or this document. A notice says why, and `doc.reconnect()` tries again.
+   * * `offline`, `connecting`: it is not reached, and is tried again and again.
+   * * `syncing`: it is reached, and edits are on their way.
+   * * `synced`: both had the same data, and `unacked` is 0.
+   */
+  readonly server: "none" | "refused" | "offline" | "connecting" | "syncing" | "synced";
+  /** `memory`: the document has no store. `saved`: all own edits are stored. The last ones from a server may not be yet. */
+  readonly storage: "memory" | "saving" | "saved" | "failed";
+  /**
+   * Where the id of this replica comes from.
+   *
+   * * `stored`: from the store. Whoever opens the document next uses it again, unless the store may be an older copy.
+   * * `home`: lent by a server. The page gives it back when it closes or the document is disposed.
+   * * `ephemeral`: made for this object and never used again. Each such id that edits makes the version of the document longer by
+   *   one entry.
+   */
+  readonly identity: "stored" | "home" | "ephemeral";
+  /** Number of edits made here that are not stored yet. */
+  readonly unsaved: number;
+  /**
+   * Number of edits made here or in other tabs, also before a reload, that no other permanent replica (a server or a file store) is
+   * known to have stored. They may exist only on this device.
+   */
+  readonly unacked: number;
+  /** When both ends of a link last had the same data, in milliseconds since 1970; `null` if never. */
+  readonly lastSyncedMs: number | null;
+}
+
+/** How it stands before anything is known: what a server draws, and a page until it is hydrated. */
+const START: Status = Object.freeze({
+  link: "offline",
+  server: "none",
+  storage: "memory",
+  identity: "ephemeral",
+  unsaved: 0,
+  unacked: 0,
+  lastSyncedMs: null,
+});
+
+/** A field that is told to look again, and tells only what differs. */
+export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"> {
+  #last: Status;
+  /** What listeners know. */
+  #told: Status;
+  #late = false;
+  #isDue = false;
+  readonly #look: () => Status;
+  readonly #listeners = new Listeners<[]>();
+
+  constructor(
+    look: () => Status,
+    readonly deferred: Deferred,
+  ) {
+    this.#look = look;
+    this.#last = this.#told = Object.freeze(look());
+  }
+
+  readonly [START_SNAPSHOT] = (): Status => START;
+
+  /** Who reads may be drawing: what nobody was told yet is told after that. */
+  readonly snapshot = (): Status => {
+    this.#refresh();
+    if (this.#last !== this.#told && !this.#late && !this.#listeners.empty) {
+      this.#late = true;
+      soon(() => {
+        this.#late = false;
+        this.update();
+      });
+    }
+    return this.#last;
+  };
+
+  readonly subscribe = (listener: () => void): (() => void) => {
+    // Earlier listeners may still have to hear of what was read last.
+    if (this.#listeners.empty) {
+      this.#refresh();
+      this.#told = this.#last;
+    }
+    return this.#listeners.add(listener);
+  };
+
+  #refresh(): void {
+    const next = this.#look();
+    const names = Object.keys(next) as (keyof Status)[];
+    if (names.some((name) => next[name] !== this.#last[name])) this.#last = Object.freeze(next);
+  }
+
+  /** Something may differ. It is asked for often, and looked at where somebody listens. */
+  update(): void {
+    if (this.#listeners.empty || this.#isDue) return;
+    this.#isDue = true;
+    this.deferred.add(() => this.#tell());
+  }
+
+  #tell(): void {
+    this.#isDue = false;
+    this.#refresh();
+    if (this.#last === this.#told) return;
+    this.#told = this.#last;
+    this.#listeners.emit();
+  }
+}

@@ -1,0 +1,286 @@
+import { hex, Reader } from "../base/bytes.js";
+import type { Change } from "./change.js";
+import type { Core } from "./core.js";
+import type { Path } from "../base/field.js";
+import type { Base } from "./base.js";
+import { ListField, readId } from "./list.js";
+import { LwwMap } from "./lwwmap.js";
+import { GrowMap } from "./map.js";
+import type { GrowSet } from "./set.js";
+import { StructField } from "./struct.js";
+import { type AnyType, hasKind, type Kind } from "./schema.js";
+import { readSplices, type Splice } from "./splice.js";
+import { encodeValue, readValue, type Value } from "../base/values.js";
+
+type AnyMap = GrowMap<unknown, unknown, string | number>;
+
+/** What a reader saw or sees at one place. */
+interface Observed {
+  readonly tag: number;
+  readonly number: number | bigint;
+  readonly values: readonly Value[];
+  /** What was replaced in a text. */
+  readonly splices: readonly Splice[];
+  /** Where an item of a list is. */
+  readonly index: number | undefined;
+}
+
+const enum Seen {
+  Absent,
+  Present,
+  Off,
+  On,
+  Number,
+  Values,
+  Splices,
+  /** A register with too many concurrent writes to list them. */
+  Crowded,
+  /** Is read as `Present`, with an index. */
+  Index,
+}
+
+const enum Step {
+  Field,
+  Key,
+  Element,
+  Item,
+}
+
+type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
+
+/** What came to a set or a list, what went, and what was moved. */
+interface Group {
+  readonly change: { readonly added: Value[]; readonly removed: Value[]; readonly moved?: Value[]; readonly steps?: ListStep[] };
+  readonly items: Map<string, readonly [item: Value, was: boolean, is: boolean]>;
+}
+
+/** One change as Rust tells it: from the deepest place with a handle, the way to what is different. */
+export interface RawChange {
+  readonly handle: number;
+  readonly steps: readonly { readonly tag: number; readonly value: Value }[];
+  readonly before: Observed;
+  readonly after: Observed;
+}
+
+export function readChanges(from: Reader): RawChange[] {
+  const changes: RawChange[] = [];
+  for (let left = from.u32(); left > 0; left--) {
+    const handle = from.u32();
+    const steps = Array.from({ length: from.byte() }, () => {
+      const tag = from.byte();
+      return { tag, value: tag === Step.Field ? from.blockText() : tag === Step.Item ? readId(from) : readValue(from) };
+    });
+    changes.push({ handle, steps, before: readObserved(from), after: readObserved(from) });
+  }
+  return changes;
+}
+
+function readObserved(from: Reader): Observed {
+  const tag = from.byte();
+  return {
+    tag: tag === Seen.Index ? Seen.Present : tag,
+    index: tag === Seen.Index ? from.u32() : undefined,
+    number: tag === Seen.Number ? from.i128() : 0,
+    values: tag === Seen.Values ? Array.from({ length: from.u32() }, () => readValue(from)) : [],
+    splices: tag === Seen.Splices ? readSplices(new Reader(from.block())) : [],
+  };
+}
+
+/** All places that exist in the tree on the way to a change, and those above. */
+export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, steps, before, after }: RawChange): Iterable<Base<unknown>> {
+  let at = nodes.get(handle);
+  for (let up = at; up; up = up.up) {
+    up.up?.note(up.name);
+    yield up;
+  }
+  for (const { tag, value } of steps) {
+    if (at instanceof LwwMap || tag === Step.Element) {
+      // What is there now may not be said, or be said of a field of another kind under the same name.
+      if (at?.core.mixed || after.tag === Seen.Crowded || (before.tag === Seen.Absent && after.tag === Seen.Absent)) at?.drop();
+      else at?.note(value, tag === Step.Key ? after.values[0] : after.tag === Seen.Present ? value : undefined);
+      return;
+    }
+    at?.note(value);
+    at = at?.below(value);
+    if (!at) return;
+    yield at;
+  }
+  // All that is below it may be different.
+  at?.drop();
+}
+
+/**
+ * Changes in the application's words. That a key of a map appeared or vanished is seen by comparing with the keys that were
+ * there before, which are therefore kept as long as somebody listens.
+ */
+export class Telling {
+  readonly #core: Core;
+  readonly #known = new Map<string, Set<string | number>>();
+
+  constructor(core: Core) {
+    this.#core = core;
+    this.#learn(core.root);
+  }
+
+  #learn(at: Base<unknown>): void {
+    if (!hasMap(at.type)) return;
+    if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
+    if (at instanceof GrowMap) {
+      const keys = at.readKeys();
+      this.#known.set(idOf(at), new Set(keys));
+      if (hasMap(at.type.item)) for (const key of keys) this.#learn(at.entry(key) as Base<unknown>);
+    }
+    if (at instanceof ListField) for (const id of at.readIds()) this.#learn(at.entry(id));
+  }
+
+  /** @param isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge. */
+  tell(raws: readonly RawChange[], isStepwise: boolean): readonly Change[] {
+    const changes: Change[] = [];
+    // Several records may change one element or item. Only how it was at first and how it is at last count.
+    const groups = new Map<string, Group>();
+    const pending: (readonly [Group, ListStep])[] = [];
+    const endMerge = () => {
+      for (const [{ change }, step] of pending.splice(0).sort(([, one], [, other]) => turnOf(one) - turnOf(other))) change.steps?.push(step);
+    };
+    const note = (at: Base<unknown>, item: Value, { before, after }: RawChange) => {
+      let group = groups.get(idOf(at));
+      if (!group) {
+        const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [], steps: [] } : { kind: "set" }) };
+        groups.set(idOf(at), (group = { change, items: new Map() }));
+        changes.push(change as Change);
+      }
+      if (before.index !== undefined) pending.push([group, { action: "remove", index: before.index, id: item as string }]);
+      if (after.index !== undefined) pending.push([group, { action: "insert", index: after.index, id: item as string }]);
+      const key = hex(encodeValue(item));
+      group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Seen.Present, after.tag === Seen.Present]);
+    };
+    const maps = new Map<AnyMap, Set<string | number>>();
+    for (const raw of raws) {
+      if (pending.length > 0 && (isStepwise || (raw.before.tag === Seen.Absent && raw.after.tag === Seen.Absent))) endMerge();
+      const place = this.#find(raw, maps);
+      if (!place) continue;
+      const { at, element, entry } = place;
+      const [was, is] = [raw.before.tag, raw.after.tag];
+      // A tombstone: only the keys above it may be different.
+      if (was === Seen.Absent && is === Seen.Absent) continue;
+      if (at.up instanceof ListField && element === undefined && was <= Seen.Present && is <= Seen.Present) {
+        note(at.up, at.name, raw);
+        continue;
+      }
+      if (this.#core.mixed && !shows(at, element ?? entry, raw.after)) continue;
+      if (entry !== undefined) {
+        changes.push(registerChange([...at.path, entry], raw));
+      } else if (element !== undefined) {
+        note(at, element, raw);
+      } else {
+        const change = changeOf(at, raw);
+        if (change) changes.push(change);
+      }
+    }
+    endMerge();
+    for (const { change, items } of groups.values()) {
+      for (const [item, was, is] of items.values()) (was ? (is ? change.moved : change.removed) : is ? change.added : undefined)?.push(item);
+    }
+    for (const [map, keys] of maps) this.#compare(map, keys, changes);
+    return changes.filter((change) => !("added" in change) || change.added.length + change.removed.length > 0 || ("moved" in change && change.moved.length > 0));
+  }
+
+  #find(
+    { handle, steps }: RawChange,
+    maps: Map<AnyMap, Set<string | number>>,
+  ): { at: Base<unknown>; element?: Value; entry?: string } | undefined {
+    let at = this.#core.nodes.get(handle);
+    const touch = (map: AnyMap, key: string | number) => {
+      const keys = maps.get(map);
+      if (keys) keys.add(key);
+      else maps.set(map, new Set([key]));
+    };
+    for (let below = at; below; below = below.up) if (below.up instanceof GrowMap) touch(below.up, below.name);
+    for (const { tag, value } of steps) {
+      if (tag === Step.Element) return at && { at, element: value };
+      if (at instanceof LwwMap) return typeof value === "string" ? { at, entry: value } : undefined;
+      if (tag === Step.Field && at instanceof StructField) at = at.byKey(value as string);
+      else if (tag === Step.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
+        touch(at, value);
+        at = at.entry(value) as Base<unknown>;
+      }
+      else if (tag === Step.Item && at instanceof ListField) at = at.entry(value as string) as Base<unknown>;
+      // What the schema does not name is kept and passed on, and not told.
+      else return undefined;
+    }
+    return at && { at };
+  }
+
+  #compare(map: AnyMap, keys: Set<string | number>, changes: Change[]): void {
+    const id = idOf(map);
+    const known = this.#known.get(id) ?? new Set();
+    const [added, removed]: [Value[], Value[]] = [[], []];
+    for (const key of keys) {
+      const there = map.has(key);
+      if (there === known.has(key)) continue;
+      (there ? added : removed).push(key);
+      if (there) known.add(key);
+      else known.delete(key);
+    }
+    if (known.size > 0) this.#known.set(id, known);
+    else this.#known.delete(id);
+    if (added.length + removed.length > 0) changes.push({ path: map.path, kind: "map", added, removed });
+  }
+}
+
+/** Whether a place shows this now. If not, it was a field of another kind with the same name that changed. */
+function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values }: Observed): boolean {
+  const { kind } = at.type;
+  if (kind === "text") return tag === Seen.Splices;
+  if (kind.endsWith("Set")) return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Seen.Present);
+  const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
+  if (tag === Seen.Number || tag === Seen.Off || tag === Seen.On) return now === (tag === Seen.Number ? number : tag === Seen.On);
+  const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
+  return tag === Seen.Absent || tag === Seen.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
+}
+
+/** Of one merge, removals come first, from the back. Insertions follow, from the front. */
+function turnOf({ action, index }: ListStep): number {
+  return action === "remove" ? -1 - index : index;
+}
+
+function idOf(at: Base<unknown>): string {
+  return JSON.stringify(at.path);
+}
+
+function hasMap(type: AnyType | undefined): boolean {
+  return hasKind(type, ["map", "growMap"]);
+}
+
+const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {
+  ewFlag: [Seen.Off, Seen.On],
+  dwFlag: [Seen.Off, Seen.On],
+  lwwRegister: [Seen.Values, Seen.Crowded],
+  mvRegister: [Seen.Values, Seen.Crowded],
+  text: [Seen.Splices],
+};
+
+function registerChange(path: Path, { before, after }: Pick<RawChange, "before" | "after">): Change {
+  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 || after.tag === Seen.Crowded };
+}
+
+function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {
+  const seen = [before.tag, after.tag].filter((tag) => tag !== Seen.Absent);
+  const wanted = SEEN_OF[kind] ?? (kind.endsWith("ounter") ? [Seen.Number] : []);
+  // Another kind under the same name is another field.
+  if (seen.length === 0 || !seen.every((tag) => wanted.includes(tag))) return undefined;
+  switch (seen[0]) {
+    case Seen.Number: {
+      const [from, to] = [before.number, after.number];
+      const by = typeof from === "number" && typeof to === "number" ? to - from : BigInt(to) - BigInt(from);
+      return { path, kind: "counter", by };
+    }
+    case Seen.Values:
+    case Seen.Crowded:
+      return registerChange(path, { before, after });
+    case Seen.Splices:
+      return { path, kind: "text", splices: after.splices };
+    default:
+      return { path, kind: "flag", value: after.tag === Seen.On };
+  }
+}

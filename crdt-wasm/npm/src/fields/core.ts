@@ -1,0 +1,433 @@
+import { hex, type Reader } from "../base/bytes.js";
+import type { Batch } from "./change.js";
+import { readChanges, Telling, touched } from "./changes.js";
+import { CrdtError } from "../base/errors.js";
+import type { Base } from "./base.js";
+import { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
+import { Flag } from "./flag.js";
+import { ListField } from "./list.js";
+import { LwwMap } from "./lwwmap.js";
+import { GrowMap, MapField } from "./map.js";
+import { LwwRegister, MvRegister } from "./register.js";
+import { GrowSet, ValueSet } from "./set.js";
+import { TextField } from "./text.js";
+import { StructField } from "./struct.js";
+import { steady } from "../base/host.js";
+import { Listeners } from "../base/listeners.js";
+import type { Machine } from "../seam/machine.js";
+import type { Move } from "../seam/moves.js";
+import { type AnyType, type Kind, KINDS, type Schema } from "./schema.js";
+import { compose, type Splice } from "./splice.js";
+import type { UndoHistory } from "./undo.js";
+import type { Value } from "../base/values.js";
+import { answerOf, ok, seam } from "../seam/wasm.js";
+
+const CLASSES = {
+  gCounter: GCounter,
+  pnCounter: PnCounter,
+  boundedCounter: BoundedCounter,
+  counter: Counter,
+  lwwRegister: LwwRegister,
+  mvRegister: MvRegister,
+  ewFlag: Flag,
+  dwFlag: Flag,
+  gSet: GrowSet,
+  orSet: ValueSet,
+  rwSet: ValueSet,
+  map: MapField,
+  lwwMap: LwwMap,
+  struct: StructField,
+  growMap: GrowMap,
+  text: TextField,
+  list: ListField,
+} satisfies Record<Kind, unknown>;
+
+const NO_KEY = new Uint8Array();
+
+/** Sets and maps of values with as many items are not read again for each change. */
+const LARGE = 1_000;
+
+/** What Rust reports of edits; see `set_changes` in SEAM.md. */
+const enum Report {
+  Places,
+  Changes,
+  Nothing,
+}
+
+/** Places where something is different, and what was replaced there, if it is a text. */
+type Places = ReadonlyMap<Base<unknown>, readonly Splice[]>;
+
+/** What one edit wrote. */
+export interface Committed {
+  /** The counter of the last of it, among all that this replica wrote. */
+  readonly last: number;
+  /** Of how many it is the last, and under which ticket they are stored: where that is waited for. */
+  readonly edits?: number;
+  readonly ticket?: number;
+}
+
+/** The tree of places of one document: edits go in, and what changed comes out, in batches. */
+export class Core {
+  /** Places with a handle. */
+  readonly nodes = new Map<number, Base<unknown>>();
+  /** Places that somebody listens to. */
+  readonly watched = new Set<Base<unknown>>();
+  readonly root: StructField;
+  /** Nothing is edited any more: it is being closed. */
+  closed = false;
+  /** Whether what is written has to be handed on at once. */
+  eager = false;
+  /** Whether it is waited for that what is written is stored. */
+  stores = false;
+  /** Whether bounded counters use the rights of former ids. */
+  inherits = false;
+  /** The same place as it was at the start, where that is another document. */
+  start: ((at: Base<unknown>) => Base<unknown> | undefined) | undefined;
+  /** Whether a field of another kind has the name of one of the schema: paths do not tell them apart. */
+  mixed = false;
+  /**
+   * The places as the function of a commit sees them, from its first edit on. It reads and remembers there, so nothing of a draft
+   * gets into the snapshots that others hold.
+   */
+  shadow: Base<unknown> | undefined;
+  /** What records edits for undo, the newest first. */
+  histories: UndoHistory[] = [];
+  /** The moves of unsent edits so far. Objects for list items follow them. */
+  readonly moves: Move[] = [];
+  /** In whose name the function of a commit writes, while it runs. */
+  #group: string | undefined;
+  /** The structs that are not below a map or a list. */
+  readonly #structs: StructField[] = [];
+  readonly #changes = new Listeners<[Batch]>();
+  #telling: Telling | undefined;
+  #isLarge = false;
+  /** Whether a field may keep something that it has read. Until then, no field has to know where others edit. */
+  #remembers = false;
+  #report = Report.Nothing;
+  /** Counts how often that was switched. */
+  #era = 0;
+  /** How many batches of changes came from Rust, apart from those of edits. */
+  #taken = 0;
+  #depth = 0;
+  #origin: unknown;
+  /** What was not told yet to all. It is in the document already. */
+  readonly batches: { places: Places; batch: Batch }[] = [];
+  /** Handles used by the edit under way. What it changed is told by them. */
+  readonly #used: number[] = [];
+  #delivering = false;
+
+  constructor(
+    readonly machine: Machine,
+    schema: Schema,
+    /** Told of each edit that wrote something. */
+    readonly committed: (committed: Committed, origin: unknown) => void,
+    /** Told of a value that fails its check. */
+    readonly misfit: (at: Base<unknown>, value: Value) => void,
+    /** Told of a field of another kind under the name of one of the schema. */
+    readonly told: (at: Base<unknown>, found: Kind) => void,
+  ) {
+    this.root = new StructField(this, undefined, "", NO_KEY, { kind: "struct", fields: schema }, 0);
+    // Every field of the schema gets its handle now.
+    const make = (struct: StructField): void => {
+      this.#structs.push(struct);
+      struct.survey();
+      for (const name of Object.keys(struct.type.fields as Schema)) {
+        const part = struct.part(name);
+        if (part instanceof StructField) make(part);
+      }
+    };
+    make(this.root);
+    ok(seam.set_changes(this.doc, this.#report));
+  }
+
+  /** The same places in a document that was opened anew: all of them may hold something else now. */
+  reopen(): void {
+    this.nodes.clear();
+    this.#used.length = this.#taken = 0;
+    const hold = (at: StructField): void => {
+      this.nodes.set(at.handle as number, at as Base<unknown>);
+      for (const name of Object.keys(at.type.fields as Schema)) {
+        const part = at.part(name);
+        const handle = (part.handle = ok(seam.field(this.doc, at.handle as number, part.key, KINDS[part.type.kind])));
+        if (part instanceof StructField) hold(part);
+        else this.nodes.set(handle, part);
+      }
+    };
+    hold(this.root);
+    ok(seam.set_changes(this.doc, (this.#report = Report.Nothing)));
+    if (this.eager) seam.set_deltas(this.doc, 1);
+    this.root.drop();
+    if (this.#telling) this.#telling = new Telling(this);
+    this.listen();
+    for (const history of this.histories) history.open();
+    for (const listeners of this.histories.map((history) => history.ended())) listeners?.emit();
+    for (const at of [...this.watched]) at.notify([]);
+  }
+
+  get doc(): number {
+    return this.machine.doc;
+  }
+
+  alive(): void {
+    this.machine.check();
+  }
+
+  /** The place of this type below another one. */
+  make(up: Base<unknown>, name: string | number, key: Uint8Array, type: AnyType): Base<unknown> {
+    const Class = CLASSES[type.kind] as unknown as new (...args: ConstructorParameters<typeof Flag>) => Base<unknown>;
+    // Only what no key of a map is above lasts as long as the document.
+    const above = up.type.kind === "struct" ? up.handle : undefined;
+    const handle = above === undefined ? undefined : ok(seam.field(this.doc, above, key, KINDS[type.kind]));
+    return new Class(this, up, name, key, type, handle);
+  }
+
+  /** Whether handles are needed until the end of the edit: what it changed is told by them. */
+  get holds(): boolean {
+    return this.#depth > 0 && this.#telltale && !this.#group;
+  }
+
+  /** A handle is not needed any more after this edit. */
+  release(handle: number, at: Base<unknown>): void {
+    this.nodes.set(handle, at.known() ?? at);
+    this.#used.push(handle);
+  }
+
+  /** Whether a value that was read may be shown. */
+  fits(at: Base<unknown>, value: Value): boolean {
+    if (!at.type.check || at.type.check(value)) return true;
+    this.misfit(at, value);
+    return false;
+  }
+
+  /** Another program has another schema. */
+  otherKind(at: Base<unknown>, code: number): void {
+    const found = (Object.keys(KINDS) as Kind[]).find((kind) => KINDS[kind] === code);
+    this.mixed = true;
+    at.drop();
+    if (found) this.told(at, found);
+  }
+
+  /** One or more edits as one. What was done before something was thrown stays, and is told. */
+  step<R>(f: () => R, origin?: unknown): R {
+    if (this.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    if (this.#depth === 0) {
+      ok(seam.begin(this.doc, steady(), Date.now()));
+      this.#origin = origin;
+    }
+    this.#depth++;
+    try {
+      return f();
+    } finally {
+      if (--this.#depth === 0) this.#commit();
+    }
+  }
+
+  /** Tries edits out, hands them to `propose`, and takes them back. Nobody is told of them. */
+  draft<R>(f: () => R, propose: (doc: number) => number): [value: R, call: number] {
+    if (this.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    this.#group = hex(answerOf(seam.draft(this.doc, steady(), Date.now())).raw(16));
+    this.#depth++;
+    try {
+      return [f(), propose(this.doc)];
+    } catch (error) {
+      if (this.machine.usable) seam.propose(this.doc, -1, steady(), Date.now());
+      throw error;
+    } finally {
+      this.#depth--;
+      this.#group = this.shadow = undefined;
+      this.machine.wake();
+    }
+  }
+
+  /** The id under which edits are made now. */
+  get writer(): string {
+    return this.#group ?? this.machine.replica;
+  }
+
+  /** A place is about to be edited. @throws if that needs a commit and this is none, or the other way round. */
+  admit(at: Base<unknown>): void {
+    if (this.#group) {
+      if (at instanceof BoundedCounter) throw new CrdtError("SCHEMA", "a commit cannot edit a boundedCounter: rights belong to replicas");
+      this.shadow ??= new StructField(this, undefined, "", NO_KEY, this.root.type) as Base<unknown>;
+      return;
+    }
+    for (let up: Base<unknown> | undefined = at; up; up = up.up) {
+      if (up.type.red) throw new CrdtError("SCHEMA", `"${up.path.join(".")}" is red: edit it inside doc.commit`);
+    }
+    if (this.histories.length > 0 && !this.histories.some((history) => history.takes(at, this.#origin))) seam.history_record(this.doc, -1, 0);
+  }
+
+  /** @throws if nobody can begin to listen now. */
+  mayListen(): void {
+    this.alive();
+    if (this.#group) this.notInEdit("subscribing");
+  }
+
+  #commit(): void {
+    const origin = this.#origin;
+    this.#origin = undefined;
+    // The edit may have disposed of it.
+    if (!this.machine.usable) return;
+    const told = this.#telltale || this.eager || this.stores ? this.#finish(origin) : this.#end(origin);
+    while (this.#used.length > 0) {
+      const handle = this.#used.pop() as number;
+      this.nodes.delete(handle);
+      seam.release(this.doc, handle);
+    }
+    const stale = this.histories.map((history) => history.ended());
+    if (told || this.batches.length > 0) this.deliver();
+    for (const listeners of stale) listeners?.emit();
+    this.machine.wake();
+  }
+
+  /** Ends an edit that nobody waits for and nobody listens to: what it changed was marked when it was edited. */
+  #end(origin: unknown): boolean {
+    const last = ok(seam.end(this.doc));
+    if (last > 0) this.committed({ last }, origin);
+    return false;
+  }
+
+  #finish(origin: unknown): boolean {
+    const from = answerOf(seam.commit(this.doc, this.eager ? 1 : 0));
+    const ticket = from.float();
+    from.skip(16);
+    const [first, last] = [from.float(), from.float()];
+    if (first <= last) this.committed({ last, edits: last - first + 1, ticket }, origin);
+    return this.#telltale && this.#take(from, origin, true);
+  }
+
+  /** So much was read at once: from now on it is told what changes, as to read all of it again would cost more. */
+  wasRead(items: number): void {
+    if (items < LARGE || this.#isLarge) return;
+    this.#isLarge = true;
+    this.listen();
+  }
+
+  /** Somebody listens now, or nobody any more. */
+  listen(): void {
+    if (this.#wanted === this.#report || !this.#catchUp()) return;
+    const wanted = this.#wanted;
+    ok(seam.set_changes(this.doc, wanted));
+    this.#report = wanted;
+    this.#era++;
+  }
+
+  get #wanted(): Report {
+    const isHeard = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
+    return isHeard ? Report.Changes : this.#remembers ? Report.Places : Report.Nothing;
+  }
+
+  /** Tells what has arrived, before anything is switched: listeners run then, and may subscribe, read or dispose. */
+  #catchUp(): boolean {
+    if (this.machine.usable) this.machine.catchUp();
+    return this.machine.usable;
+  }
+
+  /** A field is about to keep something that it reads. */
+  remember(): void {
+    if (this.#remembers) return;
+    this.#catchUp();
+    this.#remembers = true;
+    this.listen();
+  }
+
+  /** Whether Rust looks at what edits touch. */
+  get #telltale(): boolean {
+    return this.#report === Report.Changes;
+  }
+
+  /**
+   * Tells a text whether it may patch an earlier string: only if this number is the same as then, because Rust has reported all changes
+   * since. It is 0 while some changes are not reported yet.
+   */
+  get era(): number {
+    return this.#telltale && this.#depth === 0 && seam.changes_made(this.doc) === this.#taken ? this.#era : 0;
+  }
+
+  /** Takes in what others changed. Listeners hear of it in {@link deliver}, once all that has arrived is taken in. */
+  changed(from: Reader, origin: unknown): void {
+    this.#taken++;
+    // A field of another kind may have arrived at a place that was not reported.
+    if (!this.#take(from, origin, false)) for (const struct of this.#structs) struct.survey();
+  }
+
+  /** Edits have moved to another id. List items among them have other ids now, and all else looks the same. */
+  moved(move: Move, from: Reader, origin: unknown): void {
+    this.moves.push(move);
+    this.root.drop();
+    const raws = readChanges(from);
+    const places: Places = new Map([...this.watched].map((at) => [at, []]));
+    this.batches.push({ places, batch: Object.freeze({ changes: this.#telling?.tell(raws, false) ?? [], origin, local: false }) });
+    // Their steps name the old dots, which belong to somebody else's edits now.
+    for (const history of this.histories) history.clear();
+    for (const listeners of this.histories.map((history) => history.ended())) listeners?.emit();
+  }
+
+  /** Takes in what an undo changed. No field knows of that yet. It is told when the edit ends. */
+  undone(from: Reader, origin: unknown): void {
+    this.#take(from, origin, true, false);
+  }
+
+  #take(from: Reader, origin: unknown, local: boolean, isKnown = local): boolean {
+    const raws = readChanges(from);
+    if (raws.length === 0) return false;
+    // One frame may bring several records, and each of them may change the same text.
+    const changesAt = new Map<Base<unknown>, (readonly Splice[])[]>();
+    for (const raw of raws) {
+      for (const at of touched(this.nodes, raw)) {
+        if (!changesAt.has(at)) changesAt.set(at, []);
+        // Under the name of a text, a peer with another schema may have a list of texts.
+        if (at instanceof TextField && at.path.length === (this.nodes.get(raw.handle)?.path.length ?? 0) + raw.steps.length) changesAt.get(at)?.push(raw.after.splices);
+      }
+    }
+    const places = new Map<Base<unknown>, readonly Splice[]>();
+    for (const [at, changes] of changesAt) {
+      const splices = compose(changes);
+      places.set(at, splices);
+      at.stale();
+      if (at instanceof TextField) at.follow(splices, local);
+      if (!isKnown && at instanceof StructField) at.survey();
+      if (!isKnown && at instanceof ListField) at.forgetOrder();
+    }
+    // Now, as it looks at what is there: an edit that a listener makes may come before this batch is told.
+    const changes = this.#telling?.tell(raws, isKnown) ?? [];
+    this.batches.push({ places, batch: Object.freeze({ changes, origin, local }) });
+    return true;
+  }
+
+  /** Tells batches one after the other: an edit that a listener makes is told after what it reacts to. */
+  deliver(): void {
+    if (this.#delivering) return;
+    this.#delivering = true;
+    try {
+      for (let next; (next = this.batches[0]); this.batches.shift()) {
+        const { places, batch } = next;
+        for (const [at, splices] of places) if (this.watched.has(at)) at.notify(splices, batch);
+        if (batch.changes.length > 0) this.#changes.emit(batch);
+      }
+    } finally {
+      this.#delivering = false;
+    }
+  }
+
+  onChange(listener: (batch: Batch) => void): () => void {
+    this.mayListen();
+    this.#telling ??= new Telling(this);
+    const end = this.#changes.add(listener);
+    this.listen();
+    return () => {
+      end();
+      if (this.#changes.empty) this.#telling = undefined;
+      this.listen();
+    };
+  }
+
+  get isEditing(): boolean {
+    return this.#depth > 0;
+  }
+
+  /** @throws within an edit, whose end nobody can foresee. */
+  notInEdit(what: string): void {
+    if (this.isEditing) throw new CrdtError("ASYNC_EDIT", `${what} is not possible inside ${this.#group ? "commit" : "edit"}`);
+  }
+}

@@ -1,0 +1,151 @@
+import type { Core } from "./core.js";
+import { CrdtError } from "../base/errors.js";
+import type { Field, Path } from "../base/field.js";
+import type { Base } from "./base.js";
+import { disposable, steady } from "../base/host.js";
+import { Listeners } from "../base/listeners.js";
+import { answerOf, ok, seam } from "../seam/wasm.js";
+
+/** What {@link Doc.undo} takes. */
+export interface UndoOptions {
+  /** Records only edits of these fields, and of all that is in them. The default is the whole document. */
+  fields?: readonly Pick<Field<unknown>, "path">[];
+  /** Edits that follow each other within this time make one step. The default is 500. With 0, each edit is a step. */
+  captureMs?: number;
+  /** Records only edits with one of these origins; `undefined` stands for edits without one. The default is all edits made here. */
+  origins?: readonly unknown[];
+  /** How many steps it keeps. The default is 100. */
+  steps?: number;
+}
+
+/** A step ends after so many edits. Else edits that never pause would fill the memory. */
+const EDITS_MAX = 1_000;
+
+/** Takes back edits that were made here, and leaves those of others. Made by {@link Doc.undo}. */
+export class UndoHistory {
+  readonly #core: Core;
+  readonly #paths: readonly Path[];
+  readonly #origins: readonly unknown[] | undefined;
+  readonly #captureMs: number;
+  readonly #steps: number;
+  readonly #listeners = new Listeners<[]>();
+  #handle = 0;
+  /** What `history_can` said last. */
+  #can = 0;
+  /** When the open step got its latest edit, and how many it has. */
+  #editedAt = -Infinity;
+  #edits = 0;
+  #isInEdit = false;
+
+  /** @internal */
+  constructor(core: Core, { fields, captureMs = 500, origins, steps = 100 }: UndoOptions) {
+    if (!(captureMs >= 0)) throw new CrdtError("OUT_OF_RANGE", "captureMs must be 0 or more");
+    if (steps < 1 || steps !== steps >>> 0) throw new CrdtError("OUT_OF_RANGE", "steps must be a whole number above 0");
+    this.#paths = fields?.map((field) => field?.path) ?? [[]];
+    if (!this.#paths.every(Array.isArray)) throw new CrdtError("BAD_VALUE", "fields must be fields of the document");
+    this.#core = core;
+    this.#origins = origins;
+    this.#captureMs = captureMs;
+    this.#steps = steps;
+    this.open();
+    core.histories.unshift(this);
+  }
+
+  /** Whether there is a step to undo. Others may have left nothing of it. */
+  get canUndo(): boolean {
+    return (this.#can & 1) > 0;
+  }
+
+  /** Whether there is a step to redo. A new step ends that. */
+  get canRedo(): boolean {
+    return (this.#can & 2) > 0;
+  }
+
+  /** Calls a function when `canUndo` or `canRedo` changes. @returns a function that removes the listener. */
+  readonly subscribe = (listener: () => void): (() => void) => this.#listeners.add(listener);
+
+  /**
+   * Undoes the latest step of which something is left. This is an edit, and its origin is this history.
+   * @returns whether there was such a step.
+   * @throws `ASYNC_EDIT` inside `edit` or `commit`, and what other edits throw. Then the step stays.
+   */
+  undo(): boolean {
+    return this.#invert(0);
+  }
+
+  /** Takes back the latest undo, as {@link undo} does with an edit. */
+  redo(): boolean {
+    return this.#invert(1);
+  }
+
+  /** Lets the next edit begin a new step, however soon it comes. */
+  endStep(): void {
+    this.#editedAt = -Infinity;
+  }
+
+  /** Stops recording and frees all steps. After that, `undo` and `redo` throw `DISPOSED`. */
+  dispose(): void {
+    const core = this.#core;
+    if (!core.histories.includes(this)) return;
+    core.histories = core.histories.filter((other) => other !== this);
+    if (core.machine.usable) seam.history_close(core.doc, this.#handle);
+    this.#handle = -1;
+    this.#can = 0;
+  }
+
+  declare readonly [Symbol.dispose]: () => void;
+
+  #invert(redo: number): boolean {
+    const core = this.#core;
+    core.notInEdit(redo ? "redo" : "undo");
+    return core.step(() => {
+      const from = answerOf(seam.undo(core.doc, this.#handle, redo));
+      const done = from.byte() > 0;
+      core.undone(from, this);
+      this.endStep();
+      return done;
+    }, this);
+  }
+
+  /** @internal Begins without steps. */
+  open(): void {
+    this.#handle = ok(seam.history_open(this.#core.doc, this.#steps));
+  }
+
+  /** @internal Forgets all steps. */
+  clear(): void {
+    seam.history_close(this.#core.doc, this.#handle);
+    this.open();
+    this.endStep();
+  }
+
+  /** @internal Whether this history wants such an edit. */
+  covers(path: Path, origin: unknown): boolean {
+    return this.#origins?.includes(origin) !== false && this.#paths.some((field) => field.every((name, at) => name === path[at]));
+  }
+
+  /** @internal A place is about to be edited: whether this history records that. */
+  takes({ path }: Base<unknown>, origin: unknown): boolean {
+    if (!this.covers(path, origin)) return false;
+    let joins = true;
+    if (!this.#isInEdit) {
+      const now = steady();
+      joins = now - this.#editedAt < this.#captureMs && this.#edits < EDITS_MAX;
+      this.#edits = joins ? this.#edits + 1 : 1;
+      this.#editedAt = now;
+      this.#isInEdit = true;
+    }
+    ok(seam.history_record(this.#core.doc, this.#handle, joins ? 1 : 0));
+    return true;
+  }
+
+  /** @internal An edit has ended. Returns the listeners that have to hear of that. */
+  ended(): Listeners<[]> | undefined {
+    const before = this.#can;
+    this.#isInEdit = false;
+    this.#can = ok(seam.history_can(this.#core.doc, this.#handle));
+    return this.#can === before ? undefined : this.#listeners;
+  }
+}
+
+disposable(UndoHistory.prototype, UndoHistory.prototype.dispose);

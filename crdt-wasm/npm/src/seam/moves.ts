@@ -1,0 +1,19 @@
+import { hex, type Reader } from "../base/bytes.js";
+
+/** Unsent edits have moved to another id, where they are counted from 1. */
+export interface Move {
+  readonly from: string;
+  readonly first: number;
+  readonly to: string;
+  readonly count: number;
+}
+
+export function readMove(from: Reader): Move {
+  return { from: hex(from.raw(16)), first: from.float(), to: hex(from.raw(16)), count: from.float() };
+}
+
+/** The id of a list item after a move. */
+export function movedId(id: string, { from, first, to, count }: Move): string {
+  const counter = Number(id.slice(from.length + 1)) - first + 1;
+  return id.startsWith(from) && counter >= 1 && counter <= count ? `${to}:${counter}` : id;
+}
