@@ -2,7 +2,7 @@ import { Alarm } from "../base/alarm.js";
 import { type Bytes, hex, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { randomBytes, soon, steady, type Weak, weak } from "../base/host.js";
-import { begin, type Loaded } from "../store/load.js";
+import type { Loaded } from "../store/load.js";
 import { answerOf, currentInstance, ok, onBroken, seam } from "./wasm.js";
 
 /** What a document says of itself, by number; see SEAM.md. */
@@ -65,6 +65,13 @@ export interface Opening {
   voters: Uint8Array;
   /** How many of its writes others may lack. */
   window: number | undefined;
+}
+
+/** Nothing, to begin a new document with. */
+export function begin(): [instance: number, number: number] {
+  const number = ok(seam.load_begin(Math.random()));
+  // The call may have made a new instance in place of a broken one.
+  return [currentInstance(), number];
 }
 
 /** All that were not disposed of: told when the compiled part breaks. */

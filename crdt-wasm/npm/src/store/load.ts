@@ -2,6 +2,7 @@ import { type Bytes, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { breathe, steady } from "../base/host.js";
 import { countRows, joinRows } from "./store.js";
+import { begin } from "../seam/machine.js";
 import { bytesOf, checkTotal, currentInstance, ok, seam } from "../seam/wasm.js";
 
 /** The progress of `openDoc`. */
@@ -37,13 +38,6 @@ const SLICE_BYTES = 16 << 10;
 /** Whether a fold makes rows with such a key: a part of the state, a mark of edits that have left, or how far a writer is confirmed. */
 function isOfFold(key: Uint8Array): boolean {
   return key[0] === 0x73 || (key[0] === 0x6d && key.length === 33) || (key.length === 25 && key[17] === 0xff);
-}
-
-/** Nothing, to begin a new document with. */
-export function begin(): [instance: number, number: number] {
-  const number = ok(seam.load_begin(Math.random()));
-  // The call may have made a new instance in place of a broken one.
-  return [currentInstance(), number];
 }
 
 /** Lets the page do something else when it was kept for the time of a slice. */
