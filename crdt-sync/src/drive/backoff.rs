@@ -125,6 +125,32 @@ mod tests {
     }
 
     #[test]
+    fn a_node_pauses_as_a_page_does() {
+        let cases: Vec<serde_json::Value> =
+            serde_json::from_slice(&std::fs::read("tests/vectors/backoff.json").unwrap()).unwrap();
+        for case in cases {
+            let ends: Vec<(String, usize)> = serde_json::from_value(case["ends"].clone()).unwrap();
+            let last_pause = |_| {
+                let (mut backoff, mut pause) = (Backoff { is_renewing: true, ..Backoff::new() }, Duration::ZERO);
+                for end in ends.iter().flat_map(|(end, times)| std::iter::repeat_n(end.as_str(), *times)) {
+                    backoff.attempt = Instant::now() - GOOD_AFTER * u32::from(end == "lived");
+                    pause = backoff.ended(&match end {
+                        "incompatible" => refused(Refusal::Incompatible),
+                        "token" => refused(Refusal::NotLetIn),
+                        _ => Ok(()),
+                    });
+                }
+                pause
+            };
+            let pauses: Vec<Duration> = (0..200).map(last_pause).collect();
+            let [least, reaches, most] =
+                ["leastMs", "reachesMs", "mostMs"].map(|name| Duration::from_millis(case[name].as_u64().unwrap()));
+            assert!(pauses.iter().all(|pause| (least..=most).contains(pause)), "{case}");
+            assert!(pauses.iter().any(|pause| *pause >= reaches), "{case}");
+        }
+    }
+
+    #[test]
     fn waits_grow_to_a_bound_and_are_never_zero() {
         let mut backoff = Backoff::new();
         let waits: Vec<Duration> = (0..20).map(|_| backoff.ended(&Ok(()))).collect();

@@ -71,8 +71,8 @@ test("a page in the background stays, though its timers run once a minute; it go
   const machine = { check() {}, quietly: (f) => f() };
   const doc = (replicaId, say, onSaid) => ({ replicaId, inside: { deferred: { add: (call) => call() }, machine, links: { machine, say, onSaid, onEnd: end, onMoved: end, onLeft: end } } });
   let other;
-  as("other", () => (other = openPresence(doc("b", () => {}, (f) => ((hear = f), () => {})))));
-  const page = openPresence(doc("a", (bytes) => as("other", () => hear("a", bytes)), end));
+  as("other", () => (other = openPresence(doc("b".repeat(32), () => {}, (f) => ((hear = f), () => {})))));
+  const page = openPresence(doc("a".repeat(32), (bytes) => as("other", () => hear("a", bytes)), end));
   const seen = () => other.snapshot().length;
   const become = (state) => {
     stand.document.visibilityState = state;

@@ -100,6 +100,7 @@ export function openPresence<P extends Value>(doc: Doc<any>, options: PresenceOp
     if (!Array.isArray(message) || bytes.length > 2 * BYTES_MAX) return;
     const [who, number, replica, shown, silent] = message as Value[];
     if (typeof who !== "string" || typeof number !== "number" || typeof replica !== "string" || who === run) return;
+    if (!Number.isInteger(number) || number < 0 || !/^[0-9a-f]{32}$/.test(replica)) return;
     const known = others.get(who);
     if (known && known.sequence >= number) return;
     links.say(bytes, from);

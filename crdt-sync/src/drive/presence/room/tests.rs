@@ -3,10 +3,8 @@ use super::*;
 const ADA: ReplicaId = ReplicaId::from_u128(0xad);
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// What the npm package encodes for a page in the foreground, and for one in the background.
+/// What the npm package encodes for a page.
 const SHOWN: &[u8] = b"\x08\x04\x06\x100000000000000007\x03\x01\x06\x20000000000000000000000000000000ad\x06\x02hi";
-const BACKGROUND: &[u8] =
-    b"\x08\x05\x06\x100000000000000007\x03\x02\x06\x20000000000000000000000000000000ad\x06\x02hi\x03\xf0\x93\x09";
 
 #[test]
 fn a_node_speaks_as_a_page_does() {
@@ -18,14 +16,21 @@ fn a_node_speaks_as_a_page_does() {
 }
 
 #[test]
-fn a_page_is_gone_after_the_silence_that_it_asked_for() {
-    for (message, silent) in [(SHOWN, 30_000), (BACKGROUND, 150_000)] {
-        let mut room = Room::new(1, TIMEOUT);
-        assert!(room.hear(message, Steady(0)));
-        room.beat(ADA, Steady(silent));
-        assert_eq!(room.others(), [(ADA, "hi".into())]);
-        room.beat(ADA, Steady(silent + 10_000));
-        assert_eq!(room.others(), []);
+fn a_node_hears_as_a_page_does() {
+    let cases: BTreeMap<String, Vec<serde_json::Value>> =
+        serde_json::from_slice(&std::fs::read("tests/vectors/presence.json").unwrap()).unwrap();
+    for (name, steps) in cases {
+        let (mut room, mut now) = (Room::new(1, TIMEOUT), Steady(0));
+        for step in steps {
+            if let Some(hex) = step["hear"].as_str() {
+                let bytes = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap());
+                assert_eq!(room.hear(&bytes.collect::<Vec<_>>(), now), step["passedOn"], "{name}: {step}");
+            }
+            now = now + Duration::from_secs(step["seconds"].as_u64().unwrap_or(0));
+            room.beat(ADA, now);
+            let shown = step["shown"].as_array().unwrap().iter().map(|state| Value::from(state.as_str().unwrap()));
+            assert!(room.others().into_iter().map(|(_, state)| state).eq(shown), "{name}: {step}");
+        }
     }
 }
 
