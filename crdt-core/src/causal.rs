@@ -240,6 +240,15 @@ impl<S: DotStore> Causal<S> {
         self.delta_with(&DotSet::new(), DotSet::new())
     }
 
+    /// Turns the whole state into a delta, without copying it. An empty state with the same seed merges that delta
+    /// without a copy, too, if it is passed by value.
+    pub fn into_delta(self) -> Delta<S> {
+        if self.held.len() < 2 {
+            return self.to_delta();
+        }
+        Delta { entries: Entries::Many(self.held.into()), own: self.seen, retired: DotSet::new() }
+    }
+
     /// Returns the live entries under the given dots, as a delta that creates only the dots of these entries.
     ///
     /// Costs time in the dots found, plus one step per 256 dots that the given runs cover.
@@ -600,6 +609,14 @@ impl<S: DotStore> Merge<Delta<S>> for Causal<S> {
             && let Some((dot, entry)) = entries.pop()
         {
             return self.merge_insertion(dot, entry);
+        }
+        // Under another seed, the tables of the delta would not protect this state from chosen keys.
+        if self.seen.is_empty()
+            && let Entries::Many(theirs) = &mut delta.entries
+            && theirs.live.seed() == self.held.live.seed()
+        {
+            core::mem::swap(&mut self.held, theirs);
+            return self.merge_dots(&[], &delta.own, &delta.retired);
         }
         // What is retired is found by looking for entries, so they are looked at before they are moved.
         let Entries::Few(_) = delta.entries else { return self.merge(&delta) };

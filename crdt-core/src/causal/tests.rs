@@ -49,3 +49,20 @@ fn memory_follows_what_is_left() {
     assert_eq!((state.validate(), removals.retired().len()), (Ok(()), 4_000 - 63));
     assert!(state.heap_bytes() * 8 < full, "{} of {full} bytes", state.heap_bytes());
 }
+
+#[test]
+fn an_empty_state_takes_over_a_whole_one_only_under_its_own_seed() {
+    for seed in [7, 8] {
+        let mut writer = Writer::new(ReplicaId::from_u128(1));
+        let mut whole = Causal::<OrSet<u8>>::with_seed(7);
+        let _ = whole.edit(&mut writer, |set| (0..50).for_each(|element| _ = set.insert(element)));
+        let _ = whole.edit(&mut writer, |set| set.remove(&3));
+        let address = |state: &Causal<OrSet<u8>>| state.iter().next().map(core::ptr::from_ref);
+        let (copy, before) = (whole.clone(), address(&whole));
+        let (mut empty, delta) = (Causal::with_seed(seed), whole.into_delta());
+        assert_eq!(delta, copy.to_delta());
+        assert!(empty.merge(delta));
+        assert_eq!((&empty, empty.validate(), empty.held.live.seed()), (&copy, Ok(()), seed));
+        assert_eq!(address(&empty) == before, seed == 7);
+    }
+}
