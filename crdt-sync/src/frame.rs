@@ -15,6 +15,7 @@
 
 mod body;
 mod check;
+mod codec;
 pub(crate) mod outdated;
 mod pack;
 pub(crate) mod pieces;
@@ -22,6 +23,7 @@ mod postmark;
 mod sets;
 
 pub use check::with_check;
+pub use codec::DeltaCodec;
 pub(crate) use pack::plain_len;
 
 use check::{CHECK_BYTES, checked};

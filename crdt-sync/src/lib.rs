@@ -160,7 +160,7 @@ pub use event::{Event, RepairTier};
 pub use fault::{Fault, Faults};
 #[cfg(feature = "feed")]
 pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
-pub use frame::{FrameReader, FrameWriter, with_check};
+pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
 pub use health::{Health, VotersHealth};
 pub use id::{LinkKind, PeerId, Role, ScopeId};
 pub use level::{Achieved, Guarantees, Level, LevelError};

@@ -21,7 +21,10 @@ pub(crate) struct Out {
 impl Out {
     /// An answer: no refusal, and what follows.
     pub(crate) fn answer() -> Self {
-        Self { bytes: vec![0] }
+        // Most answers fit, and growing would cost more than writing them.
+        let mut bytes = Vec::with_capacity(64);
+        bytes.push(0);
+        Self { bytes }
     }
 
     pub(crate) fn into_bytes(self) -> Vec<u8> {
@@ -90,6 +93,11 @@ impl Out {
     pub(crate) fn later(&mut self) -> usize {
         self.u32(0);
         self.bytes.len() - 4
+    }
+
+    /// Fills that room with the number of bytes behind it.
+    pub(crate) fn set_len(&mut self, at: usize) {
+        self.set(at, self.bytes.len() - at - 4);
     }
 
     pub(crate) fn set(&mut self, at: usize, int: usize) {

@@ -6,6 +6,7 @@ mod anchor;
 mod ask;
 mod change;
 mod code;
+mod codec;
 mod convert;
 mod draft;
 mod edit;
@@ -26,4 +27,5 @@ mod unchecked;
 mod unsent;
 mod window;
 
+pub use codec::*;
 pub use seam::*;

@@ -4,14 +4,30 @@ use crdt_sync::crdt_core::small::BTreeSet;
 use crdt_sync::crdt_core::{Change, Dot, Observed, Path, Step};
 
 use crate::code::Code;
+use crate::convert::Out;
 use crate::edit::Op;
-use crate::read::{Place, observe};
+use crate::handle::Name;
+use crate::read::{Place, observe, read};
 use crate::replica::Doc;
 
 impl Doc {
     /// The index of an item, or the length of the list if it is not there.
     pub(crate) fn position(&self, handle: u32, id: Dot) -> Result<usize, Code> {
         Ok(if let Some(Place::List(list)) = self.place(handle)? { list.position(id).unwrap_or(list.len()) } else { 0 })
+    }
+
+    /// Reads the place of a handle in each item of the innermost list above it.
+    pub(crate) fn column(&self, handle: u32, out: &mut Out) -> Result<(), Code> {
+        let (way, kind) = (self.handles.way(handle)?, self.handles.get(handle)?.kind);
+        let item = way.iter().rposition(|step| matches!(step.name, Name::Item(_))).ok_or(Code::Schema)?;
+        let Some(Place::List(list)) = Place::at(self.data(), &way[..item]) else { return Ok(()) };
+        for data in list.data() {
+            let place = data.get((), way[item].kind).and_then(|node| Place::of(node).below(&way[item + 1..]));
+            let len = out.later();
+            read(place, kind, self.replica.id(), out)?;
+            out.set_len(len);
+        }
+        Ok(())
     }
 
     /// The items of all lists that an edit may empty, in order. `item` is the one that the edit names.

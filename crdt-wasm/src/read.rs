@@ -20,7 +20,7 @@ pub(crate) enum Place<'s> {
 }
 
 impl<'s> Place<'s> {
-    fn of(node: &'s Node) -> Self {
+    pub(crate) fn of(node: &'s Node) -> Self {
         match node {
             Node::Record(record) => Self::Record(record),
             Node::OrMap(map) => Self::Map(map),
@@ -32,7 +32,12 @@ impl<'s> Place<'s> {
 
     /// What is at the end of the way; none where there is nothing yet.
     pub(crate) fn at(root: &'s Document, way: &[&Handle]) -> Option<Self> {
-        let mut place = Self::Record(root);
+        Self::Record(root).below(way)
+    }
+
+    /// The same for a way that begins here.
+    pub(crate) fn below(self, way: &[&Handle]) -> Option<Self> {
+        let mut place = self;
         for handle in way {
             let node = match (place, &handle.name) {
                 (Self::Record(record), Name::Field(name)) => record.get(name.as_str(), handle.kind),

@@ -43,11 +43,11 @@ fn at<R>(doc: u32, (steady, wall): (f64, f64), f: impl FnOnce(&mut Doc) -> Resul
     })
 }
 
-fn number(answer: Result<f64, Code>) -> f64 {
+pub(crate) fn number(answer: Result<f64, Code>) -> f64 {
     answer.unwrap_or_else(Code::as_number)
 }
 
-fn done(answer: Result<(), Code>) -> f64 {
+pub(crate) fn done(answer: Result<(), Code>) -> f64 {
     number(answer.map(|()| 0.0))
 }
 
@@ -55,7 +55,7 @@ fn changed(answer: Result<bool, Code>) -> f64 {
     number(answer.map(|changed| f64::from(u8::from(changed))))
 }
 
-fn bytes(answer: impl FnOnce(&mut Out) -> Result<(), Code>) -> Vec<u8> {
+pub(crate) fn bytes(answer: impl FnOnce(&mut Out) -> Result<(), Code>) -> Vec<u8> {
     let mut out = Out::answer();
     match answer(&mut out) {
         Ok(()) => out.into_bytes(),
@@ -407,6 +407,12 @@ pub fn there(doc: u32, handle: u32) -> f64 {
 #[wasm_bindgen]
 pub fn read(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| doc.read(handle, out)))
+}
+
+/// What is at the same place in each item of a list.
+#[wasm_bindgen]
+pub fn column(doc: u32, handle: u32) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| doc.column(handle, out)))
 }
 
 /// An anchor in a text.

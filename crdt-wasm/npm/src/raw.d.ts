@@ -64,6 +64,11 @@ export function there(doc: number, handle: number): number;
 export function anchor(doc: number, handle: number, at: number, after: number): Bytes;
 export function resolve(doc: number, handle: number, anchor: Uint8Array): number;
 export function read(doc: number, handle: number): Bytes;
+export function column(doc: number, handle: number): Bytes;
+
+export function codec_open(): number;
+export function codec_run(codec: number, bytes: Uint8Array, unpacks: number): Bytes;
+export function codec_close(codec: number): number;
 
 export function encode(doc: number): Bytes;
 export function state(doc: number): Bytes;

@@ -1,6 +1,7 @@
 // Lists: items with ids, in an order that replicas agree on.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
 import { seam } from "../dist/seam/wasm.js";
@@ -149,4 +150,59 @@ test("the steps of changes keep a copy of each list right: after edits, undos an
     const filled = (entries) => Object.fromEntries(entries.filter(([, ids]) => ids.length > 0));
     assert.deepEqual(filled(Object.entries(copies)), filled(lists), `turn ${turn}`);
   }
+});
+
+const CARD = t.struct({ title: t.lwwRegister({ key: "t" }), inner: t.struct({ done: t.ewFlag(), votes: t.counter() }), body: t.text() });
+
+for (const isHeard of [false, true]) {
+  test(`snapshots and ids follow every change, and keep the objects of other items, ${isHeard ? "with" : "without"} a listener`, () => {
+    let seed = 7;
+    const below = (bound) => (seed = (seed * 48_271) % 0x7f_ff_ff_ff) % bound;
+    const open = (initial) => createDoc({ schema: { cards: t.list(CARD) }, documentId: "cards", initial });
+    const any = (cards) => below(cards.length);
+    const EDITS = [
+      (cards) => cards.insert(below(cards.length + 1), (card) => below(3) > 0 && card.title.set(`é${below(9)}`)),
+      (cards) => cards.move(any(cards), any(cards)),
+      (cards) => cards.move(below(3), below(3)),
+      (cards) => cards.remove(any(cards)),
+      (cards) => cards.at(any(cards)).inner.votes.increment(-3),
+      (cards) => cards.at(any(cards)).inner.done.enable(),
+      (cards) => cards.at(any(cards)).body.insert(0, "words"),
+    ];
+    // Reads no snapshot of the list, so that its items stay without objects.
+    const direct = ({ title, inner, body }) => ({ title: title.value, inner: { done: inner.done.value, votes: inner.votes.value }, body: body.toString() });
+    let initial;
+    for (let story = 0; story < 10; story++) {
+      const sides = [open(initial), open(initial)].map((doc) => ({ doc, history: doc.undo({ captureMs: 0 }), last: new Map() }));
+      if (isHeard) for (const { doc } of sides) doc.subscribe(() => {});
+      for (let turn = 0; turn < 25; turn++) {
+        const [who, choice] = [below(2), below(6)];
+        const { doc, history, last } = sides[who];
+        const { cards } = doc.root;
+        if (choice < 2) doc.merge(sides[1 - who].doc.deltaSince(doc.version()));
+        else if (choice === 2) history.undo();
+        else doc.edit(() => Array.from({ length: 1 + below(4) }, () => EDITS[cards.length < 10 ? 0 : below(EDITS.length)](cards)));
+        const [fresh, shown, ids] = [open((initial = doc.encode())), cards.snapshot(), cards.ids()];
+        assert.deepEqual([ids, shown], [fresh.root.cards.ids(), Array.from(fresh.root.cards, direct)], `story ${story}, turn ${turn}`);
+        fresh.dispose();
+        ids.forEach((id, at) => {
+          assert.ok(Object.isFrozen(shown[at].inner));
+          for (const [was, is] of [[last.get(id), shown[at]], [last.get(id)?.inner, shown[at].inner]]) assert.equal(was === is, isDeepStrictEqual(was, is));
+        });
+        assert.equal(cards.at(-1)?.snapshot(), shown.at(-1));
+        sides[who].last = new Map(ids.map((id, at) => [id, shown[at]]));
+      }
+    }
+  });
+}
+
+test("the first snapshot of a list takes one call for each field of its items", ({ mock }) => {
+  const { cards } = createDoc({ schema: { cards: t.list(CARD) } }).root;
+  for (let at = 0; at < 100; at++) cards.push((card) => card.title.set(at));
+  const [read, column] = [mock.method(seam, "read"), mock.method(seam, "column")];
+  const shown = cards.snapshot();
+  assert.deepEqual([shown[99].title, read.mock.callCount(), column.mock.callCount()], [99, 1, 4]);
+  cards.move(3, 50);
+  cards.move(50, 3);
+  assert.equal(cards.snapshot(), shown);
 });

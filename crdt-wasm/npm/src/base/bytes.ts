@@ -55,8 +55,8 @@ export class Writer {
 
   float(float: number): void {
     this.#room(8);
-    new DataView(this.#bytes.buffer).setFloat64(this.#at, float, true);
-    this.#at += 8;
+    NUMBER.setFloat64(0, float, true);
+    for (let at = 0; at < 8; at++) this.#bytes[this.#at++] = NUMBER_BYTES[at] as number;
   }
 
   /** A number from 0 up, seven bits a byte, the lowest first. */
@@ -105,9 +105,12 @@ export class Writer {
   }
 }
 
-/** Numbers are copied here to be read. A view of a short array would make the engine move that array out of its heap, which is slow. */
+/** Numbers are copied here to be read and written. A view of a short array would make the engine move that array out of its heap, which is slow. */
 const NUMBER_BYTES = new Uint8Array(16);
 const NUMBER = new DataView(NUMBER_BYTES.buffer);
+
+/** An engine keeps a longer string that was put together as a chain of its pieces. */
+const SHORT_TEXT = 12;
 
 /** Takes bytes apart. Whatever the bytes, it ends with an answer or a `BAD_BYTES`. */
 export class Reader {
@@ -185,9 +188,21 @@ export class Reader {
     return this.raw(this.u32());
   }
 
+  /** A copy of them. */
+  ownBlock(): Bytes {
+    return this.#bytes.slice(this.skip(this.u32()), this.#at);
+  }
+
+  /** Skips the next bytes if they are these. */
+  takes(bytes: Uint8Array): boolean {
+    for (let at = 0; at < bytes.length; at++) if (this.#bytes[this.#at + at] !== bytes[at]) return false;
+    this.#at += bytes.length;
+    return true;
+  }
+
   /** Text with its length as a `u32`. */
   blockText(): string {
-    return this.#text(this.block());
+    return this.text(this.u32());
   }
 
   /** An integer of up to 128 bits; a `bigint` only if it is no safe number. */
@@ -222,8 +237,16 @@ export class Reader {
     return this.raw(this.varint());
   }
 
-  text(): string {
-    return this.#text(this.bytes());
+  /** Text of so many bytes; by default, their number stands in front. */
+  text(length = this.varint()): string {
+    const start = this.skip(length);
+    // Short ASCII needs no call out of the engine.
+    if (length <= SHORT_TEXT) {
+      let [text, at] = ["", start];
+      for (let code; at < this.#at && (code = this.#bytes[at] as number) < 0x80; at++) text += String.fromCharCode(code);
+      if (at === this.#at) return text;
+    }
+    return this.#text(this.#bytes.subarray(start, this.#at));
   }
 
   /** Many texts whose lengths stand in front: decoded at once, as calls out of the engine cost more than they do. */

@@ -167,11 +167,19 @@ export abstract class Base<V> implements Field<V> {
     return read.cached as V;
   }
 
+  /** @internal Takes a snapshot that was read in another way. */
+  assume(snapshot: V): void {
+    const read = this.#read;
+    read.cached = snapshot;
+    read.fresh = true;
+  }
+
   /** @internal Reads it from the document; the last snapshot may be given again if nothing differs. */
   abstract make(last: V | undefined): V;
 
   /** @internal Something in it is different: snapshots from here up are made anew. */
   touch(): void {
+    if (!this.core.remembers) return;
     for (let at: Base<unknown> | undefined = this as Base<unknown>; at; at = at.up) {
       at.known()?.stale();
       at.up?.known()?.note(at.name);

@@ -44,7 +44,7 @@ const CLASSES = {
 
 const NO_KEY = new Uint8Array();
 
-/** Sets and maps of values with as many items are not read again for each change. */
+/** Lists, sets and maps of values with as many items are not read again for each change. */
 const LARGE = 1_000;
 
 /** What Rust reports of edits; see `set_changes` in SEAM.md. */
@@ -331,6 +331,15 @@ export class Core {
     this.listen();
   }
 
+  get remembers(): boolean {
+    return this.#remembers;
+  }
+
+  /** Whether the fields were told of every change in the document. Asking Rust would spoil a draft. */
+  get isTold(): boolean {
+    return !this.#group && seam.changes_made(this.doc) === this.#taken;
+  }
+
   /** Whether Rust looks at what edits touch. */
   get #telltale(): boolean {
     return this.#report === Report.Changes;
@@ -341,7 +350,7 @@ export class Core {
    * since. It is 0 while some changes are not reported yet.
    */
   get era(): number {
-    return this.#telltale && this.#depth === 0 && seam.changes_made(this.doc) === this.#taken ? this.#era : 0;
+    return this.#telltale && this.#depth === 0 && this.isTold ? this.#era : 0;
   }
 
   /** Takes in what others changed. Listeners hear of it in {@link deliver}, once all that has arrived is taken in. */
@@ -387,7 +396,6 @@ export class Core {
       at.stale();
       if (at instanceof TextField) at.follow(splices, local);
       if (!isKnown && at instanceof StructField) at.survey();
-      if (!isKnown && at instanceof ListField) at.forgetOrder();
     }
     // Now, as it looks at what is there: an edit that a listener makes may come before this batch is told.
     const changes = this.#telling?.tell(raws, isKnown) ?? [];

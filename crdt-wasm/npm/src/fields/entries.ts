@@ -10,6 +10,8 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
   /** Entries that somebody reads or listens to, of keys that are there or not. */
   readonly #held = new Map<K, Weak<Base<S>>>();
   #sweepAt = 64;
+  /** Snapshots of entries that were read all at once. Each counts as kept, and gets its object when somebody asks for that. */
+  #bare: { readonly snapshots: Map<K, S>; isFresh: boolean } | undefined;
 
   /** @internal */
   abstract bytesOf(key: K): Uint8Array;
@@ -36,7 +38,39 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
   }
 
   #known(key: K): Base<S> | undefined {
-    return this.kept.get(key) ?? this.#held.get(key)?.deref();
+    return this.kept.get(key) ?? this.#held.get(key)?.deref() ?? this.#open(key);
+  }
+
+  #open(key: K): Base<S> | undefined {
+    const bare = this.#bare;
+    if (!bare?.snapshots.has(key)) return undefined;
+    const entry = this.core.make(this as Base<unknown>, key, this.bytesOf(key), this.item) as Base<S>;
+    entry.assume(bare.snapshots.get(key) as S);
+    if (!bare.isFresh) entry.drop();
+    bare.snapshots.delete(key);
+    this.#held.set(key, weak(entry));
+    this.kept.set(key, entry);
+    return entry;
+  }
+
+  /** @internal The snapshots of these entries. They are kept, and no others. If most are new, `readAll` reads them at once. */
+  keepOnly(keys: readonly K[], readAll: (() => S[]) | undefined): S[] {
+    const [before, snapshots, kept] = [this.#bare, new Map<K, S>(), new Map<K, Base<S>>()];
+    const all = keys.length > 2 * (this.kept.size + (before?.snapshots.size ?? 0)) ? readAll?.() : undefined;
+    const values = keys.map((key, at) => {
+      const isBare = before?.isFresh && before.snapshots.has(key);
+      if (isBare || (all && !this.#known(key))) {
+        const snapshot = (isBare ? before.snapshots.get(key) : all?.[at]) as S;
+        snapshots.set(key, snapshot);
+        return snapshot;
+      }
+      const snapshot = this.keep(key);
+      kept.set(key, this.entry(key));
+      return snapshot;
+    });
+    this.kept = kept;
+    this.#bare = snapshots.size > 0 ? { snapshots, isFresh: true } : undefined;
+    return values;
   }
 
   /** Forgets entries that nobody holds: seldom enough that it costs nothing for each. */
@@ -66,6 +100,7 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
   /** @internal */
   override drop(): void {
     super.drop();
+    if (this.#bare) this.#bare.isFresh = false;
     for (const [key, held] of this.#held) {
       const entry = held.deref();
       if (!entry) continue;

@@ -1,16 +1,15 @@
 import type { Base } from "./base.js";
+import { hasColumns, readColumn } from "./columns.js";
 import { Entries } from "./entries.js";
-import { counterOf, Order } from "./order.js";
-import { hex, type Reader, unhex, Writer } from "../base/bytes.js";
+import { bytesOfId, counterOf, readId } from "./ids.js";
+import { Order } from "./order.js";
+import type { Value } from "../base/values.js";
 import { attempt } from "../base/host.js";
 import { type Move, movedId } from "../seam/moves.js";
 import { answerOf, seam } from "../seam/wasm.js";
 
 /** An item of a list: a field with an id, which changes only with the notice `reissued`. Use the id as the `key` of a component. */
 export type Item<F> = F & { readonly id: string };
-
-/** The id of an item, from its bytes. */
-export const readId = (from: Reader): string => `${hex(from.raw(16))}:${from.float()}`;
 
 /**
  * A list of fields in an order that all replicas agree on. `F` is the object that edits an item, `S` its snapshot.
@@ -21,7 +20,9 @@ export const readId = (from: Reader): string => `${hex(from.raw(16))}:${from.flo
  * An index may mean another item after others have edited. Where some time has passed since you looked, use the item's id.
  */
 export class ListField<F, S> extends Entries<readonly S[], S, string> implements Iterable<Item<F>> {
-  #order: Order | undefined;
+  #items: Order<S> | undefined;
+  /** The ids alone: listing them does not read the items. */
+  #ids: Order<string> | undefined;
 
   /** The number of items. */
   get length(): number {
@@ -30,32 +31,40 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** The ids of the items, in order. */
   ids(): readonly string[] {
-    return this.#ordered().ids.slice();
-  }
-
-  #ordered(): Order {
     const list = this.settled() as this;
-    return list.#knownOrder() ?? (list.#order = new Order(this.readIds(), this.core.machine.telling));
+    list.#ids ??= new Order({
+      readAll() {
+        const ids = list.#readOrder();
+        return [ids, ids.slice()];
+      },
+      indexOf: (id) => list.indexOf(id),
+      look: (id) => id,
+    });
+    return [...list.#present(list.#ids)];
   }
 
-  /** The order that was read before, if it is certainly that of the document. */
-  #knownOrder(): Order | undefined {
-    if (!this.#order) return undefined;
-    const { length } = this;
-    const { telling } = this.core.machine;
-    if (this.#order?.length !== length || (telling !== 0 && telling !== this.#order.telling)) this.forgetOrder();
-    return this.#order;
+  #present<V>(order: Order<V>): readonly V[] {
+    if (!this.core.isTold) order.forget();
+    return order.values;
+  }
+
+  #readOrder(): string[] {
+    this.core.wasRead(this.length);
+    return this.readIds();
   }
 
   /** @internal */
-  forgetOrder(): void {
-    this.#order = undefined;
+  override note(id: Value): void {
+    if (typeof id !== "string") return;
+    this.#items?.note(id);
+    this.#ids?.note(id);
   }
 
   /** @internal */
   override drop(): void {
     super.drop();
-    this.forgetOrder();
+    this.#items?.forget();
+    this.#ids?.forget();
   }
 
   /** @internal */
@@ -163,13 +172,12 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   #arrange(from: number, to: number): number {
     return this.core.step(() => {
       this.core.admit(this);
-      const list = this.known() as this | undefined;
-      const order = list && list.#knownOrder();
+      const id = from < 0 ? undefined : this.#idAt(from);
       const beyond = () => `index ${Math.max(from, to)} is beyond the end of the list: its length is ${this.length}`;
       const answer = this.ask((doc, handle) => seam.arrange(doc, handle, from, to), beyond);
       if (answer === 0) return 0;
       this.touch();
-      if (order && !order.follow(from, to, from < 0 ? this.#ownId(answer) : "")) list.forgetOrder();
+      this.known()?.note(id ?? this.#ownId(answer));
       return answer;
     });
   }
@@ -191,20 +199,24 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   /** @internal */
   override bytesOf(id: string): Uint8Array {
     if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw this.refusal("BAD_VALUE", `"${id}" is no id of an item`);
-    const to = new Writer(24);
-    to.raw(unhex(id.slice(0, 32)));
-    to.float(counterOf(id));
-    return to.done();
+    return bytesOfId(id);
   }
 
   /** @internal */
-  override make(last: readonly S[] | undefined): readonly S[] {
-    const ids = this.ids();
-    const items = ids.map((id) => this.keep(id));
-    if (this.kept.size > ids.length) {
-      const there = new Set(ids);
-      for (const id of this.kept.keys()) if (!there.has(id)) this.kept.delete(id);
-    }
-    return last?.length === items.length && items.every((item, at) => item === last[at]) ? last : Object.freeze(items);
+  override make(): readonly S[] {
+    this.#items ??= new Order({
+      readAll: () => {
+        const ids = this.#readOrder();
+        const inColumns = () => readColumn(this.child(ids[0] as string), ids.length) as S[];
+        return [ids, this.keepOnly(ids, hasColumns(this.item) ? inColumns : undefined)];
+      },
+      indexOf: (id) => {
+        const index = this.indexOf(id);
+        if (index < 0) this.kept.delete(id);
+        return index;
+      },
+      look: (id) => this.keep(id),
+    });
+    return this.#present(this.#items);
   }
 }

@@ -1,35 +1,78 @@
-/** The number in the id of an item. */
-export const counterOf = (id: string): number => Number(id.slice(33));
+/** Where the items come from. */
+export interface Source<V> {
+  readAll(): [ids: string[], values: V[]];
+  /** −1 if the item is not in the list. */
+  indexOf(id: string): number;
+  look(id: string): V;
+}
 
-/** After so many edits, reading the list again is cheaper than following them. */
-const BEHIND_MAX = 256;
+/** When more items have changed, reading the list again is cheaper than following them. */
+const CHANGED_MAX = 256;
 
-/** The ids of the items of a list, in order. Edits made here are noted, and applied only when all ids are needed again. */
-export class Order {
-  readonly #ids: string[];
-  readonly #behind: (readonly [from: number, to: number, id: string])[] = [];
-  length: number;
+/** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
+export class Order<V> {
+  #ids: string[] = [];
+  #values: V[] = [];
+  /** Not there before the first read, and when nobody knows what changed. */
+  #changed: Set<string> | undefined;
+  #shown: readonly V[] = Object.freeze([]);
 
-  constructor(
-    ids: string[],
-    /** The machine's `telling` when the ids were read. */
-    readonly telling: number,
-  ) {
-    this.#ids = ids;
-    this.length = ids.length;
+  constructor(readonly source: Source<V>) {}
+
+  /** This item was inserted, removed, moved or edited. */
+  note(id: string): void {
+    if (this.#changed && this.#changed.add(id).size > CHANGED_MAX) this.forget();
   }
 
-  get ids(): readonly string[] {
-    for (const [from, to, id] of this.#behind.splice(0)) {
-      const item = from < 0 ? id : (this.#ids.splice(from, 1)[0] as string);
-      if (to >= 0) this.#ids.splice(to, 0, item);
+  /** Nobody knows what changed. */
+  forget(): void {
+    this.#changed = undefined;
+  }
+
+  /** The present values, frozen: the same array until something differs. */
+  get values(): readonly V[] {
+    const changed = this.#changed;
+    this.#changed = new Set();
+    try {
+      if (!(changed ? this.#follow(changed) : this.#readAll())) this.#shown = Object.freeze(this.#values.slice());
+    } catch (error) {
+      // A check of the schema may throw.
+      this.forget();
+      throw error;
     }
-    return this.#ids;
+    return this.#shown;
   }
 
-  /** Notes that an item was moved, removed (`to` is −1), or inserted with this id (`from` is −1). @returns whether to keep the order. */
-  follow(from: number, to: number, id: string): boolean {
-    this.length += Number(from < 0) - Number(to < 0);
-    return this.#behind.push([from, to, id]) <= BEHIND_MAX;
+  /** @returns whether the values are those that are shown. */
+  #readAll(): boolean {
+    [this.#ids, this.#values] = this.source.readAll();
+    return this.#isShown(0, this.#values.length);
+  }
+
+  /** The other items keep their order. So the changed ones are taken out, and put in again from the front. @returns as above. */
+  #follow(changed: Set<string>): boolean {
+    const [ids, values, { source }] = [this.#ids, this.#values, this];
+    const items = Array.from(changed, (id) => {
+      const to = source.indexOf(id);
+      return { id, to, from: ids[to] === id ? to : ids.indexOf(id) };
+    });
+    const were = items.map(({ from }) => from).filter((from) => from >= 0).sort((a, b) => b - a);
+    const are = items.filter(({ to }) => to >= 0).sort((a, b) => a.to - b.to);
+    for (const from of were) for (const array of [ids, values]) array.splice(from, 1);
+    for (const { id, to } of are) {
+      ids.splice(to, 0, id);
+      values.splice(to, 0, source.look(id));
+    }
+    if (were.length !== are.length) return false;
+    return are.every(({ to }) => {
+      const from = were.pop() as number;
+      return this.#isShown(Math.min(from, to), Math.max(from, to) + 1);
+    });
+  }
+
+  #isShown(start: number, end: number): boolean {
+    if (this.#values.length !== this.#shown.length) return false;
+    for (let at = start; at < end; at++) if (this.#values[at] !== this.#shown[at]) return false;
+    return true;
   }
 }

@@ -32,7 +32,7 @@ export class StructField extends Base<Plain> {
     const key = type.key ?? name;
     let part = this.#parts.get(key);
     if (!part) {
-      part = this.core.make(this as Base<unknown>, name, utf8(key), type);
+      part = this.core.make(this as Base<unknown>, name, bytesOfKey(this.type, key), type);
       this.#parts.set(key, part);
     }
     return part;
@@ -77,12 +77,28 @@ export class StructField extends Base<Plain> {
     for (const part of this.#parts.values()) part.drop();
   }
 
+  override assume(snapshot: Plain): void {
+    super.assume(snapshot);
+    for (const [name, value] of Object.entries(snapshot)) this.part(name).assume(value);
+  }
+
   override make(last: Plain | undefined): Plain {
     const names = Object.keys(this.type.fields as Schema);
     const values = names.map((name): [string, unknown] => [name, this.part(name).current()]);
     if (last && values.every(([name, value]) => last[name] === value)) return last;
     return Object.freeze(Object.fromEntries(values));
   }
+}
+
+/** The names of the parts in bytes, once for all structs of a type. */
+const keys = new WeakMap<AnyType, Map<string, Uint8Array>>();
+
+function bytesOfKey(struct: AnyType, key: string): Uint8Array {
+  let known = keys.get(struct);
+  if (!known) keys.set(struct, (known = new Map()));
+  let bytes = known.get(key);
+  if (!bytes) known.set(key, (bytes = utf8(key)));
+  return bytes;
 }
 
 type Face = new (struct: StructField) => object;

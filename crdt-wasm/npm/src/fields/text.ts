@@ -29,7 +29,7 @@ export class TextField extends Base<string> {
   /** The text as it was read last, and what changed since. */
   #mirror: { readonly text: string; readonly era: number; readonly since: (readonly Splice[])[] } | undefined;
 
-  /** The text. It is copied out of the document once. While anybody listens, that string is patched after each change. */
+  /** The text. It is copied out of the document once. While anybody listens, or a long text is read again and again, that string is patched after each change. */
   override toString(): string {
     return this.current();
   }
@@ -152,9 +152,10 @@ export class TextField extends Base<string> {
   }
 
   /** @internal */
-  override make(): string {
+  override make(last: string | undefined): string {
     // Asking for the length also takes in what has arrived.
     const { length } = this;
+    if (last) this.core.wasRead(length);
     const [{ era }, mirror] = [this.core, this.#mirror];
     let text = mirror?.era === era ? mirror.since.reduce(spliced, mirror.text) : undefined;
     if (text?.length !== length) text = this.reach((handle) => answerOf(seam.read(this.core.doc, handle)).restText());

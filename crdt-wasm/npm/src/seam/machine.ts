@@ -273,17 +273,17 @@ export class Machine {
   #item(from: Reader, outputs: Outputs): void {
     switch (from.byte()) {
       case 1:
-        return outputs.transmit(from.u32(), from.block().slice());
+        return outputs.transmit(from.u32(), from.ownBlock());
       case 2:
         return outputs.persist(from.float(), readRows(from));
       case 3:
-        return outputs.delta(from.block().slice());
+        return outputs.delta(from.ownBlock());
       case 4:
         return outputs.changed(from);
       case 5:
         return outputs.happened(from.byte(), from);
       case 6:
-        return outputs.withdraw(from.block().slice());
+        return outputs.withdraw(from.ownBlock());
       default:
         throw from.broken("an output of unknown type");
     }
