@@ -114,6 +114,10 @@ pub(crate) fn build(fast: bool) -> Outcome {
         check_paths(&optimised)?;
     }
     copy(&glue.join("raw.js"), &folder.join("raw.js"))?;
+    // For `test/growth.test.mjs`; it is not shipped.
+    let for_tests = package().join("build");
+    std::fs::create_dir_all(&for_tests).map_err(|error| Failure::file(&for_tests, &error))?;
+    run::run(wasm_tools(["meter"]).arg(&optimised).arg(for_tests.join("metered.wasm")))?;
     let unpacker = compile_unpacker()?;
     for (wasm, script) in [(optimised, "inline.js"), (for_node(), "inline-node.js")] {
         run::run(wasm_tools(["inline"]).arg(&unpacker).arg(wasm).arg(folder.join(script)))?;

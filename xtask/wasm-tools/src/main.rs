@@ -4,6 +4,7 @@
 //! wasm-tools bindgen IN.wasm FOLDER     writes raw.js, raw.d.ts and crdt.wasm there, and says what the wasm imports
 //! wasm-tools arrange IN.wasm OUT.wasm   writes the same code so that it compresses better
 //! wasm-tools inline UNPACKER IN OUT.js  writes the wasm as a script, with the wasm that unpacks it
+//! wasm-tools meter IN.wasm OUT.wasm     writes the same code so that it counts its instructions
 //! wasm-tools size FILE…                 how long the files are together: as they are, with gzip -9, with brotli 11
 //! ```
 #![forbid(unsafe_code)]
@@ -13,6 +14,7 @@ mod copies;
 mod inline;
 mod linked;
 mod locals;
+mod meter;
 mod order;
 mod traps;
 
@@ -33,8 +35,12 @@ fn main() -> ExitCode {
         ["bindgen", input, folder] => bindgen(Path::new(input), Path::new(folder)),
         ["arrange", input, output] => arrange(Path::new(input), Path::new(output)),
         ["inline", unpacker, input, output] => inline(Path::new(unpacker), Path::new(input), Path::new(output)),
+        ["meter", input, output] => meter(Path::new(input), Path::new(output)),
         ["size", files @ ..] if !files.is_empty() => size(files),
-        _ => Err("usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | inline UNPACKER IN OUT | size FILE…".into()),
+        _ => Err(
+            "usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | inline UNPACKER IN OUT | meter IN OUT | size FILE…"
+                .into(),
+        ),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -85,6 +91,10 @@ fn arrange(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
 
 fn inline(unpacker: &Path, input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
     Ok(fs::write(output, inline::module(&fs::read(unpacker)?, &fs::read(input)?)?)?)
+}
+
+fn meter(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
+    Ok(fs::write(output, meter::meter(&fs::read(input)?)?)?)
 }
 
 fn size(files: &[&str]) -> Result<(), Box<dyn Error>> {

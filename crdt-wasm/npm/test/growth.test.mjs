@@ -1,0 +1,61 @@
+// No cost grows with what did not change: each operation of `growth/table.mjs`, at N and 10 N of size, writers and history.
+// GROWTH=list,text takes only these rows, and prints all counts.
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+
+import { AXES, measure } from "./growth/measure.mjs";
+import { createDoc, t } from "./growth/meter.mjs";
+import { MODIFIERS, TABLE } from "./growth/table.mjs";
+
+const N = process.env.SHORT ? 100 : 1_000;
+/** What ten times as much may cost. A logarithm grows by half from 100 to 1,000. */
+const [FLAT, LINEAR] = [1.7, 17];
+
+const only = process.env.GROWTH?.split(",");
+const rows = Object.entries(TABLE).filter(([name]) => only?.includes(name) ?? true);
+
+const dist = new URL("../dist/", import.meta.url);
+const declarations = readdirSync(dist, { recursive: true })
+  .filter((file) => file.endsWith(".d.ts"))
+  .map((file) => readFileSync(new URL(file, dist), "utf8"))
+  .join("\n");
+
+/** The members of an object's classes that the declarations show. Of a class without one, all count. */
+function publicMembers(object) {
+  const prototype = Object.getPrototypeOf(object);
+  if (prototype === Object.prototype) return [];
+  const body = new RegExp(`declare (?:abstract )?class ${prototype.constructor.name}\\b[^]*?^}`, "m").exec(declarations)?.[0];
+  const declared = body?.matchAll(/^ {4}(?:get |set |readonly |\[Symbol\.)?(\w+)/gm);
+  const names = declared ? Array.from(declared, ([, name]) => name) : Object.getOwnPropertyNames(prototype);
+  return [...names.filter((name) => name !== "constructor"), ...publicMembers(prototype)];
+}
+
+test("the table has every type, and every public member of its field", () => {
+  assert.deepEqual([...Object.keys(TABLE), ...MODIFIERS].sort(), Object.keys(t).sort());
+  for (const [name, { type, operations }] of rows) {
+    const members = publicMembers(createDoc({ schema: { field: type } }).root.field);
+    assert.deepEqual(new Set(Object.keys(operations).map((operation) => operation.split(" ")[0])), new Set(members), `t.${name} has ${members}`);
+  }
+});
+
+const RUNS = Object.keys(AXES).map((axis) => [axis, true]);
+// Where nobody listens, a field is read anew until it has 1,000 items. So this takes the long form.
+if (N >= 1_000) RUNS.push(["size", false]);
+
+for (const [axis, isHeard] of RUNS) {
+  test(`no cost grows with ${axis}${isHeard ? "" : ", where nobody listens"}`, async () => {
+    const [few, many] = [await measure(rows, axis, N, isHeard), await measure(rows, axis, 10 * N, isHeard)];
+    const grown = [];
+    for (const [operation, { counts, mayGrow }] of many) {
+      assert.ok(counts["blocks of JavaScript"] > 0 && counts["instructions of its arrival"] !== 0, `${operation} is counted`);
+      for (const [what, count] of Object.entries(counts)) {
+        const before = few.get(operation).counts[what];
+        const line = `${operation}: ${before} to ${count} ${what}`;
+        if (only) console.log(`${axis}: ${line}`);
+        if (!(count <= before * (mayGrow ? LINEAR : FLAT))) grown.push(line);
+      }
+    }
+    assert.ok(grown.length === 0, `from ${N} to ${10 * N}:\n${grown.join("\n")}`);
+  });
+}

@@ -1,0 +1,98 @@
+// Counts what each operation of the table costs in a document that has grown along one axis.
+import assert from "node:assert/strict";
+
+import { createDoc, takeBlocks, takeInstructions } from "./meter.mjs";
+import { NEVER_UNDONE } from "./table.mjs";
+
+/** The cheapest round counts: now and then a table grows, or a log is cut. */
+const ROUNDS = 3;
+/** The size of each field on the other axes. */
+const SMALL = 12;
+
+let serial;
+/** All have as many digits. */
+const next = () => serial++;
+const times = (count, f) => Array.from({ length: count }, f);
+
+/** Each axis takes the steps on the way to two replicas, and returns those. */
+export const AXES = {
+  size({ first, grow, open }, n) {
+    first.edit(() => times(n, () => grow(first)));
+    return open();
+  },
+  writers({ first, churn, open }, n) {
+    times(n, () => {
+      first.inside.machine.adopt(crypto.getRandomValues(new Uint8Array(16)), 1);
+      first.edit(() => churn(first));
+    });
+    return open();
+  },
+  /** In the replica that is measured, so that its log and its steps of undo are long, too. */
+  history({ churn, open }, n) {
+    const pair = open();
+    times(n, () => pair.here.edit(() => churn(pair.here)));
+    pair.there.merge(pair.here.deltaSince(pair.there.version()));
+    return pair;
+  },
+};
+
+function grown(rows, axis, n) {
+  const options = { schema: Object.fromEntries(rows.map(([name, { type }]) => [name, type])), documentId: "growth" };
+  const [grow, churn] = ["grow", "churn"].map((step) => (doc) => rows.forEach(([name, row]) => row[step]?.(doc.root[name], next())));
+  const first = createDoc(options);
+  times(SMALL, () => grow(first));
+  const open = () => {
+    const initial = first.encode();
+    first.dispose();
+    const [here, there] = times(2, () => createDoc({ ...options, initial }));
+    return { here, there, history: here.undo({ captureMs: 0, steps: 1e6 }) };
+  };
+  return AXES[axis]({ first, grow, churn, open }, n);
+}
+
+/** The costs of all operations, by `type.operation`. The second replica takes a snapshot after each arrival. */
+export async function measure(rows, axis, n, isHeard) {
+  serial = 100_000;
+  const pair = { ...grown(rows, axis, n), sent: [] };
+  pair.here.onDelta((bytes) => pair.sent.push(bytes));
+  if (isHeard) for (const doc of [pair.here, pair.there]) doc.onChange(() => {});
+  const all = rows.flatMap(([name, row]) => Object.entries(row.operations).map(([member, operation]) => ({ name, member, row, run: operation, ...operation })));
+  const costs = new Map();
+  for (const operation of all.sort((a, b) => Boolean(a.empties) - Boolean(b.empties))) {
+    const counts = {};
+    const note = (what, count) => (counts[what] = Math.min(counts[what] ?? Infinity, count));
+    for (let left = operation.empties ? 1 : ROUNDS; left > 0; left--) await round(pair, operation, note, left === 1);
+    costs.set(`${operation.name}.${operation.member}`, { counts, mayGrow: operation.growsWith?.includes(axis) });
+  }
+  assert.deepEqual(pair.there.encode(), pair.here.encode());
+  for (const doc of [pair.here, pair.there]) doc.dispose();
+  return costs;
+}
+
+async function round({ here, there, history, sent }, { name, row, before, run }, note, countsBlocks) {
+  const field = here.root[name];
+  const count = async (what, f) => {
+    takeInstructions();
+    // Deltas leave in a microtask.
+    await Promise.resolve(void f());
+    note(`instructions of ${what}`, takeInstructions());
+  };
+  const arrive = () => {
+    for (const bytes of sent.splice(0)) there.merge(bytes);
+    there.root[name].snapshot();
+  };
+  row.churn(field, next());
+  const n = next();
+  const prepared = await before?.(field, n);
+  arrive();
+  // Asking the engine is slow, so all stages of one round are counted together.
+  if (countsBlocks) takeBlocks();
+  await count("the call", () => run(field, n, prepared));
+  if (sent.length > 0) {
+    note("bytes of the delta", Buffer.concat(sent).length);
+    await count("its arrival", arrive);
+    if (!NEVER_UNDONE.includes(name)) for (const way of ["undo", "redo"]) await count(way, () => assert.ok(history[way]()));
+    await count("the arrival of undo and redo", arrive);
+  }
+  if (countsBlocks) note("blocks of JavaScript", takeBlocks());
+}

@@ -1,0 +1,41 @@
+// The package with counters in place of a clock: for the blocks of its JavaScript, and for the instructions of its wasm.
+// Time and chance are fixed, so each run counts the same.
+import { readFileSync } from "node:fs";
+import { Session } from "node:inspector";
+import { setFlagsFromString } from "node:v8";
+
+// Optimised code counts fewer calls.
+setFlagsFromString("--no-opt");
+setFlagsFromString("--no-maglev");
+const engine = new Session();
+engine.connect();
+engine.post("Profiler.enable");
+engine.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
+
+let seed = 1;
+Math.random = () => (seed = (seed * 48_271) % 0x7f_ff_ff_ff) / 0x7f_ff_ff_ff;
+crypto.getRandomValues = (bytes) => bytes.map(() => 256 * Math.random());
+Date.now = () => 1_800_000_000_000;
+performance.now = () => 0;
+
+// The engine counts only in code that it loads afterwards.
+export const { createDoc, t, initSync } = await import("crdt-wasm/slim");
+initSync(readFileSync(new URL("../../build/metered.wasm", import.meta.url)));
+const { steps } = (await import("../../dist/raw.js")).initSync();
+
+/** The instructions of wasm since the last call. */
+export function takeInstructions() {
+  const count = steps.value >>> 0;
+  steps.value = 0;
+  return count;
+}
+
+/** The blocks of JavaScript since the last call. The check of the stack is left out: its many fixed steps would hide others. */
+export function takeBlocks() {
+  let count = 0;
+  engine.post("Profiler.takePreciseCoverage", (_, { result }) => {
+    const scripts = result.filter(({ url }) => url.includes("/dist/") && !url.endsWith("/room.js"));
+    for (const { ranges } of scripts.flatMap(({ functions }) => functions)) for (const range of ranges) count += range.count;
+  });
+  return count;
+}
