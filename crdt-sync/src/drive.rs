@@ -75,7 +75,6 @@ pub mod relay;
 pub mod sequencer;
 
 pub use self::core::Data;
-pub use self::core::error::NodeError;
 pub use self::core::later::Later;
 #[cfg(feature = "sim")]
 pub use self::core::wall::skew_wall_clock;
@@ -94,3 +93,4 @@ pub use self::node::rights::RightsError;
 pub use self::node::session::{Session, WriteError};
 pub use self::node::voters::ChangeError;
 pub use self::node::{Closing, Node, Pending, Subscription};
+pub use crate::terms::NodeError;

@@ -111,71 +111,39 @@ macro_rules! faulty {
     }};
 }
 
-mod call;
-mod config;
 #[cfg(feature = "drive")]
 pub mod drive;
-mod error;
-mod event;
-#[cfg(any(test, feature = "sim"))]
-mod fault;
-#[cfg(feature = "feed")]
-mod feed;
-mod few;
-mod frame;
-mod id;
-mod level;
-mod message;
-mod parcel;
-mod prefix;
-mod record;
 pub mod repair;
 mod replica;
-mod rights;
-mod rows;
-mod schedule;
 #[cfg(feature = "sim")]
 pub mod sim;
 pub mod sketch;
-mod stats;
 mod storage;
 mod strong;
-mod time;
-mod token;
-mod voters;
+mod terms;
+mod wire;
 
 pub use crdt_core;
 
-pub use call::{Ack, Call, Outcome, Receipt};
-pub use config::{Applicant, Authorise, Config, Durability, Limits, Mode, Timing};
-pub use error::{EditError, FrameError, OpenError};
-pub use event::{Event, RepairTier};
-#[cfg(any(test, feature = "sim"))]
-pub use fault::{Fault, Faults};
-#[cfg(feature = "feed")]
-pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
-pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
-pub use id::{LinkKind, PeerId, Role, ScopeId};
-pub use level::{Achieved, Guarantees, Level, LevelError};
-pub use message::{
-    Answer, Ask, CancelReason, Cell, Finish, Hello, Message, Open, Plan, Refuse, RefuseReason, RepairId, SummaryOf,
-    Verdict,
-};
-pub use parcel::ParcelError;
-pub use record::{Extension, Own, Payload, Record};
-pub use replica::Standing;
-pub use replica::health::{Health, VotersHealth};
-pub use replica::session::{Session, SessionError};
-pub use replica::{Replica, Transmit, Unsent};
-pub use rights::AskRights;
-pub use stats::{Stats, Tier, Traffic, Violations};
+pub use replica::{Health, Replica, Session, SessionError, Standing, Transmit, Unsent, VotersHealth};
 pub use storage::{
-    Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Opening, Persist, Snapshot, Stage,
-    Storage, StorageError, StorageFault, Ticket,
+    Batch, Fetch, FormerId, Loaded, LogEntry, LogRecord, MemoryStorage, Meta, Persist, Snapshot, Stage, Storage,
 };
+#[cfg(feature = "feed")]
+pub use storage::{Feed, FeedCursor, FeedEntry, FeedError};
 #[cfg(feature = "redb")]
 pub use storage::{RedbStorage, Rescued};
-pub use strong::{Ballot, Electorate, Fate, Promise, Reply, SlotMessage};
-pub use time::{Now, Steady, Wall};
-pub use token::{Token, TokenError};
-pub use voters::{SealError, Voters, VotersError};
+pub use strong::Electorate;
+pub use terms::{
+    Achieved, Ack, Applicant, Authorise, Ballot, Call, Config, Durability, EditError, Event, FrameError, Guarantees,
+    Level, LevelError, Limits, LinkKind, Mode, Now, Open, OpenError, Opening, Outcome, Own, PeerId, Plan, Receipt,
+    RefuseReason, RepairTier, Role, ScopeId, SealError, Steady, StorageError, StorageFault, Ticket, Timing, Token,
+    TokenError, Voters, VotersError, Wall,
+};
+#[cfg(any(test, feature = "sim"))]
+pub use terms::{Fault, Faults};
+pub use wire::{
+    Answer, Ask, AskRights, CancelReason, Cell, DeltaCodec, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
+    Message, ParcelError, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, Stats, SummaryOf, Tier,
+    Traffic, Verdict, Violations, with_check,
+};

@@ -22,7 +22,6 @@
 pub(crate) mod carried;
 mod exchange;
 mod fit;
-mod frontier;
 mod leg;
 mod link;
 mod plan;
@@ -30,7 +29,7 @@ mod send;
 mod stage;
 mod told;
 
-pub use frontier::join_frontiers;
+pub use crate::wire::join_frontiers;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -38,9 +37,10 @@ use std::sync::Arc;
 use crdt_core::small::Nested as _;
 use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
 
-use crate::few::Few;
 use crate::sketch::LiveSketch;
-use crate::{CancelReason, Config, Hello, Message, Now, PeerId, Plan, RepairId, RepairTier, Steady};
+use crate::terms::few::Few;
+use crate::terms::{Config, Now, PeerId, Plan, RepairTier, Steady};
+use crate::wire::{CancelReason, Hello, Message, RepairId};
 use exchange::{Exchange, Likeness, Step};
 use link::Link;
 use stage::Staged;

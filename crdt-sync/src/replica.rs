@@ -10,7 +10,7 @@
 mod calls;
 mod delivery;
 mod flow;
-pub(crate) mod health;
+mod health;
 mod identity;
 mod journal;
 mod links;
@@ -18,21 +18,25 @@ mod order;
 mod rescue;
 mod rights;
 mod roster;
-pub(crate) mod session;
+mod session;
 mod view;
 mod voting;
 
 #[cfg(feature = "engine")]
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
+pub use health::{Health, VotersHealth};
 pub use links::Transmit;
 #[cfg(feature = "relay")]
 pub(crate) use links::peer::Owners;
 pub use rescue::guard::Unsent;
 pub use roster::Standing;
+#[cfg(feature = "drive")]
+pub(crate) use session::last_of;
+pub use session::{Session, SessionError};
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, Delta, Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Causal, DotSet, DotStore, ReplicaId};
 
 use self::calls::Calls;
 use self::delivery::Delivery;
@@ -44,8 +48,10 @@ use self::rescue::Rescue;
 use self::rights::Rights;
 use self::roster::Roster;
 use self::voting::Voting;
-use crate::schedule::Draw;
-use crate::{Call, Config, Event, Fetch, Own, PeerId, Persist, Stats};
+use crate::storage::{Fetch, Persist};
+use crate::terms::schedule::Draw;
+use crate::terms::{Config, Event, PeerId};
+use crate::wire::Stats;
 
 /// One replica of a scope: a state machine without I/O. Most applications use a `drive::Node` instead, which runs it.
 ///
@@ -83,22 +89,6 @@ pub struct Replica<S: DotStore> {
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,
-}
-
-/// What is held on behalf of others.
-#[cfg(feature = "sim")]
-pub(crate) struct Load {
-    pub(crate) links: usize,
-    /// Bytes of messages that wait for the disk, to all peers.
-    pub(crate) all_links_bytes: usize,
-    /// The same, to the one with the most.
-    pub(crate) heaviest_link_bytes: usize,
-    pub(crate) repairs: usize,
-    /// Bytes of entries that came in one unfinished repair.
-    pub(crate) heaviest_repair_bytes: usize,
-    /// Bytes of entries that came in cut ones.
-    pub(crate) staged_bytes: usize,
-    pub(crate) roster: usize,
 }
 
 impl<S: DotStore> Replica<S> {
@@ -184,42 +174,6 @@ impl<S: DotStore> Replica<S> {
             held_bytes: self.links.held_bytes(),
             ..self.stats.clone()
         }
-    }
-
-    /// Whether its store failed: it takes nothing in any more.
-    #[cfg(feature = "sim")]
-    pub(crate) fn has_failed(&self) -> bool {
-        self.journal.has_failed()
-    }
-
-    /// What is held at this moment on behalf of others, for those who check that it is bounded.
-    #[cfg(feature = "sim")]
-    pub(crate) fn load(&self) -> Load {
-        let (repairs, heaviest_repair, staged) = self.delivery.repairs.load();
-        Load {
-            links: self.links.peers().len(),
-            all_links_bytes: self.links.peers().values().map(|peer| peer.held).sum(),
-            heaviest_link_bytes: self.links.peers().values().map(|peer| peer.held).max().unwrap_or(0),
-            repairs,
-            heaviest_repair_bytes: heaviest_repair,
-            staged_bytes: staged,
-            roster: self.roster.active().count(),
-        }
-    }
-
-    #[cfg(feature = "sim")]
-    pub(crate) fn slots_taken(&mut self) -> Vec<(Own, u64)> {
-        self.order.slots_taken()
-    }
-
-    #[cfg(feature = "sim")]
-    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, Delta<S>)> {
-        self.order.proposal(commit)
-    }
-
-    #[cfg(feature = "sim")]
-    pub(crate) fn checkpoint_firsts(&self) -> Vec<Dot> {
-        self.rescue.checkpoint_firsts(&self.state)
     }
 
     /// The number of records that the peer on this link has sent and that were new here.

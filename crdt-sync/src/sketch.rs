@@ -45,7 +45,7 @@ use core::ops::Range;
 
 use crdt_core::{Dot, DotSet};
 
-use crate::Cell;
+use crate::wire::Cell;
 
 /// Bytes of one cell on the wire: its symbol, four bytes of check, one of count.
 #[must_use]

@@ -3,16 +3,19 @@
 //! A [`Replica`](crate::Replica) never touches a disk itself. It emits [`Persist`]; a driver commits the [`Batch`] and
 //! then calls `durable`. Messages that contain an edit wait for that.
 
-mod error;
+#[cfg(feature = "feed")]
+pub(crate) mod feed;
 mod forms;
 mod memory;
 mod meta;
 #[cfg(feature = "redb")]
 mod redb;
+pub(crate) mod rows;
 
 #[cfg(feature = "redb")]
 pub use self::redb::{RedbStorage, Rescued};
-pub use error::{StorageError, StorageFault};
+#[cfg(feature = "feed")]
+pub use feed::{Feed, FeedCursor, FeedEntry, FeedError};
 pub use memory::MemoryStorage;
 
 use std::collections::BTreeMap;
@@ -21,12 +24,8 @@ use std::path::Path;
 use crdt_core::{Dot, DotSet, ReplicaId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::rows::dots_of;
-use crate::{Own, ScopeId};
-
-/// The number of a commit. A ticket is durable when this commit, and so all earlier ones, are on disk.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Ticket(pub u64);
+use crate::storage::rows::dots_of;
+use crate::terms::{Opening, Own, ScopeId, StorageError, StorageFault, Ticket};
 
 /// A batch to commit. Afterwards, call [`Replica::durable`](crate::Replica::durable) with its ticket.
 #[derive(Clone, PartialEq, Debug)]
@@ -195,17 +194,6 @@ pub struct Meta {
     pub openings: Vec<Opening>,
     /// Openings of other stores, each with the last counter that it was heard to have.
     pub heard: Vec<Opening>,
-}
-
-/// One opening of a store, and how far its id had got. Replicas compare these to notice a store that was put back.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Opening {
-    /// The id under which it wrote.
-    pub replica: ReplicaId,
-    /// The random number that it drew: its [`instance`](crate::Open::instance).
-    pub nonce: u64,
-    /// The counter of the last dot of the id.
-    pub last: u64,
 }
 
 /// An id that a replica used before its computer was restarted. If the store is an older copy, the id may have been used

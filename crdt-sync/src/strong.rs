@@ -18,13 +18,12 @@
 //! | `slot.rs` | a voter: what it has promised and accepted, which it must never forget |
 //! | `propose.rs` | a proposer: what others have promised and accepted |
 //! | `row.rs` | the vote as it lies in the store |
-//! | `message.rs` | what they say to each other |
+//! | `wire/slot.rs` | what they say to each other |
 //! | `voters.rs` | how other voters take over |
 //! | `model.rs` | all that can happen to three voters, for tests |
 //!
 //! Nothing here knows of links, clocks or disks. `replica/order.rs` has those.
 
-mod message;
 #[cfg(test)]
 mod model;
 mod propose;
@@ -32,19 +31,15 @@ mod row;
 mod slot;
 mod voters;
 
-pub(crate) use message::VOTES;
 pub(crate) use propose::Seat;
 pub(crate) use slot::Vote;
 pub(crate) use voters::Handover;
 
-pub use message::{Fate, Promise, Reply, SlotMessage};
-pub use slot::Ballot;
 pub use voters::Electorate;
 
 use crdt_core::ReplicaId;
-use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{Config, ScopeId};
+use crate::terms::Config;
 
 /// What a voter knows when it votes.
 #[derive(Clone, Copy)]
@@ -61,7 +56,7 @@ impl Here<'_> {
     }
 
     pub(crate) fn majority(&self) -> usize {
-        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::Voters::majority);
+        let majority = self.config.voters.as_ref().map_or(usize::MAX, crate::terms::Voters::majority);
         if faulty!(self.config, MinorityDecides) { majority - 1 } else { majority }
     }
 
@@ -70,12 +65,4 @@ impl Here<'_> {
         let voters = self.voters().len();
         voters + 1 - (voters / 2 + 1)
     }
-}
-
-/// Whether this build can vote on slots. The one for JavaScript only proposes and passes proposals on, so pages load less.
-pub(crate) const DECIDES: bool = cfg!(not(crdt_small));
-
-/// In whose name the commits of a scope are written.
-pub(crate) fn group_of(scope: ScopeId) -> ReplicaId {
-    ReplicaId::from_u128(xxh3_128(&[&scope.to_bytes()[..], b"commits"].concat()))
 }

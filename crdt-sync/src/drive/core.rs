@@ -7,7 +7,6 @@ pub(super) mod aside;
 pub(super) mod calls;
 mod clock;
 pub(super) mod disk;
-pub(super) mod error;
 mod events;
 pub(super) mod have;
 pub(super) mod later;
@@ -40,14 +39,15 @@ use self::calls::{Answering, Calls};
 use self::clock::Clock;
 pub(super) use self::clock::now_since;
 use self::disk::{Disk, Task};
-use self::error::NodeError;
 pub(super) use self::events::Events;
 use self::have::Have;
 use self::link::Outgoing;
 use self::observer::Observer;
 pub(super) use self::store::Durable;
 use self::watch::Watch;
-use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Ticket};
+use crate::replica::Replica;
+use crate::terms::NodeError;
+use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -95,7 +95,7 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
     meter: meter::Meter,
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
-    told: crate::Stats,
+    told: crate::wire::Stats,
     replica: R,
 }
 
@@ -124,7 +124,7 @@ impl<S: Data> Core<S> {
                 #[cfg(feature = "metrics")]
                 meter: meter::Meter::new(),
                 #[cfg(feature = "tracing")]
-                told: crate::Stats::default(),
+                told: crate::wire::Stats::default(),
             }),
             holder: AtomicUsize::new(0),
             disk: Disk::default(),

@@ -66,7 +66,7 @@ use crate::drive::node::Node;
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<Riding, HintError> {
-    let hint = hint::open_by(node, wire::room(engine.message_bytes_max()), crate::Replica::log_up)?;
+    let hint = hint::open_by(node, wire::room(engine.message_bytes_max()), crate::replica::Replica::log_up)?;
     let report = Report::new(node.core.read(|replica| replica.config().scope));
     let riding = Rider::new(hint, Box::new(engine), ride, report.clone()).run();
     #[cfg(feature = "relay")]

@@ -33,11 +33,13 @@ use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
 use self::acking::Home;
 use self::shared::Shared;
 use crate::drive::core::disk::Done;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Core, Data, Driver, Durable, Events, now_since};
-use crate::{Config, Event, Health, Replica, Stats, Storage, Ticket};
+use crate::replica::{Health, Replica};
+use crate::storage::Storage;
+use crate::terms::{Config, Event, NodeError, Ticket};
+use crate::wire::Stats;
 
 /// A running replica: a [`Replica`] with its store, its clock and its links. This is the type that most applications
 /// use.

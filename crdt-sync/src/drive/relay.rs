@@ -89,10 +89,9 @@ use self::rooms::Rooms;
 use self::shelf::Shelf;
 use self::voters::Electorate;
 use crate::drive::core::aside;
-use crate::drive::core::error::NodeError;
 use crate::drive::net::tcp::{Service, server_tls};
 use crate::drive::node::Node;
-use crate::{Limits, ScopeId};
+use crate::terms::{Limits, NodeError, ScopeId};
 
 /// How often to look for documents that nobody is in.
 const TIDY_EVERY: Duration = Duration::from_secs(1);

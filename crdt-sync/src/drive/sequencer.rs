@@ -13,8 +13,6 @@
 //! **Source.** Balakrishnan et al., *Tango: Distributed Data Structures over a Shared Log* (SOSP 2013), also keeps the data at
 //! the clients and only the order in a log.
 
-mod entry;
-mod error;
 #[cfg(feature = "sequencer-etcd")]
 mod etcd;
 #[cfg(feature = "sequencer-postgres")]
@@ -24,17 +22,16 @@ mod worker;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use entry::Entry;
-pub use error::SequencerError;
+pub use crate::terms::SequencerError;
 #[cfg(feature = "sequencer-etcd")]
 pub use etcd::Etcd;
 #[cfg(feature = "sequencer-postgres")]
 pub use postgres::Postgres;
 
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::node::Node;
-use crate::{Config, ScopeId, Storage};
+use crate::storage::Storage;
+use crate::terms::{Config, NodeError, ScopeId};
 
 /// A log for each scope, with compare-and-append.
 ///

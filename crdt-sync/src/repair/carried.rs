@@ -9,8 +9,9 @@ use super::plan::{Sizes, choose};
 use super::send::Sender;
 use super::stage::Staged;
 use super::{RepairAction, Theirs, Told, View};
-use crate::parcel::Messages;
-use crate::{CancelReason, Finish, Message, ParcelError, PeerId, Plan, Record, RepairId, SummaryOf};
+use crate::terms::{PeerId, Plan};
+use crate::wire::parcel::Messages;
+use crate::wire::{CancelReason, Finish, Message, ParcelError, Record, RepairId, SummaryOf};
 
 /// There is one exchange in a parcel, so its name tells nothing.
 const REPAIR: RepairId = RepairId(0);

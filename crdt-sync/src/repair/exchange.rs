@@ -11,7 +11,8 @@ use crdt_core::{Delta, DotSet, DotStore};
 use super::leg::Leg;
 use super::send::{Sender, Sketched};
 use super::{RepairAction, Theirs, Told, Work};
-use crate::{CancelReason, Hello, Message, Plan, RepairId, RepairTier, Steady, SummaryOf};
+use crate::terms::{Plan, RepairTier, Steady};
+use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf};
 use tell::fits_hello;
 
 /// One repair.
@@ -375,7 +376,7 @@ impl<S: DotStore> Exchange<S> {
 
 fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::Fault::UnitedBeforeFinish) {
+    if work.view.config.faults.has(crate::terms::Fault::UnitedBeforeFinish) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,
@@ -390,7 +391,7 @@ fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &m
 
 fn united_per_chunk<S: DotStore>(repair: RepairId, entries: &Delta<S>, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::Fault::UnitedPerChunk) {
+    if work.view.config.faults.has(crate::terms::Fault::UnitedPerChunk) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,

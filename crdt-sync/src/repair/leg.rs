@@ -6,9 +6,10 @@ use super::plan::{later_edges, later_window};
 use super::stage::Staged;
 use super::told::{Theirs, Told};
 use super::{View, told};
-use crate::few::Few;
 use crate::sketch::{Alphabet, edges, peel, subtract};
-use crate::{CancelReason, Cell, Finish, Limits, Plan};
+use crate::terms::few::Few;
+use crate::terms::{Limits, Plan};
+use crate::wire::{CancelReason, Cell, Finish};
 
 /// No repair sends more cells: above this, it sends the set of live dots.
 pub(super) const CELLS_MAX: usize = 1 << 17;
@@ -354,7 +355,7 @@ fn whole_of<S: DotStore>(mut entries: Delta<S>, kept: Delta<S>, retired: DotSet)
 /// Whether a Finish is believed without proof, as a test may want it to be.
 fn is_credulous<S: DotStore>(view: &View<'_, S>) -> bool {
     #[cfg(any(test, feature = "sim"))]
-    return view.config.faults.has(crate::Fault::FinishWithoutProof);
+    return view.config.faults.has(crate::terms::Fault::FinishWithoutProof);
     #[cfg(not(any(test, feature = "sim")))]
     {
         let _ = view;

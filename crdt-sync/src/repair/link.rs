@@ -4,8 +4,9 @@ use std::collections::VecDeque;
 
 use crdt_core::DotSet;
 
-use crate::schedule::Allowance;
-use crate::{Plan, RepairId, Steady};
+use crate::terms::schedule::Allowance;
+use crate::terms::{Plan, Steady};
+use crate::wire::RepairId;
 
 /// A frame that comes again is not that late.
 const OVER_KEPT: usize = 16;

@@ -4,8 +4,8 @@ use crdt_core::{DotSet, DotStore, Kind};
 
 use super::leg::CELLS_MAX;
 use super::{Theirs, View, told};
-use crate::Plan;
 use crate::sketch::{Alphabet, cell_bytes, window};
+use crate::terms::Plan;
 
 /// What one missing dot costs a sketch, about: cells at 1.4 per difference.
 const SKETCH_BYTES_PER_DOT: u64 = 18;

@@ -9,9 +9,10 @@ use crdt_core::{Delta, DotSet, DotStore};
 use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
-use crate::prefix::pieces;
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
-use crate::{CancelReason, Cell, Message, PeerId, Plan, RepairId};
+use crate::terms::{PeerId, Plan};
+use crate::wire::prefix::pieces;
+use crate::wire::{CancelReason, Cell, Message, RepairId};
 
 /// Dots whose entries are copied at once.
 const BATCH: u64 = 4_096;
@@ -206,7 +207,7 @@ impl Sketched {
 /// The live dots but these.
 fn sketched_dots<S: DotStore>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
         return view.state.live();
     }
     view.state.live().difference(without)
@@ -214,7 +215,7 @@ fn sketched_dots<S: DotStore>(view: &View<'_, S>, without: &DotSet) -> DotSet {
 
 fn kept<S: DotStore>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::Fault::SketchOverLive) {
+    if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
         return sketch.first(KEPT, &DotSet::new(), alphabet, sketch.key(), || view.state.live());
     }
     sketch.first(KEPT, without, alphabet, sketch.key(), || view.state.live().difference(without))

@@ -3,8 +3,8 @@
 use crdt_core::{Delta, Dot, DotSet, DotStore, Merge};
 
 use super::{RepairAction, View};
-use crate::Steady;
-use crate::rows::{self, Rows};
+use crate::storage::rows::{self, Rows};
+use crate::terms::Steady;
 
 /// Entries that came in repairs which did not end, from whichever peer: what a dot names never changes, so an entry is
 /// as good from one as from another. They are no part of the state, and nothing is concluded from their absence.

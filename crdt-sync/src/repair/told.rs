@@ -5,8 +5,9 @@ use std::sync::Arc;
 use crdt_core::{DotSet, DotStore};
 
 use super::{View, join_frontiers};
-use crate::prefix::from_the_first;
-use crate::{CancelReason, Plan, RepairId, SummaryOf};
+use crate::terms::Plan;
+use crate::wire::prefix::from_the_first;
+use crate::wire::{CancelReason, RepairId, SummaryOf};
 
 /// Counters this far above the highest known one of a replica are not believed; see [`Limits`](crate::Limits).
 fn jumps(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
@@ -102,7 +103,7 @@ fn left_out_blindly<S: DotStore>(view: &View<'_, S>) -> bool {
 /// What counts as received.
 pub(super) fn received_of<'v, S: DotStore>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::Fault::ReceivedIsSeen) {
+    if view.config.faults.has(crate::terms::Fault::ReceivedIsSeen) {
         return view.state.seen();
     }
     view.received

@@ -7,7 +7,7 @@
 //!         another replica answers ───┤   (ask.rs)
 //!         the disk has flushed ──────┘
 //! ```
-//! What is missing for a call is a gap like any other: it is asked for, of one replica after the other (timers.rs).
+//! What is missing for a call is a gap like any other: it is asked for, of one replica after the other (delivery/gaps.rs).
 
 mod achieved;
 mod age;
@@ -26,9 +26,10 @@ use self::answer::Asked;
 use self::pass::PassedOn;
 use self::window::Window;
 use super::view::View;
-use crate::few::Few;
-use crate::schedule::Draw;
-use crate::{Ack, Answer, Ask, Call, Config, Event, Level, Now, Outcome, PeerId, Steady, Token};
+use crate::terms::few::Few;
+use crate::terms::schedule::Draw;
+use crate::terms::{Ack, Call, Config, Event, Level, Now, Outcome, PeerId, Steady, Token};
+use crate::wire::{Answer, Ask};
 
 /// All questions that have no answer yet: those of the application, and those of peers.
 #[derive(Default)]

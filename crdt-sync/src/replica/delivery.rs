@@ -20,7 +20,9 @@ use self::withheld::Withheld;
 use super::links::peer::Peer;
 use super::view::View;
 use crate::repair::Repairs;
-use crate::{Config, Loaded, Now, PeerId, Record, Steady};
+use crate::storage::Loaded;
+use crate::terms::{Config, Now, PeerId, Steady};
+use crate::wire::Record;
 
 /// A record, and the link that it came by.
 pub(super) type Outgoing<S> = (Arc<Record<S>>, Option<PeerId>);

@@ -44,6 +44,8 @@ mod hint;
 mod ids;
 mod mend;
 mod open;
+#[cfg(feature = "sim")]
+mod probe;
 mod propose;
 mod receive;
 mod screen;
@@ -61,7 +63,8 @@ use super::rescue::Rescue;
 use super::rights::Rights;
 use super::view::View;
 use super::{calls, order, rescue, rights};
-use crate::{Event, Message, Now, Outcome, PeerId};
+use crate::terms::{Event, Now, Outcome, PeerId};
+use crate::wire::Message;
 
 impl<S: DotStore> Replica<S> {
     #[inline]

@@ -5,7 +5,9 @@ use core::time::Duration;
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
-use crate::{EditError, Now, Replica, Violations};
+use crate::replica::Replica;
+use crate::terms::{EditError, Now};
+use crate::wire::Violations;
 
 /// The health of a replica. [`is_well`](Self::is_well) sums it up for a load balancer.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,7 +21,7 @@ pub struct Health {
     pub voters: Option<VotersHealth>,
     /// Whether the [sequencer](crate::drive::sequencer) can be used, or why not; none if the node has none.
     #[cfg(feature = "drive")]
-    pub sequencer: Option<Result<(), crate::drive::sequencer::SequencerError>>,
+    pub sequencer: Option<Result<(), crate::terms::SequencerError>>,
     /// The number of edits made here that no other replica is known to have on disk. They are lost if this disk is.
     pub unshared: u64,
     /// Whether commits are stopped here: [`EditError::Contradicted`].

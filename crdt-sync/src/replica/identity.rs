@@ -9,8 +9,9 @@ use std::collections::VecDeque;
 use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
 use self::former::Return;
-use crate::few::Few;
-use crate::{Config, Durability, Event, FormerId, Loaded, Now, Role, Steady};
+use crate::storage::{FormerId, Loaded};
+use crate::terms::few::Few;
+use crate::terms::{Config, Durability, Event, Now, Role, Steady};
 
 /// How many ids of this run, besides the present one, are asked about when a node wants to know how far its edits have
 /// spread.

@@ -20,13 +20,14 @@ use std::collections::VecDeque;
 use crdt_core::{Causal, Delta, DotSet, DotStore, HybridClock, Moves, ReplicaId, Timestamp};
 
 use self::log::Log;
-#[cfg(feature = "feed")]
-use crate::Feed;
-use crate::few::Few;
-use crate::repair::join_frontiers;
-use crate::rows::Stored;
 use crate::sketch::{LiveSketch, SketchKey};
-use crate::{Batch, Config, Durability, Event, Loaded, Now, Own, Persist, Record, Steady, Ticket};
+#[cfg(feature = "feed")]
+use crate::storage::Feed;
+use crate::storage::rows::Stored;
+use crate::storage::{Batch, Loaded, Persist};
+use crate::terms::few::Few;
+use crate::terms::{Config, Durability, Event, Now, Own, Steady, Ticket};
+use crate::wire::{Record, join_frontiers};
 
 /// How often the application hears of one clock that is ahead.
 const SKEWED_EVERY: Duration = Duration::from_secs(60);

@@ -11,8 +11,9 @@ use crdt_core::DotStore;
 
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
-use crate::few::Few;
-use crate::{Config, Event, LinkKind, Message, Now, Open, PeerId, RefuseReason, Steady};
+use crate::terms::few::Few;
+use crate::terms::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
+use crate::wire::Message;
 
 pub(super) struct Links<S: DotStore> {
     peers: Few<PeerId, Peer>,
@@ -28,7 +29,7 @@ pub(super) struct Links<S: DotStore> {
     pieces: Vec<Transmit>,
     /// The dictionary of a link that is gone, for a fault.
     #[cfg(any(test, feature = "sim"))]
-    kept_writer: Option<crate::FrameWriter>,
+    kept_writer: Option<crate::wire::FrameWriter>,
 }
 
 /// A frame to send.

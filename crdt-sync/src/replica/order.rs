@@ -1,7 +1,7 @@
 //! This replica's vote on who gets the next slot, and its lead, if it has that.
 //!
 //! ```text
-//!   proposals (commits.rs) ──► lead ──► offer ──► voters ──► chosen ──► taken in like a pushed record, and pushed
+//!   waiting proposals ───────► lead ──► offer ──► voters ──► chosen ──► taken in like a pushed record, and pushed
 //!                                        ▲
 //!                     what a voter has accepted and nobody finishes
 //! ```
@@ -22,10 +22,11 @@ use self::change::Change;
 use self::proposals::Proposals;
 use super::journal::log::Log;
 use super::view::View;
-use crate::few::Few;
-use crate::schedule::Draw;
-use crate::strong::{DECIDES, Seat, Vote};
-use crate::{Ballot, Call, Message, Now, OpenError, Outcome, PeerId, Record, Steady, Ticket};
+use crate::strong::{Seat, Vote};
+use crate::terms::few::Few;
+use crate::terms::schedule::Draw;
+use crate::terms::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
+use crate::wire::{Message, Record};
 
 pub(super) struct Order<S: DotStore> {
     /// Two records were seen for one slot.

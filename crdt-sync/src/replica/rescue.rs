@@ -25,9 +25,11 @@ use self::watch::Watch;
 use super::identity::is_copied;
 use super::journal::log::Log;
 use super::view::View;
-use crate::few::Few;
-use crate::schedule::Draw;
-use crate::{Event, LinkKind, Loaded, Message, Now, PeerId, Steady};
+use crate::storage::Loaded;
+use crate::terms::few::Few;
+use crate::terms::schedule::Draw;
+use crate::terms::{Event, LinkKind, Now, PeerId, Steady};
+use crate::wire::Message;
 
 pub(super) struct Rescue<S: DotStore> {
     unshown: Unshown,

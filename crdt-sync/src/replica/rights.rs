@@ -18,9 +18,10 @@ use crdt_core::{BoundedCounter, Causal, Delta, DotStore, ReplicaId};
 use super::delivery::ways::Ways;
 use super::links::peer::Peer;
 use super::view::View;
-use crate::few::Few;
-use crate::schedule::Draw;
-use crate::{AskRights, Call, Event, Now, Outcome, PeerId, Steady};
+use crate::terms::few::Few;
+use crate::terms::schedule::Draw;
+use crate::terms::{Call, Event, Now, Outcome, PeerId, Steady};
+use crate::wire::AskRights;
 
 /// How often a question may be passed on.
 const HOPS_MAX: u8 = 3;

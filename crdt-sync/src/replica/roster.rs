@@ -9,8 +9,8 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::few::Few;
-use crate::{Limits, Own, Steady};
+use crate::terms::few::Few;
+use crate::terms::{Limits, Own, Steady};
 
 /// Whether a replica counts for [`Event::Stable`](crate::Event::Stable).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,7 +5,8 @@ use core::fmt;
 
 use crdt_core::{Causal, Dot, DotSet, DotStore};
 
-use crate::{Call, EditError, Guarantees, Level, LevelError, Now, Replica, Steady, Ticket, Token, TokenError};
+use crate::replica::Replica;
+use crate::terms::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 
 /// A session: the sequence of reads and edits of one client. It keeps its [`Guarantees`], such as "read your writes", when
 /// the client moves to another replica (Terry et al. 1994).
@@ -52,7 +53,7 @@ impl Session {
         token: Option<Token>,
         guarantees: Guarantees,
     ) -> Result<Self, SessionError> {
-        if replica.config().mode != crate::Mode::Causal {
+        if replica.config().mode != crate::terms::Mode::Causal {
             return Err(SessionError::Level(LevelError::NeedsCausal));
         }
         let token = token.unwrap_or_else(|| Token::new(replica.config().scope));
@@ -188,7 +189,7 @@ impl Session {
     }
 
     /// Records a commit of this client. The commit comes after everything that the replica had.
-    pub fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::Own) {
+    pub fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::terms::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }

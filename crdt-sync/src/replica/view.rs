@@ -10,8 +10,9 @@ use super::identity::Identity;
 use super::links::peer::Peer;
 use super::roster::{Roster, Standing};
 use super::voting::Voting;
-use crate::few::Few;
-use crate::{Config, Durability, FrameError, LinkKind, Open, Payload, PeerId, Record};
+use crate::terms::few::Few;
+use crate::terms::{Config, Durability, FrameError, LinkKind, Open, PeerId};
+use crate::wire::{Payload, Record};
 
 pub(super) struct View<'a> {
     pub(super) config: &'a Config,

@@ -2,11 +2,11 @@
 
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
+use crate::strong::Electorate;
 #[cfg(feature = "drive")]
-use crate::drive::sequencer::SequencerError;
-use crate::few::Few;
-use crate::strong::group_of;
-use crate::{Config, Durability, Electorate, Mode, Role};
+use crate::terms::SequencerError;
+use crate::terms::few::Few;
+use crate::terms::{Config, Durability, Mode, Role, group_of};
 
 pub(super) struct Voting {
     /// In whose name commits are written.

@@ -9,7 +9,8 @@ use std::collections::VecDeque;
 use crdt_core::DotSet;
 
 use super::chance::Chance;
-use crate::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage, Ticket};
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Persist, Storage};
+use crate::terms::Ticket;
 
 /// What lies on a disk: kept as a backup, or copied to another machine.
 #[derive(Clone, Debug, Default)]

@@ -4,7 +4,8 @@ use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
 
 use super::disk::{Disk, Image};
-use crate::{Now, PeerId, Replica, Steady, Ticket, Wall};
+use crate::replica::Replica;
+use crate::terms::{Now, PeerId, Steady, Ticket, Wall};
 
 /// The wall clock of all at the start of a run.
 const WALL_MS: u64 = 1_750_000_000_000;

@@ -18,7 +18,9 @@ use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId};
 
 use super::violation::{Blind, Check, Violation};
-use crate::{Meta, Mode, Own, Replica, Ticket};
+use crate::replica::Replica;
+use crate::storage::Meta;
+use crate::terms::{Mode, Own, Ticket};
 
 /// What a dot names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -14,7 +14,7 @@ use super::step::Step;
 use super::tally::Tally;
 use super::violation::{Check, Violation};
 use super::world::{Transcript, World};
-use crate::{Faults, Limits};
+use crate::terms::{Faults, Limits};
 
 /// All of one run: who takes part, and what happens.
 #[derive(Clone, Debug)]
@@ -357,8 +357,12 @@ mod tests {
 
     #[test]
     fn a_failing_schedule_names_all_that_it_takes_to_run_it_again() {
-        let plan =
-            Plan { faults: crate::Fault::VersionPrefix.into(), seed: 7, steps: 12, ..Plan::from_environment(500) };
+        let plan = Plan {
+            faults: crate::terms::Fault::VersionPrefix.into(),
+            seed: 7,
+            steps: 12,
+            ..Plan::from_environment(500)
+        };
         let plan = Plan { shrink_for: Duration::ZERO, runs: 500, ..plan };
         let found = search::<OrSet<u8>>(&plan).unwrap_err();
         let told = found.to_string();

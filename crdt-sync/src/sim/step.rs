@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::chance::Chance;
 use super::disk::Marker;
-use crate::{Ack, Level};
+use crate::terms::{Ack, Level};
 use quickcheck::{Arbitrary, Gen};
 
 /// One thing that happens.

@@ -25,8 +25,10 @@ use super::oracle::Oracle;
 use super::profile::Profile;
 use super::tally::Tally;
 use super::violation::{Check, Violation};
-use crate::fault::Fault;
-use crate::{Config, Durability, EditError, Event, Fetch, Now, PeerId, Replica, Ticket};
+use crate::replica::Replica;
+use crate::storage::Fetch;
+use crate::terms::Fault;
+use crate::terms::{Config, Durability, EditError, Event, Now, PeerId, Ticket};
 
 /// A scope under simulation: take steps, look at replicas, let it settle.
 ///
@@ -407,9 +409,9 @@ impl<S: Enrolled> World<S> {
             Event::BadFrame { peer, error } => {
                 let stranger = self.nodes[node].strangers.contains(&peer);
                 // A datagram may overtake the introduction that belongs before it.
-                let early = matches!(error, crate::FrameError::OutOfTurn(_));
+                let early = matches!(error, crate::terms::FrameError::OutOfTurn(_));
                 // Whether it was damaged is looked at where it arrives.
-                let damaged = error == crate::FrameError::Damaged;
+                let damaged = error == crate::terms::FrameError::Damaged;
                 self.oracle.blind.holds(Check::Peace, stranger || early || damaged || self.oracle.tainted, || {
                     format!("replica {node} refuses a frame of an honest peer: {error}")
                 })?;
@@ -471,7 +473,7 @@ impl<S: Enrolled> World<S> {
         let mut replica =
             opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
         // Tabs run natively, in pages with a store of their own, and in pages that share one.
-        if let (crate::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
+        if let (crate::terms::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }
@@ -514,7 +516,7 @@ impl<S: Enrolled> World<S> {
         self.lose_links(node);
     }
 
-    pub(super) fn add_stats(&mut self, stats: &crate::Stats) {
+    pub(super) fn add_stats(&mut self, stats: &crate::wire::Stats) {
         self.tally.records_fresh += stats.records_fresh;
         self.tally.records_repeated += stats.records_repeated;
         self.tally.parked += stats.parked_records_max as u64;
@@ -522,11 +524,11 @@ impl<S: Enrolled> World<S> {
         self.tally.pushes_dropped += stats.pushes_dropped;
         self.tally.repairs_failed += stats.repairs_failed;
         let by = |tier| stats.repairs_by(tier);
-        self.tally.repairs_same += by(crate::RepairTier::Same);
-        self.tally.repairs_log += by(crate::RepairTier::Log);
-        self.tally.repairs_sketch += by(crate::RepairTier::Sketch);
-        self.tally.repairs_live_set += by(crate::RepairTier::LiveSet);
-        self.tally.repairs_whole += by(crate::RepairTier::Whole);
+        self.tally.repairs_same += by(crate::terms::RepairTier::Same);
+        self.tally.repairs_log += by(crate::terms::RepairTier::Log);
+        self.tally.repairs_sketch += by(crate::terms::RepairTier::Sketch);
+        self.tally.repairs_live_set += by(crate::terms::RepairTier::LiveSet);
+        self.tally.repairs_whole += by(crate::terms::RepairTier::Whole);
     }
 
     /// Makes an edit.

@@ -6,7 +6,7 @@
 use crdt_core::{COUNTER_MAX, Dot, DotSet};
 
 use super::{Alphabet, SketchKey, cells_of, peel, subtract};
-use crate::Cell;
+use crate::wire::Cell;
 
 /// The first dot of each run, and the one after its last if there is one.
 pub(crate) fn of(dots: &DotSet) -> DotSet {

@@ -6,7 +6,7 @@ use crdt_core::{Dot, DotSet};
 
 use super::alphabet::narrow;
 use super::{Alphabet, Mapping, SketchKey, cells_of, take_out};
-use crate::Cell;
+use crate::wire::Cell;
 
 /// How many cells are kept: enough for some 700 differences.
 const KEPT: usize = 1_024;

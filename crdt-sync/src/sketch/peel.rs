@@ -4,7 +4,7 @@ use crdt_core::Dot;
 use crdt_core::small::Nested as _;
 
 use super::{Alphabet, SketchKey, put};
-use crate::Cell;
+use crate::wire::Cell;
 
 /// Lone symbols taken out per cell, at most: honest cells need one for each difference, crafted ones could go on for
 /// ever.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 
-use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage, StorageError};
-use crate::Own;
+use super::{Batch, Loaded, LogEntry, LogRecord, Meta, Stage, Storage};
+use crate::terms::{Own, StorageError};
 
 /// A store that keeps everything in memory and loses it when it is dropped. Use it for tests, for replicas that only
 /// read, and as an example for your own [`Storage`].

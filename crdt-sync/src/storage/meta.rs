@@ -15,8 +15,8 @@
 
 use crdt_core::{Canonical as _, DotSet, ReplicaId};
 
-use super::{FormerId, Meta, Opening, StorageFault};
-use crate::ScopeId;
+use super::{FormerId, Meta};
+use crate::terms::{Opening, ScopeId, StorageFault};
 
 const OLDEST: u8 = 2;
 const VERSION: u8 = 5;

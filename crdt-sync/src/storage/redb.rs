@@ -39,7 +39,9 @@ use self::key::{Key, key};
 use self::marker::Marker;
 use self::memo::{Memo, Written};
 use self::tables::{ENGINE, LOG, LOG_INDEX, SMALL, Tables};
-use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFault};
+use super::{Batch, Loaded, LogRecord, Snapshot, Storage};
+use crate::terms::StorageError;
+use crate::terms::StorageFault;
 
 /// A store in one file, with the embedded database [`redb`]. It needs the feature `redb`, which needs Rust 1.90.
 ///

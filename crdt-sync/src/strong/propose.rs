@@ -2,8 +2,10 @@
 
 use crdt_core::ReplicaId;
 
-use super::{Ballot, Here, Promise, Reply, SlotMessage, Vote};
-use crate::few::Few;
+use super::{Here, Vote};
+use crate::terms::Ballot;
+use crate::terms::few::Few;
+use crate::wire::{Promise, Reply, SlotMessage};
 
 /// The seat of one voter: its vote, and the attempt that it leads, if it does. The attempt is memory only.
 #[derive(Clone, Debug)]
@@ -245,7 +247,7 @@ impl<V: Clone> Campaign<V> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Config, ScopeId, Voters};
+    use crate::terms::{Config, ScopeId, Voters};
 
     fn id(number: u128) -> ReplicaId {
         ReplicaId::from_u128(number)

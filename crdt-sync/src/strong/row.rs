@@ -11,9 +11,10 @@ use std::sync::Arc;
 
 use crdt_core::{DecodeError, DecodeErrorKind, DotStore, ReplicaId};
 
+use super::Vote;
 use super::slot::Accepted;
-use super::{Ballot, Vote};
-use crate::{Limits, OpenError, Record};
+use crate::terms::{Ballot, Limits, OpenError};
+use crate::wire::Record;
 
 const VERSION: u8 = 1;
 
@@ -86,10 +87,10 @@ mod tests {
         let group = ReplicaId::from_u128(9);
         let (delta, _) = Causal::<OrSet<u64>>::new().edit(&mut Writer::new(group), |set| set.insert(7_u64));
         let record = Record {
-            own: crate::Own { replica: group, first: 1, last: 1 },
+            own: crate::terms::Own { replica: group, first: 1, last: 1 },
             after: DotSet::new(),
             time: Timestamp::new(5, 0),
-            payload: crate::Payload::Edit(delta),
+            payload: crate::wire::Payload::Edit(delta),
             extensions: Vec::new(),
         };
         let ballot = |round| Ballot { round, by: ReplicaId::from_u128(u128::from(round)) };

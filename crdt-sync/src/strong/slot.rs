@@ -1,31 +1,12 @@
 //! A voter: what it has promised, and what it has accepted.
 
-use crdt_core::ReplicaId;
-
-use super::{Here, Promise};
+use super::Here;
+use crate::terms::Ballot;
+use crate::wire::Promise;
 
 /// A voter whose store may be an older copy goes up so many rounds. It has forgotten ballots that it was told of, and perhaps
 /// nobody else has heard of them; but there were never as many as this since the copy was made.
 const LEAP: u64 = 1 << 20;
-
-/// One attempt to have slots decided. A ballot of a later round counts more; within a round, that of the higher id.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct Ballot {
-    /// The round. Whoever starts an attempt takes one above all that it has heard of.
-    pub round: u64,
-    /// The voter that leads the attempt.
-    pub by: ReplicaId,
-}
-
-impl Ballot {
-    /// Below all others.
-    pub(crate) const NONE: Self = Self { round: 0, by: ReplicaId::from_u128(0) };
-
-    /// The first ballot of this voter that counts more.
-    pub(crate) fn next(self, by: ReplicaId) -> Self {
-        Self { round: self.round.saturating_add(1), by }
-    }
-}
 
 /// What was accepted for one slot. It may have been chosen.
 #[derive(Clone, PartialEq, Debug)]

@@ -1,4 +1,4 @@
-//! The rules for changing the voters. `replica/electorate.rs` and `replica/change.rs` apply them.
+//! The rules for changing the voters. `replica/voting.rs` and `replica/order/change.rs` apply them.
 //!
 //! ```text
 //!   old voters ── Seal ──► sealed ── handover ── Activate ──► new voters
@@ -23,7 +23,7 @@ mod model;
 
 pub(crate) use handover::Handover;
 
-use crate::{Config, Voters};
+use crate::terms::{Config, Voters};
 
 /// The voters of a scope, as far as one replica knows.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -17,6 +17,7 @@ mod feed;
 mod fits;
 mod graves;
 mod identity;
+mod layout;
 mod leaf;
 mod lend;
 mod limits;

@@ -4,8 +4,8 @@ use crdt_core::types::RedCursor;
 use crdt_core::{Element, MvRegister, OrMap, Value};
 
 use super::flow::Stage;
-use crate::ScopeId;
 use crate::drive::core::Data;
+use crate::terms::ScopeId;
 
 /// Data that can take part in a [`Transaction`](super::Transaction).
 ///

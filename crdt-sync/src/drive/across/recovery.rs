@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use super::Participant;
 use super::flow::Flow;
 use super::scope::{self, Label, Scope};
-use crate::ScopeId;
 use crate::drive::core::later::Later;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
+use crate::terms::ScopeId;
 
 /// Finishes transactions that their coordinators abandoned. It completes the committed ones, and aborts all others.
 ///

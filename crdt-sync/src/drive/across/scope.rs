@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::flow::{Stage, Step, Work};
 use super::{InFlight, Participant, TransactionId};
-use crate::ScopeId;
 use crate::drive::core::later::Later;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
+use crate::terms::ScopeId;
 
 /// A transaction with its scopes, the home first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

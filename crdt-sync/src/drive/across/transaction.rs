@@ -6,12 +6,11 @@ use std::time::{Duration, Instant};
 use super::Participant;
 use super::flow::{Flow, Step};
 use super::scope::{self, Label, Scope};
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::node::Node;
 use crate::drive::node::commit::CommitError;
-use crate::{Call, ScopeId};
+use crate::terms::{Call, NodeError, ScopeId};
 
 /// Parts in several scopes that take effect together or not at all. The [module](super) has an example.
 #[must_use = "nothing happens before `commit`"]

@@ -3,10 +3,10 @@
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Data;
-use crate::{
-    Call, Config, Event, Fetch, FrameError, Health, LinkKind, LogRecord, Now, PeerId, Persist, Replica, Standing,
-    Stats, Steady, Ticket, Transmit,
-};
+use crate::replica::{Health, Replica, Standing, Transmit};
+use crate::storage::{Fetch, LogRecord, Persist};
+use crate::terms::{Call, Config, Event, FrameError, LinkKind, Now, PeerId, Steady, Ticket};
+use crate::wire::Stats;
 
 /// Declares the trait, and forwards each method to that of [`Replica`] with the same name.
 macro_rules! any_replica {

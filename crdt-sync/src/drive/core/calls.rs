@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use super::watch::Watch;
-use crate::{Call, Outcome};
+use crate::terms::{Call, Outcome};
 
 /// Where the answer to one call appears. Whoever drops it waits no longer, and the call ends.
 pub(in crate::drive) struct Answering {

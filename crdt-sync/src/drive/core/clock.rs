@@ -5,7 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::Driver;
-use crate::{Now, Steady, Wall};
+use crate::terms::{Now, Steady, Wall};
 
 #[derive(Debug, Default)]
 pub(super) struct Clock {

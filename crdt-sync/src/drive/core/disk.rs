@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use super::watch::Watch;
-use crate::{Batch, Fetch, LogRecord, Persist, Stage, Storage, StorageError, Ticket};
+use crate::storage::{Batch, Fetch, LogRecord, Persist, Stage, Storage};
+use crate::terms::{StorageError, Ticket};
 
 /// Something that wants the store for itself.
 pub(in crate::drive) type Errand = Box<dyn FnOnce(&mut dyn Storage) + Send>;

@@ -2,7 +2,7 @@
 
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::{FrameError, LinkKind, PeerId};
+use crate::terms::{FrameError, LinkKind, PeerId};
 
 impl Driver {
     /// A link came up, whose other end has proved to be that of the certificate, if there is one; none where too many

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{MutexGuard, PoisonError};
 
 use super::{Core, Data, Driver, Machine};
-use crate::Replica;
+use crate::replica::Replica;
 
 /// The machine, for as long as this thread holds its lock.
 pub(super) struct Locked<'c, R: ?Sized> {

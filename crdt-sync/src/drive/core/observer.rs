@@ -5,9 +5,8 @@ use std::any::Any;
 use crdt_core::ReplicaId;
 
 use super::any::AnyReplica;
-use super::error::NodeError;
 use super::{Driver, Machine};
-use crate::{PeerId, Steady};
+use crate::terms::{NodeError, PeerId, Steady};
 
 /// Above this many waiting bytes a link gets no gossip: edits go first.
 const WAITING_BYTES_MAX: usize = 64 << 10;

@@ -3,10 +3,9 @@
 use std::sync::Weak;
 
 use super::disk::{Done, Task};
-use super::error::NodeError;
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::Ticket;
+use crate::terms::{NodeError, Ticket};
 
 /// How far the disk is.
 #[derive(Debug, Default)]

@@ -3,7 +3,8 @@
 use crdt_core::ReplicaId;
 use tracing::{debug, error, info, trace, warn};
 
-use crate::{Event, RepairTier, Stats};
+use crate::terms::{Event, RepairTier};
+use crate::wire::Stats;
 
 /// Tells of one event. Whatever is part of an ordinary day is for those who look for a fault; what somebody should look
 /// at is a warning; what must not happen is an error.

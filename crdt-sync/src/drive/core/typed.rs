@@ -7,10 +7,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use crdt_core::Timestamp;
 
 use super::calls::Calls;
-use super::error::NodeError;
 use super::link::Outgoing;
 use super::{Core, Data, Driver, Machine};
-use crate::{EditError, Now, ParcelError, PeerId, Replica};
+use crate::replica::Replica;
+use crate::terms::{EditError, NodeError, Now, PeerId};
+use crate::wire::ParcelError;
 
 impl<S: Data> Deref for Core<S> {
     type Target = Driver;

@@ -12,7 +12,8 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::cursor::Cursor;
 use super::pieces::Pieces;
 use crate::replica::{Inbox, missing_cause};
-use crate::{Config, Record};
+use crate::terms::Config;
+use crate::wire::Record;
 
 pub(super) struct Ledger<S: DotStore> {
     pub(super) cursor: Cursor,

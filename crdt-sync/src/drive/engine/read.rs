@@ -10,7 +10,9 @@ use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
 use crate::drive::core::Data;
-use crate::{FrameError, Now, ParcelError, Replica};
+use crate::replica::Replica;
+use crate::terms::{FrameError, Now};
+use crate::wire::ParcelError;
 
 impl<S: Data> Rider<S> {
     /// Many small messages share one turn at the node's lock and one batch, as a batch costs more than a record.

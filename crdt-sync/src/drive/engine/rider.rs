@@ -15,7 +15,7 @@ use crate::drive::core::Data;
 use crate::drive::core::random::random;
 use crate::drive::net::backoff::Backoff;
 use crate::drive::net::hint::Hint;
-use crate::{Config, Durability};
+use crate::terms::{Config, Durability};
 
 pub(super) struct Rider<S: Data> {
     pub(super) hint: Hint<S>,

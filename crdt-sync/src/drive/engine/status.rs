@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use crdt_core::DotSet;
 
 use super::EngineError;
-use crate::ScopeId;
 use crate::drive::core::watch::Watch;
+use crate::terms::ScopeId;
 
 /// How a ride is doing, and what it has done since it began.
 #[derive(Clone, Debug, Default)]

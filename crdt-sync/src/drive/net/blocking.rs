@@ -12,10 +12,10 @@ use std::time::Duration;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
-use crate::LinkKind;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
+use crate::terms::LinkKind;
 
 /// A listener or a connection that runs in the background until this is dropped.
 #[derive(Debug)]

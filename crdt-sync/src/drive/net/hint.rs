@@ -31,8 +31,9 @@ use crate::drive::core::later::Later;
 use crate::drive::core::link::Outgoing;
 use crate::drive::node::Node;
 use crate::drive::node::shared::Shared;
-use crate::frame::PUSH;
-use crate::{FrameError, LinkKind, Now, PeerId, Replica};
+use crate::replica::Replica;
+use crate::terms::{FrameError, LinkKind, Now, PeerId};
+use crate::wire::frame::PUSH;
 
 /// Opens a hint link. A frame has at most `frame_bytes_max` bytes, unless a single record is longer.
 ///

@@ -8,7 +8,7 @@
 
 use std::ops::Range;
 
-use crate::frame::outdated::OPEN_HEAD;
+use crate::wire::frame::outdated::OPEN_HEAD;
 
 /// Bytes in front of a frame.
 pub(super) const HEAD_BYTES: usize = 8;

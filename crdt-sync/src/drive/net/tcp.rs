@@ -33,7 +33,7 @@ use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::{Limits, LinkKind, PeerId};
+use crate::terms::{Limits, LinkKind, PeerId};
 
 /// How a link is encrypted and authenticated.
 #[derive(Clone, Debug, Default)]

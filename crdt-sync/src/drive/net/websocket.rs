@@ -30,7 +30,7 @@ use super::tcp::{Service, accept, pause, run, sockets_max};
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::{Limits, PeerId};
+use crate::terms::{Limits, PeerId};
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";

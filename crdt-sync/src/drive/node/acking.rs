@@ -9,10 +9,10 @@ use crdt_core::DotSet;
 use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::calls::Answering;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::{Data, Driver};
-use crate::{Ack, Call, LevelError, Now, Outcome, Receipt, Replica};
+use crate::replica::Replica;
+use crate::terms::{Ack, Call, LevelError, NodeError, Now, Outcome, Receipt};
 
 /// Other replicas did not confirm an edit. Unless the node refused the edit, it remains applied and keeps replicating.
 #[derive(Debug)]

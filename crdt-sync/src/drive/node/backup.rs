@@ -8,10 +8,10 @@ use std::task::{Context, Poll};
 use std::thread;
 
 use super::Node;
-use crate::Snapshot;
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::watch::Watch;
+use crate::storage::Snapshot;
+use crate::terms::NodeError;
 
 /// # Backups
 ///

@@ -3,8 +3,8 @@
 use crdt_core::DotSet;
 
 use super::{Node, Pending};
-use crate::ParcelError;
 use crate::drive::core::Data;
+use crate::wire::ParcelError;
 
 /// # Without a link
 ///

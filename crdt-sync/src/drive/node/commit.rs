@@ -13,9 +13,8 @@ use super::session::Session;
 use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::calls::Answering;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::{Call, EditError, Level, Outcome, Own, Steady};
+use crate::terms::{Call, EditError, Level, NodeError, Outcome, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
 #[derive(Debug)]
@@ -358,12 +357,12 @@ async fn decide<S: Data, R, E>(
 
 /// Has every commit here that was answered before.
 async fn catch_up<S: Data, E>(core: &Shared<S>, by: Steady) -> Result<(), CommitError<E>> {
-    let outcome = if core.read(crate::Replica::is_sequenced) {
+    let outcome = if core.read(crate::replica::Replica::is_sequenced) {
         core.follow_sequencer(by).await.map_err(CommitError::Node)?
     } else {
         let asked: Result<Result<Answering, _>, _> = core.ask(|replica, calls, now| {
             let call = replica.ask(&Level::linearizable(), None, by, now)?;
-            Ok::<_, crate::LevelError>(calls.expect(call))
+            Ok::<_, crate::terms::LevelError>(calls.expect(call))
         });
         let no_order = |_| CommitError::Node(NodeError::Refused(EditError::NoOrder));
         asked.map_err(CommitError::Node)?.map_err(no_order)?.outcome().await

@@ -7,7 +7,9 @@ use super::reading::ReadError;
 use super::until::look_until;
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
-use crate::{FeedCursor, FeedEntry, FeedError, Now, Replica};
+use crate::replica::Replica;
+use crate::storage::{FeedCursor, FeedEntry, FeedError};
+use crate::terms::Now;
 
 impl<S: Data> Node<S> {
     /// Waits for entries of the [`Feed`](crate::Feed) after a cursor. It resolves to the oldest ones, at most `count_max`,

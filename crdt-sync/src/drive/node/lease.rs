@@ -27,11 +27,11 @@ use super::Node;
 use super::commit::{CommitError, Rank, commit};
 use super::shared::Shared;
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::{Outcome, Replica, Steady};
+use crate::replica::Replica;
+use crate::terms::{NodeError, Outcome, Steady};
 
 /// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::Red) for
 /// [`Node::lease`].
@@ -402,7 +402,8 @@ fn is_final(error: &CommitError<()>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Config, EditError, MemoryStorage, ScopeId};
+    use crate::storage::MemoryStorage;
+    use crate::terms::{Config, EditError, ScopeId};
 
     crdt_core::fields! { struct Office { jobs: crdt_core::Red<Leases> } }
 

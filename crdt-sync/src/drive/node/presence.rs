@@ -16,13 +16,12 @@ use super::Node;
 use super::reading::ReadError;
 use super::until::wait_until;
 use crate::drive::core::any::AnyReplica;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Data, Driver};
-use crate::{PeerId, Steady};
+use crate::terms::{NodeError, PeerId, Steady};
 
 /// The most that somebody may show.
 const STATE_BYTES_MAX: usize = 4_096;

@@ -10,9 +10,9 @@ use super::Node;
 use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::calls::{Answering, Calls};
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::{Achieved, Ack, Level, LevelError, Now, Outcome, Replica, Session, Steady, Ticket};
+use crate::replica::{Replica, Session};
+use crate::terms::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
 
 /// What a read returned, and what it may rely on.
 ///

@@ -7,10 +7,9 @@ use std::time::Duration;
 use crdt_core::BoundedCounter;
 
 use super::Node;
-use crate::Outcome;
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
+use crate::terms::{NodeError, Outcome};
 
 /// This node does not have enough rights to spend. It keeps any rights that it received during the call.
 #[derive(Debug)]

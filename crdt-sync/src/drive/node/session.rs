@@ -10,10 +10,9 @@ use super::Node;
 use super::acking::AckError;
 use super::reading::{Answer, ReadError, read};
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::replica::session::last_of;
-use crate::{Ack, Guarantees, Level, Outcome, Receipt, SessionError, Steady, Token};
+use crate::replica::{SessionError, last_of};
+use crate::terms::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, Token};
 
 /// A session: the sequence of reads and edits of one client. The client always sees what it has written and read before,
 /// also when it moves to another [`Node`].
@@ -42,7 +41,7 @@ use crate::{Ack, Guarantees, Level, Outcome, Receipt, SessionError, Steady, Toke
 /// ```
 pub struct Session<S: Data> {
     pub(in crate::drive) node: Node<S>,
-    pub(in crate::drive) inner: crate::Session,
+    pub(in crate::drive) inner: crate::replica::Session,
 }
 
 impl<S: Data> fmt::Debug for Session<S> {
@@ -70,7 +69,7 @@ impl<S: Data> Node<S> {
     }
 
     fn open_session(&self, token: Option<Token>) -> Result<Session<S>, SessionError> {
-        let inner = self.core.read(|replica| crate::Session::open(replica, token, Guarantees::ALL))?;
+        let inner = self.core.read(|replica| crate::replica::Session::open(replica, token, Guarantees::ALL))?;
         Ok(Session { node: self.clone(), inner })
     }
 }

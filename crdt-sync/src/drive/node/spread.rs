@@ -6,9 +6,9 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::Node;
-use crate::Replica;
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
+use crate::replica::Replica;
 
 impl<S: Data> Node<S> {
     /// Waits until this many peers have all edits made here so far on their disks, and resolves to true then. It sends

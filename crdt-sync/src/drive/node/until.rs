@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use super::Node;
 use super::reading::ReadError;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::{Core, Data, Driver};
-use crate::{Outcome, Replica, Steady};
+use crate::replica::Replica;
+use crate::terms::{NodeError, Outcome, Steady};
 
 impl<S: Data> Node<S> {
     /// Waits until the closure returns `Some` for the data. Resolves to that value, or to `None` on timeout. A crash of

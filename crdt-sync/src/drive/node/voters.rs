@@ -7,9 +7,10 @@ use std::time::Duration;
 use super::Node;
 use super::shared::Shared;
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
-use crate::{Ack, Call, EditError, Electorate, Level, LevelError, Now, Outcome, Replica, SealError, Steady, Voters};
+use crate::replica::Replica;
+use crate::strong::Electorate;
+use crate::terms::{Ack, Call, EditError, Level, LevelError, NodeError, Now, Outcome, SealError, Steady, Voters};
 
 /// How often the node looks whether the new voters are linked.
 const LOOK_EVERY: Duration = Duration::from_millis(50);

@@ -5,8 +5,7 @@ use std::task::Poll;
 
 use super::shared::Shared;
 use crate::drive::core::Data;
-use crate::drive::core::error::NodeError;
-use crate::{Outcome, Steady};
+use crate::terms::{NodeError, Outcome, Steady};
 
 #[derive(Debug, Default)]
 pub(in crate::drive) struct Wishes {

@@ -4,9 +4,9 @@
 
 use super::pattern::Operation;
 use super::{Flaw, Pattern, Policies, Policy, PolicyError, Write, on};
-use crate::Level;
 use crate::drive::core::Data;
 use crate::drive::node::Node;
+use crate::terms::Level;
 
 /// Rules that are not checked yet. The first one that matches a call decides.
 #[derive(Clone, PartialEq, Debug)]

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::Pattern;
-use crate::Level;
+use crate::terms::Level;
 
 /// An SLA is judged by so many of the latest calls. A good year must not hide a bad hour.
 const RECENT: usize = 1_000;
@@ -97,8 +97,8 @@ impl Counts {
 
 #[cfg(test)]
 mod tests {
-    use super::on;
     use super::*;
+    use crate::drive::policy::on;
     use crate::sim::Chance;
 
     #[test]

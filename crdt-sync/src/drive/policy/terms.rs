@@ -3,7 +3,7 @@
 use super::{Adapt, Flaw, Sla};
 use crate::drive::core::Data;
 use crate::drive::node::Node;
-use crate::{Ack, Level};
+use crate::terms::{Ack, Level};
 
 /// How some data is read and written.
 ///

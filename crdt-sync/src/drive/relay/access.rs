@@ -9,7 +9,7 @@ use super::config::{DocumentAccess, RelayConfig, RelayConfigError, Tokens};
 use super::farewell::Farewell;
 use super::hook::{Hook, Question};
 use super::signed::{Signed, Unfit};
-use crate::ScopeId;
+use crate::terms::ScopeId;
 
 /// What somebody may do in a document.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

@@ -12,7 +12,7 @@ use crdt_core::ReplicaId;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 
-use crate::ScopeId;
+use crate::terms::ScopeId;
 
 /// Each load of a page may bring a new id. Beyond these numbers, the one that was unused for the longest time is free again.
 const IDS_MAX: usize = 4_096;

@@ -17,8 +17,8 @@ use tokio::sync::Notify;
 use super::allowance::{Allowance, Rate};
 use super::config::{ClientLimits, RelayLimits};
 use super::farewell::Farewell;
-use crate::ScopeId;
 use crate::drive::core::watch::Watch;
+use crate::terms::ScopeId;
 
 /// Refused connections of one address that may wait at a time to be told why. Others are closed without a word.
 const REFUSALS_MAX: usize = 16;

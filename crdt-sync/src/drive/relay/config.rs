@@ -14,7 +14,7 @@ use serde::de::Error as _;
 
 use super::engine::{Engine, RelayEngine};
 use super::voters;
-use crate::Voters;
+use crate::terms::Voters;
 
 /// The configuration of a relay, usually read from a TOML file. Every setting has a default. `RELAY.md` in this crate's
 /// folder explains all settings to operators.

@@ -14,10 +14,10 @@ use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::presence::Presence;
 use super::shelf::Shelf;
 use super::voters::Electorate;
-use crate::drive::core::error::NodeError;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
-use crate::{Replica, ScopeId};
+use crate::replica::Replica;
+use crate::terms::{NodeError, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
 type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + Sync;
@@ -345,7 +345,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::{Config, MemoryStorage};
+    use crate::storage::MemoryStorage;
+    use crate::terms::Config;
 
     fn in_memory(scope: ScopeId) -> Result<Option<RelayNode>, NodeError> {
         Node::open(MemoryStorage::new(), Config::new(scope)).map(Some)

@@ -11,8 +11,8 @@ use super::config::Network;
 use super::documents::Who;
 use super::peers::{FOR_VOTE, FROM_RELAY, NAME, Peers};
 use super::{RelayConfig, count_refused};
-use crate::ScopeId;
 use crate::drive::net::websocket::echo_protocol;
+use crate::terms::ScopeId;
 
 /// A request with one of these has come through a proxy.
 const OF_PROXIES: [&str; 6] =

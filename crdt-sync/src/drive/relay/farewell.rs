@@ -26,7 +26,7 @@ impl Farewell {
     pub(super) const SHUTDOWN: Self = Self::new(1001, "shutdown", "the relay is shutting down");
     pub(super) const NOT_OURS: Self = Self::new(1002, "not_ours", "the first frame must open a document");
     /// Not 4001, which such a client would report as a wrong token.
-    pub(super) const OUTDATED: Self = Self::new(1002, "outdated", crate::error::OUTDATED);
+    pub(super) const OUTDATED: Self = Self::new(1002, "outdated", crate::terms::OUTDATED);
     pub(super) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(super) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");

@@ -22,7 +22,7 @@ use ureq::{Agent, Proxy};
 use super::access::{Access, Pass, moment};
 use super::config::{RelayConfigError, RelayHook};
 use super::farewell::Farewell;
-use crate::ScopeId;
+use crate::terms::ScopeId;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// Questions at a time: each holds a thread.

@@ -7,9 +7,10 @@ use crdt_core::Document;
 
 use super::shelf::stores;
 use super::{RelayConfig, claims};
-use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
-use crate::{Config, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError};
+use crate::replica::Replica;
+use crate::storage::{RedbStorage, Rescued};
+use crate::terms::{Config, NodeError, Now, ScopeId, StorageError};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but operations on a document that the
 /// relay has open fail with [`StorageFault::InUse`](crate::StorageFault::InUse).

@@ -12,9 +12,9 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
 use super::RelayNode;
 use super::config::RelayPeer;
 use super::rooms::Rooms;
-use crate::ScopeId;
 use crate::drive::net::tcp::Service;
 use crate::drive::net::websocket::{self, Greeting};
+use crate::terms::ScopeId;
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.

@@ -12,7 +12,7 @@ use crdt_core::ReplicaId;
 
 use super::allowance::{Allowance, Rate};
 use crate::drive::core::observer::Observer;
-use crate::{PeerId, Steady};
+use crate::terms::{PeerId, Steady};
 
 /// 4 KiB of what somebody shows, and around it who that is.
 const BYTES_MAX: usize = 4_096 + 256;

@@ -9,8 +9,8 @@ use crdt_core::ReplicaId;
 use super::access::{Access, Pass};
 use super::claims::{self, Claims, User};
 use super::farewell::Farewell;
-use crate::ScopeId;
 use crate::replica::Owners;
+use crate::terms::ScopeId;
 
 /// Readers leave one of so many places to writers.
 const FOR_WRITERS: usize = 4;

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use crdt_core::DotSet;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::{Batch, Loaded, LogRecord, RedbStorage, ScopeId, Snapshot, Stage, Storage, StorageError, StorageFault};
+use crate::storage::{Batch, Loaded, LogRecord, RedbStorage, Snapshot, Stage, Storage};
+use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// What the names of stores end in.
 const STORE: &str = "redb";

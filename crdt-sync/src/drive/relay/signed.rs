@@ -13,7 +13,7 @@ use serde::Deserialize;
 use super::access::{Access, Pass, moment};
 use super::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
 use super::keys::{self, Key};
-use crate::ScopeId;
+use crate::terms::ScopeId;
 
 /// Clocks of servers differ by this much.
 const LEEWAY: Duration = Duration::from_secs(30);

@@ -31,8 +31,8 @@ use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
-use crate::frame::{outdated, scope_opened};
-use crate::{PeerId, ScopeId};
+use crate::terms::{PeerId, ScopeId};
+use crate::wire::frame::{outdated, scope_opened};
 
 /// A client that is in a document.
 struct Visit {
@@ -238,7 +238,7 @@ impl Relay {
         };
         let first = stream::once(ready(Ok(visit.open.clone())));
         let frames = first.chain(websocket::frames_in(incoming)).then(|frame: io::Result<Bytes>| {
-            let pause = frame.as_ref().map_or(Duration::ZERO, |frame| pause(crate::frame::plain_len(frame)));
+            let pause = frame.as_ref().map_or(Duration::ZERO, |frame| pause(crate::wire::frame::plain_len(frame)));
             async move {
                 if !pause.is_zero() {
                     sleep(pause).await;

@@ -8,9 +8,8 @@ use crdt_core::ReplicaId;
 use tracing::{info, warn};
 
 use super::{RelayConfig, RelayConfigError, RelayNode};
-use crate::drive::core::error::NodeError;
 use crate::drive::core::random::fresh_id;
-use crate::{Config, ScopeId, Voters};
+use crate::terms::{Config, NodeError, ScopeId, Voters};
 
 /// The file in the data folder that has the id. Whoever loses the folder loses the id with it, and so the vote.
 const ID: &str = "relay.id";

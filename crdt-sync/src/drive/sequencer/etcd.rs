@@ -12,8 +12,8 @@ use tokio_rustls::rustls::crypto::ring;
 use ureq::Agent;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
-use super::{Page, Sequencer, SequencerError};
-use crate::ScopeId;
+use super::{Page, Sequencer};
+use crate::terms::{ScopeId, SequencerError};
 
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
 

@@ -18,8 +18,8 @@ use tokio_postgres::{Error, Row, Socket};
 use self::address::Address;
 use self::hosts::{Hosts, Session};
 use self::tls::Tls;
-use super::{Page, Sequencer, SequencerError};
-use crate::ScopeId;
+use super::{Page, Sequencer};
+use crate::terms::{ScopeId, SequencerError};
 
 const FIRST: &str = "insert into crdt_heads values ($1, $3) on conflict do nothing";
 const NEXT: &str = "update crdt_heads set head = $3 where scope = $1 and head = $2";

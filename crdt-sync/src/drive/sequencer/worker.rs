@@ -6,16 +6,17 @@ use std::time::{Duration, Instant};
 
 use crdt_core::DotSet;
 
-use super::{Entry, Sequencer, SequencerError};
+use super::Sequencer;
 use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
-use crate::{Now, Replica, ScopeId, Steady};
+use crate::replica::Replica;
+use crate::terms::{NodeError, Now, ScopeId, SequencerError, Steady};
+use crate::wire::Entry;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// An idle node reads so often. It then finds the commit of a node that died before it could tell anybody.

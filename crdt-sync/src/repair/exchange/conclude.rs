@@ -9,7 +9,8 @@ use super::super::send::Sender;
 use super::super::told::{is_frontier, received_of};
 use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
-use crate::{CancelReason, Finish, Message, Plan, RepairTier};
+use crate::terms::{Plan, RepairTier};
+use crate::wire::{CancelReason, Finish, Message};
 
 impl<S: DotStore> Exchange<S> {
     /// Draws the conclusions, if all is here.
@@ -223,7 +224,7 @@ impl<S: DotStore> Exchange<S> {
 /// What was retired since the summary, which a test may forget to name.
 fn named<S: DotStore>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::Fault::RetiredSinceUnnamed) {
+    if view.config.faults.has(crate::terms::Fault::RetiredSinceUnnamed) {
         return gone.intersection(&told.seen);
     }
     let _ = (told, view);

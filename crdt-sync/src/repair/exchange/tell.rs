@@ -7,7 +7,8 @@ use super::super::send::{Sender, Sketched};
 use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
 use crate::sketch::Alphabet;
-use crate::{CancelReason, Finish, Hello, Message, Plan, SummaryOf};
+use crate::terms::Plan;
+use crate::wire::{CancelReason, Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.
 const HELLO_SUMMARY_BYTES_MAX: usize = 1_024;

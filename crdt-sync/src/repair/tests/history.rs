@@ -7,7 +7,8 @@ use crdt_core::{Counter, DotSet, DotStore, MvRegister, OrMap, OrSet};
 
 use super::node::{Item, World};
 use super::random::Random;
-use crate::{Config, Fault, Message, Mode, Plan, RepairTier};
+use crate::terms::{Config, Fault, Mode, Plan, RepairTier};
+use crate::wire::Message;
 
 crdt_core::fields! {
     /// Nested data of each kind that keeps dots in its own way.

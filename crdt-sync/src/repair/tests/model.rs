@@ -14,7 +14,8 @@ use stateright::{Checker, HasDiscoveries, Model, Property};
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::node::{Item, World};
-use crate::{Fault, Message, Mode, Plan};
+use crate::terms::{Fault, Mode, Plan};
+use crate::wire::Message;
 
 type Small = World<OrSet<u64>>;
 
@@ -232,7 +233,7 @@ impl Model for Bounds {
             Property::sometimes("two repairs cross", |model: &Bounds, state: &State| {
                 model.spared[0]
                     || state.on_the_way(|message| {
-                        matches!(message, Message::Cancel { reason: crate::CancelReason::Superseded, .. })
+                        matches!(message, Message::Cancel { reason: crate::wire::CancelReason::Superseded, .. })
                     })
             }),
             Property::sometimes("a removal is known before what it removed", |model: &Bounds, state: &State| {

@@ -5,7 +5,7 @@ use crdt_core::{DotSet, ReplicaId};
 
 use super::{Aim, Calls, Waiting};
 use crate::replica::view::View;
-use crate::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
+use crate::terms::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
 impl Calls {
     #[cfg_attr(not(crdt_small), inline(always))]

@@ -7,7 +7,8 @@ use crdt_core::small::Nested as _;
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::view::View;
-use crate::{Ack, Answer, Ask, Now, PeerId, Steady, Verdict};
+use crate::terms::{Ack, Now, PeerId, Steady};
+use crate::wire::{Answer, Ask, Verdict};
 
 /// A question of a peer waits no longer than this.
 pub(super) const WITHIN_MS_MAX: u32 = 60_000;

@@ -15,7 +15,8 @@ use super::answer::WITHIN_MS_MAX;
 use super::{Action, Aim, Calls, Context, Waiting};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
-use crate::{Ack, Answer, Ask, Call, LinkKind, Now, Open, PeerId, Verdict};
+use crate::terms::{Ack, Call, LinkKind, Now, Open, PeerId};
+use crate::wire::{Answer, Ask, Verdict};
 
 impl Calls {
     /// Puts a call's question to everybody whom it is for, and who was not asked yet.
@@ -41,7 +42,7 @@ impl Calls {
         let within = u32::try_from((waiting.by - now.steady).as_millis()).unwrap_or(u32::MAX);
         let ask = Ask {
             call: call.0,
-            voters: voters.and(cx.view.voting.electorate()).map(crate::Electorate::stamp),
+            voters: voters.and(cx.view.voting.electorate()).map(crate::strong::Electorate::stamp),
             within_ms: within.min(WITHIN_MS_MAX),
             need: if is_acked { waiting.need.clone() } else { DotSet::new() },
             tell: !is_acked,

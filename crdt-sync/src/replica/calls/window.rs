@@ -7,7 +7,7 @@ use crdt_core::{Dot, DotSet};
 
 use super::{Calls, Context};
 use crate::replica::view::View;
-use crate::{Ack, Call, EditError, Now, Outcome};
+use crate::terms::{Ack, Call, EditError, Now, Outcome};
 
 /// The build for JavaScript has a window of its own, which never cuts a batch of writes in half.
 const IS_KEPT: bool = cfg!(not(crdt_small));

@@ -4,8 +4,10 @@ use std::collections::VecDeque;
 
 use crdt_core::{DotSet, DotStore};
 
-use crate::few::Few;
-use crate::{Config, Fetch, Message, PeerId};
+use crate::storage::Fetch;
+use crate::terms::few::Few;
+use crate::terms::{Config, PeerId};
+use crate::wire::Message;
 
 pub(crate) struct Fetches<S: DotStore> {
     next: u64,

@@ -3,7 +3,7 @@
 use crdt_core::DotSet;
 
 use crate::replica::view::View;
-use crate::{Config, Now, PeerId, Steady};
+use crate::terms::{Config, Now, PeerId, Steady};
 
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;

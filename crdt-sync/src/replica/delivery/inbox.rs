@@ -6,8 +6,9 @@ use crdt_core::small::Nested as _;
 use crdt_core::small::{BTreeMap, BTreeSet};
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
-use crate::few::Few;
-use crate::{Limits, Mode, Own, Record};
+use crate::terms::few::Few;
+use crate::terms::{Limits, Mode, Own};
+use crate::wire::Record;
 
 /// Holds records until their causes are here. What waits is neither announced nor acknowledged, so dropping it is safe:
 /// its gap brings it back.
@@ -201,7 +202,7 @@ impl<S: DotStore> Inbox<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Payload;
+    use crate::wire::Payload;
     use crdt_core::{Delta, OrSet, Timestamp};
 
     const A: ReplicaId = ReplicaId::from_u128(1);

@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 
-use crate::schedule::Draw;
-use crate::{Config, Now, PeerId, RepairId, Steady, Ticket};
+use crate::terms::schedule::Draw;
+use crate::terms::{Config, Now, PeerId, Steady, Ticket};
+use crate::wire::RepairId;
 
 /// For so many rounds of [`known_every`](crate::Timing::known_every), everything must have been stable before the places of
 /// removed text are forgotten. That takes a pass over the data, and the writer may be about to type there.

@@ -9,10 +9,10 @@
 use crdt_core::ReplicaId;
 use crdt_core::small::Nested as _;
 
-use crate::few::Few;
 use crate::replica::links::peer::WAYS_MAX;
 use crate::replica::view::View;
-use crate::{LinkKind, PeerId};
+use crate::terms::few::Few;
+use crate::terms::{LinkKind, PeerId};
 
 #[derive(Default)]
 pub(crate) struct Ways {

@@ -16,10 +16,9 @@ use super::connect::HELLO;
 use crate::repair::RepairAction;
 use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
-use crate::{
-    Answer, CancelReason, Electorate, Event, Fate, Message, Now, Payload, PeerId, Record, RefuseReason, RepairId,
-    SlotMessage, SummaryOf,
-};
+use crate::strong::Electorate;
+use crate::terms::{Event, Now, PeerId, RefuseReason};
+use crate::wire::{Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf};
 
 /// An honest client proposes one commit at a time, and passes on those of its other tabs.
 const PROPOSALS_OF_WRITER_MAX: usize = 16;

@@ -3,11 +3,11 @@
 use crdt_core::{Delta, Dot, DotSet, DotStore};
 
 use crate::replica::Replica;
-use crate::strong::DECIDES;
-use crate::{
-    Achieved, Ack, Answer, Ask, Call, EditError, FrameError, Guarantees, Level, LevelError, Message, Mode, Now,
-    Payload, PeerId, Steady, Ticket, Token, TokenError, Verdict,
+use crate::terms::{
+    Achieved, Ack, Call, DECIDES, EditError, FrameError, Guarantees, Level, LevelError, Mode, Now, PeerId, Steady,
+    Ticket, Token, TokenError,
 };
+use crate::wire::{Answer, Ask, Message, Payload, Verdict};
 
 impl<S: DotStore> Replica<S> {
     /// Waits until this replica has received these dots. [`Event::Answered`](crate::Event::Answered) says so: at once if they are here, and at

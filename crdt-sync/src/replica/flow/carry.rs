@@ -7,13 +7,14 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::receive::News;
-use crate::parcel::{Kind, Unpacked, pack, unpack};
 use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
 use crate::replica::rescue::Rescue;
 use crate::replica::rescue::screen::Shown;
-use crate::{Message, Now, ParcelError, Record, Ticket};
+use crate::terms::{Now, Ticket};
+use crate::wire::parcel::{Kind, Unpacked, pack, unpack};
+use crate::wire::{Message, ParcelError, Record};
 
 /// Bytes of a row of the table of retired replicas: an id, its place in the dictionary, a counter.
 const RETIREMENT_BYTES: usize = 32;
@@ -128,7 +129,7 @@ impl<S: DotStore> Replica<S> {
         Ok((fresh, self.journal.last_ticket()))
     }
 
-    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::Opening], now: Now) -> bool {
+    fn screen_parcel(&mut self, carried: &Carried<S>, openings: &[crate::terms::Opening], now: Now) -> bool {
         let (records, entries) = match &carried.news {
             CarriedNews::Records(records) => (&records[..], None),
             CarriedNews::Merge(entries) => (&[][..], entries.as_ref()),
@@ -145,8 +146,8 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Who packs. What differs from run to run is left out.
-    fn label(&self) -> crate::Open {
-        crate::Open { instance: 0, ..self.greeting() }
+    fn label(&self) -> crate::terms::Open {
+        crate::terms::Open { instance: 0, ..self.greeting() }
     }
 
     fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
@@ -163,7 +164,7 @@ impl<S: DotStore> Replica<S> {
         Ok(())
     }
 
-    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::Opening], now: Now) {
+    fn take_carried_openings(&mut self, packer: ReplicaId, openings: &[crate::terms::Opening], now: Now) {
         openings.iter().for_each(|opening| self.take_opening(*opening, opening.replica == packer, now));
         self.with_rescue(Rescue::remember_openings);
     }

@@ -6,9 +6,10 @@ use crdt_core::{DotStore, ReplicaId};
 
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
-use crate::{Event, Now, Own, Payload, PeerId, Record, Steady, Ticket};
 #[cfg(feature = "feed")]
-use crate::{Feed, FeedCursor, FeedError};
+use crate::storage::{Feed, FeedCursor, FeedError};
+use crate::terms::{Event, Now, Own, PeerId, Steady, Ticket};
+use crate::wire::{Payload, Record};
 
 impl<S: DotStore> Replica<S> {
     /// Closes the open record: what it says, and what it was made on.

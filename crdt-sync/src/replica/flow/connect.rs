@@ -3,10 +3,11 @@
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
-use crate::frame::PUSH;
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
-use crate::{Applicant, Event, FrameError, LinkKind, Message, Now, Open, PeerId, Refuse, RefuseReason, Role};
+use crate::terms::{Applicant, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
+use crate::wire::frame::PUSH;
+use crate::wire::{Message, Refuse};
 
 // Kinds of frames that a refusal may be about.
 const OPEN: u8 = 0;

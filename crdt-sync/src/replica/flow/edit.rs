@@ -3,12 +3,13 @@
 use core::convert::Infallible;
 
 use crdt_core::codec::VALUE_BYTES_MAX;
-use crdt_core::{BoundedCounter, Causal, Change, Delta, DotSet, DotStore, Merge as _, ReplicaId, Timestamp, Writer};
+use crdt_core::{BoundedCounter, Change, Delta, DotSet, DotStore, ReplicaId, Timestamp, Writer};
 
 use super::receive::News;
 use crate::replica::Replica;
 use crate::replica::journal::Journal;
-use crate::{AskRights, Call, EditError, FrameError, Now, Own, PeerId, Steady, Ticket};
+use crate::terms::{Call, EditError, FrameError, Now, Own, PeerId, Steady, Ticket};
+use crate::wire::AskRights;
 
 /// What the closure of an edit returned, what the edit changed, and its ticket.
 type Changed<R> = (R, Vec<Change>, Ticket);
@@ -227,6 +228,7 @@ impl<S: DotStore> Replica<S> {
     /// As if the edit had taken no dots: the state has what it did, and nobody is told.
     #[cfg(any(test, feature = "sim"))]
     fn take_back_dots(&mut self, delta: &Delta<S>) {
+        use crdt_core::{Causal, Merge as _};
         let (live, id) = (self.state.live(), self.id());
         let retired = self.state.seen().difference(&live).difference(delta.own());
         let mut state = Causal::<S>::new();

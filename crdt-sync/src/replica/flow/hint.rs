@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crdt_core::DotStore;
 
 use crate::replica::Replica;
-use crate::{FrameError, Message, Now, PeerId, Record};
+use crate::terms::{FrameError, Now, PeerId};
+use crate::wire::{Message, Record};
 
 impl<S: DotStore> Replica<S> {
     /// Handles a frame of a hint link, and returns its records.
@@ -47,7 +48,7 @@ impl<S: DotStore> Replica<S> {
         if waits {
             self.commit(now);
         }
-        self.peer_up(link, crate::LinkKind::Hint, now);
+        self.peer_up(link, crate::terms::LinkKind::Hint, now);
         self.rescue.set_tries_left(link, waits.into());
     }
 
@@ -65,7 +66,7 @@ impl<S: DotStore> Replica<S> {
         parcel: &[u8],
         dots: &crdt_core::DotSet,
         now: Now,
-    ) -> Result<(), crate::ParcelError> {
+    ) -> Result<(), crate::wire::ParcelError> {
         if dots.is_subset(self.journal.received()) && dots.is_disjoint(&self.rescue.reissuable(&self.state)) {
             self.import_openings(parcel, now)?;
             return Ok(());

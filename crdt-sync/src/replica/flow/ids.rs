@@ -5,7 +5,8 @@ use crdt_core::{Dot, DotSet, DotStore, ReplicaId, Writer};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::{Event, LinkKind, Message, Now, Opening, Payload, PeerId, Record, RefuseReason, Role};
+use crate::terms::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
+use crate::wire::{Message, Payload, Record};
 
 impl<S: DotStore> Replica<S> {
     /// Notices dots of this replica's id that were not made here.
@@ -284,7 +285,8 @@ impl<S: DotStore> Replica<S> {
 #[cfg(all(test, feature = "relay"))]
 mod tests {
     use super::*;
-    use crate::{Config, Loaded, MemoryStorage, ScopeId, Storage as _, Voters};
+    use crate::storage::{Loaded, MemoryStorage, Storage as _};
+    use crate::terms::{Config, ScopeId, Voters};
 
     #[test]
     fn a_relay_that_is_made_a_voter_in_a_new_container_stands_for_the_documents_that_it_has() {

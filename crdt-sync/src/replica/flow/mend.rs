@@ -5,12 +5,13 @@ use std::borrow::Cow;
 use crdt_core::{Delta, DotSet, DotStore, Moves, ReplicaId};
 
 use super::receive::News;
-use crate::repair::View;
-use crate::repair::{RepairAction, Repairs};
+use crate::repair::{RepairAction, Repairs, View};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::screen::Shown;
-use crate::{Durability, Event, FrameError, LinkKind, Message, Now, PeerId, RepairTier, Stage, Ticket};
+use crate::storage::Stage;
+use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket};
+use crate::wire::Message;
 
 impl<S: DotStore> Replica<S> {
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a

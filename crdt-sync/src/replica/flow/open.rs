@@ -15,9 +15,11 @@ use crate::replica::rescue::Rescue;
 use crate::replica::rights::Rights;
 use crate::replica::roster::Roster;
 use crate::replica::voting::{Voting, may_vote};
-use crate::rows::{self, Stored};
-use crate::schedule::Draw;
-use crate::{Config, Event, Loaded, Meta, Now, OpenError, Role, Stats};
+use crate::storage::rows::{self, Stored};
+use crate::storage::{Loaded, Meta};
+use crate::terms::schedule::Draw;
+use crate::terms::{Config, Event, Now, OpenError, Role};
+use crate::wire::Stats;
 
 impl<S: DotStore> Replica<S> {
     /// Opens a replica from the content of its store. Normally it continues under its former id.

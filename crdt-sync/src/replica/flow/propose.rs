@@ -9,11 +9,9 @@ use super::receive::News;
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
-use crate::strong::DECIDES;
-use crate::{
-    Call, EditError, Electorate, Fate, FrameError, Message, Mode, Now, Own, Payload, PeerId, Promise, Record, Reply,
-    SealError, SlotMessage, Steady, Voters,
-};
+use crate::strong::Electorate;
+use crate::terms::{Call, DECIDES, EditError, FrameError, Mode, Now, Own, PeerId, SealError, Steady, Voters};
+use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 /// Why a closure's changes were undone.
 enum Undone<E> {

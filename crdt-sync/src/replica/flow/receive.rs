@@ -7,11 +7,12 @@ use crdt_core::small::Nested as _;
 use crdt_core::{Change, Dot, DotSet, DotStore, Merge as _, Moves, Observed, ReplicaId};
 
 use super::connect::{CANCEL, HELLO};
-use crate::frame::pieces::PIECE;
-use crate::prefix::without_gap;
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
-use crate::{Event, FrameError, LinkKind, Message, Now, Open, Payload, PeerId, Record, RefuseReason};
+use crate::terms::{Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason};
+use crate::wire::frame::pieces::PIECE;
+use crate::wire::prefix::without_gap;
+use crate::wire::{Message, Payload, Record};
 
 /// What one frame brought, told to the application at once.
 #[derive(Default)]
@@ -70,7 +71,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.rescue.remember_postmark(&view!(self), from, postmark);
         self.hear(from, now);
-        self.journal.count_frame(crate::frame::plain_len(frame));
+        self.journal.count_frame(crate::wire::frame::plain_len(frame));
         let result = self.take_message(from, kind, message, frame.len(), now);
         self.check_postmark(from, postmark, now);
         self.peek_for_watch(from, now);
@@ -134,7 +135,7 @@ impl<S: DotStore> Replica<S> {
         let leases = leases.filter(|open| open.features & Open::LEASES != 0).map(|open| open.replica);
         // A datagram may be from before or after it took another id, so there any record may be its own.
         let is_ordered = self.links.get(from).is_some_and(|peer| peer.kind == LinkKind::Stream);
-        let is_on_its_disk = |own: &crate::Own| leases.is_none_or(|leaser| is_ordered && leaser != own.replica);
+        let is_on_its_disk = |own: &crate::terms::Own| leases.is_none_or(|leaser| is_ordered && leaser != own.replica);
         let mut shown = DotSet::new();
         for own in records.iter().map(|record| record.own).filter(is_on_its_disk) {
             shown.insert_run(own.replica, own.first, own.last);
@@ -234,7 +235,7 @@ impl<S: DotStore> Replica<S> {
         self.log_and_spread(record, from, now);
     }
 
-    fn merge_payload(&mut self, payload: &Payload<S>, own: crate::Own, news: &mut News) {
+    fn merge_payload(&mut self, payload: &Payload<S>, own: crate::terms::Own, news: &mut News) {
         match payload {
             Payload::Edit(delta) => {
                 let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));

@@ -12,7 +12,8 @@ use crate::replica::rescue::Rescue;
 use crate::replica::rescue::guard::{Question, Unsent};
 use crate::replica::rescue::peek::Sight;
 use crate::replica::rescue::screen::{Finding, Shown};
-use crate::{CancelReason, Event, Hello, LinkKind, Message, Now, Open, Own, Payload, PeerId, Plan, Record, Role};
+use crate::terms::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
+use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 
 impl<S: DotStore> Replica<S> {
     /// Returns whether a message may be handled. The next repair brings the edits that were held back.
@@ -60,7 +61,12 @@ impl<S: DotStore> Replica<S> {
 
     /// The same for the records of a frame that a message system has brought.
     #[cfg(feature = "drive")]
-    pub(super) fn screen_hint(&mut self, records: &[Arc<Record<S>>], postmark: Option<crate::Opening>, now: Now) {
+    pub(super) fn screen_hint(
+        &mut self,
+        records: &[Arc<Record<S>>],
+        postmark: Option<crate::terms::Opening>,
+        now: Now,
+    ) {
         let named = self
             .rescue
             .reissuable(&self.state)
@@ -161,7 +167,7 @@ impl<S: DotStore> Replica<S> {
 
     /// The greatest counter of an own id that the sender of a message shows to know.
     fn last_named(&self, from: PeerId, message: &Message<S>, me: ReplicaId) -> u64 {
-        let in_summary = |summary: &crate::SummaryOf| summary.received.last(me).max(summary.ahead.last(me));
+        let in_summary = |summary: &crate::wire::SummaryOf| summary.received.last(me).max(summary.ahead.last(me));
         match message {
             Message::Push(records) => last_in(records, me),
             Message::Have(theirs) => theirs.last(me),
@@ -232,7 +238,7 @@ impl<S: DotStore> Replica<S> {
         true
     }
 
-    /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`watch.rs`).
+    /// A sync compares no entries under dots that both sides have. So this does, for edits that have left (`rescue/watch.rs`).
     pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
         if self.rescue.peeks_at() != Some(link)
             && !self.delivery.repairs.is_open(link)

@@ -8,9 +8,9 @@ use std::sync::Arc;
 use crdt_core::{DotSet, DotStore};
 
 use super::receive::News;
-use crate::drive::sequencer::{Entry, SequencerError};
 use crate::replica::Replica;
-use crate::{Now, ParcelError, Payload, Record};
+use crate::terms::{Now, SequencerError};
+use crate::wire::{Entry, ParcelError, Payload, Record};
 
 /// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.
 const CAUSES_BYTES_MAX: usize = 512 << 10;
@@ -32,7 +32,7 @@ impl<S: DotStore> Replica<S> {
 
     /// The last dot of the commits that are here without a gap.
     pub(crate) fn head(&self) -> u64 {
-        crate::prefix::without_gap(self.journal.received(), self.voting.group(), self.view().slot())
+        crate::wire::prefix::without_gap(self.journal.received(), self.voting.group(), self.view().slot())
     }
 
     pub(crate) fn commits_to(&self, head: u64) -> DotSet {

@@ -8,8 +8,9 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 use crate::repair::LogIndex as _;
 use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
-use crate::replica::links::peer::Peer;
-use crate::{LinkKind, LogRecord, Message, Now, PeerId, Record};
+use crate::storage::LogRecord;
+use crate::terms::{Now, PeerId};
+use crate::wire::{Message, Record};
 
 impl<S: DotStore> Replica<S> {
     /// Tells peers of what the last batch brought. No record goes back to where it came from, or to a peer that has it (Enes
@@ -71,12 +72,14 @@ impl<S: DotStore> Replica<S> {
         self.links.note_sent(to, &pushed);
         #[cfg(any(test, feature = "sim"))]
         if faulty!(self.config, SentIsAcked)
-            && let Some(member) = self.links.get(to).and_then(Peer::member)
+            && let Some(member) = self.links.get(to).and_then(|peer| peer.member())
         {
             self.roster.believe(member, &pushed);
         }
         #[cfg(any(test, feature = "sim"))]
-        if faulty!(self.config, HintIsAcked) && self.links.get(to).is_some_and(|peer| peer.kind == LinkKind::Hint) {
+        if faulty!(self.config, HintIsAcked)
+            && self.links.get(to).is_some_and(|peer| peer.kind == crate::terms::LinkKind::Hint)
+        {
             let members: Vec<_> = self.roster.active().map(|(member, _)| member).into_vec();
             members.into_iter().for_each(|member| self.roster.believe(member, &pushed));
         }

@@ -3,11 +3,12 @@
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
-use crate::prefix::from_the_first;
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::{Event, FrameError, Message, Now, PeerId, Steady};
+use crate::terms::{Event, FrameError, Now, PeerId, Steady};
+use crate::wire::Message;
+use crate::wire::prefix::from_the_first;
 
 impl<S: DotStore> Replica<S> {
     /// The time at which to call [`handle_timeout`](Self::handle_timeout) next. It can change with every input.

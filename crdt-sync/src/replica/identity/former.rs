@@ -14,7 +14,7 @@
 //! each majority it was part of has one of them.
 //!
 //! Two cases remain. The store was put back, and no peer that it meets in time has heard of the lost
-//! edits. Or the image is a copy, and the original goes on where no peer sees both. `unshown.rs` says what is reported then.
+//! edits. Or the image is a copy, and the original goes on where no peer sees both. `rescue/` says what is reported then.
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -23,7 +23,8 @@ use crdt_core::{DotSet, ReplicaId, Writer};
 
 use super::Identity;
 use crate::replica::roster::Roster;
-use crate::{Config, Event, FormerId, Now, Open, Steady};
+use crate::storage::FormerId;
+use crate::terms::{Config, Event, Now, Open, Steady};
 
 /// How long a replica waits for its other peers, once enough of them have confirmed its former id.
 const OTHERS_WITHIN: Duration = Duration::from_secs(3);

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use crdt_core::{Causal, DotSet, DotStore, ReplicaId, Timestamp, Writer};
 
 use super::{Journal, Pending};
-use crate::{Config, Durability, Message, Meta, Now, Persist, Record, Stage, Ticket};
+use crate::storage::{Meta, Persist, Stage};
+use crate::terms::{Config, Durability, Now, Ticket};
+use crate::wire::{Message, Record};
 
 /// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.
 const TIME_AHEAD_MS: u64 = 10_000;

@@ -3,8 +3,9 @@
 use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Moves};
 
 use super::Journal;
-use crate::feed::Rows;
-use crate::{Config, Feed, FeedCursor, FeedError, Loaded, OpenError};
+use crate::storage::feed::Rows;
+use crate::storage::{Feed, FeedCursor, FeedError, Loaded};
+use crate::terms::{Config, OpenError};
 
 /// So few entries are not weighed before their changes are made.
 const UNWEIGHED_MAX: u64 = 8;

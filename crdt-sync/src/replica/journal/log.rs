@@ -8,7 +8,9 @@ use crdt_core::small::Nested as _;
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
 use crate::repair::LogIndex;
-use crate::{Limits, LogEntry, Own, Record, Wall};
+use crate::storage::LogEntry;
+use crate::terms::{Limits, Own, Wall};
+use crate::wire::Record;
 
 /// Durable records by their dots, under a budget that no peer can stretch: what the log can't serve, a repair rebuilds
 /// from the state. The newest are in memory, the rest on disk.
@@ -243,7 +245,7 @@ impl<S: DotStore> Log<S> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Payload;
+    use crate::wire::Payload;
     use crdt_core::{Delta, Dot, OrSet, ReplicaId, Timestamp};
 
     const A: ReplicaId = ReplicaId::from_u128(1);

@@ -7,7 +7,7 @@ use core::time::Duration;
 use crdt_core::DotStore;
 
 use super::{Journal, Pending};
-use crate::{Config, Now, Steady};
+use crate::terms::{Config, Now, Steady};
 
 /// After so many bytes of frames, their records no longer wait for the disk to be free.
 const GATHERED_BYTES_MAX: usize = 1 << 20;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use crdt_core::{COUNTER_MAX, Delta, DotSet, DotStore, Merge as _};
 
 use super::{Journal, OpenRecord};
-use crate::{Config, Durability, LogRecord, Now, Own, Payload, Record, Steady, Ticket};
+use crate::storage::LogRecord;
+use crate::terms::{Config, Durability, Now, Own, Steady, Ticket};
+use crate::wire::{Payload, Record};
 
 /// Counters that one lease allows to be used.
 const LEASE: u64 = 10_000;

@@ -3,7 +3,8 @@
 use crdt_core::DotStore;
 
 use super::Links;
-use crate::{Config, FrameError, LinkKind, Message, Opening, PeerId, RefuseReason, Stats};
+use crate::terms::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
+use crate::wire::{Message, Stats};
 
 /// A message, with the postmark of its frame.
 type Read<S> = (Message<S>, Option<Opening>);

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use crdt_core::{DotSet, ReplicaId};
 
-use crate::few::Few;
-use crate::frame::pieces::Pieces;
-use crate::frame::{FrameReader, FrameWriter};
-use crate::schedule::Allowance;
-use crate::{Config, LinkKind, Open, Role, Steady, Ticket};
+use crate::terms::few::Few;
+use crate::terms::schedule::Allowance;
+use crate::terms::{Config, LinkKind, Open, Role, Steady, Ticket};
+use crate::wire::frame::pieces::Pieces;
+use crate::wire::frame::{FrameReader, FrameWriter};
 
 /// An introduction may be lost on a datagram link; it is repeated after this.
 pub(crate) const GREET_EVERY: Duration = Duration::from_secs(1);

@@ -9,7 +9,7 @@ use super::Links;
 use super::peer::WAYS_MAX;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::Roster;
-use crate::{Config, Event, LinkKind, Now, PeerId, Role};
+use crate::terms::{Config, Event, LinkKind, Now, PeerId, Role};
 
 impl<S: DotStore> Links<S> {
     pub(crate) fn note_has(&mut self, config: &Config, received: &DotSet, link: PeerId, dots: &DotSet) {

@@ -8,7 +8,8 @@ use super::{Links, Transmit};
 use crate::repair::LogIndex as _;
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::{Answer, Config, Event, LinkKind, Message, Opening, PeerId, SlotMessage, Stats, Ticket, Tier, Verdict};
+use crate::terms::{Config, Event, LinkKind, Opening, PeerId, Ticket};
+use crate::wire::{Answer, Message, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.
 const QUESTIONS_BYTES_MAX: usize = 1_024;
@@ -147,7 +148,7 @@ impl<S: DotStore> Links<S> {
         if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {
             return self.pieces.push(Transmit { peer, frame });
         }
-        crate::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
+        crate::wire::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
     }
 }
 

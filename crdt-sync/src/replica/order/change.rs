@@ -8,8 +8,9 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 use super::{Context, Order};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
-use crate::strong::{DECIDES, Handover};
-use crate::{Answer, Ask, Call, Electorate, Now, PeerId, SealError, Steady, Verdict, Voters};
+use crate::strong::{Electorate, Handover};
+use crate::terms::{Call, DECIDES, Now, PeerId, SealError, Steady, Voters};
+use crate::wire::{Answer, Ask, Verdict};
 
 /// A voter leaves the handover to the proposer for so many times [`ask_again`](crate::Timing::ask_again).
 const DEFERS: u32 = 4;

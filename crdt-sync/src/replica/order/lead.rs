@@ -9,8 +9,8 @@ use super::{Action, Context, Order};
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::strong::DECIDES;
-use crate::{Ballot, Message, Mode, Now, PeerId, Promise, Record, Reply, Ticket};
+use crate::terms::{Ballot, DECIDES, Mode, Now, PeerId, Ticket};
+use crate::wire::{Message, Promise, Record, Reply};
 
 /// So often the same is asked before a new attempt is made.
 const TRIES_MAX: u32 = 4;

@@ -17,14 +17,14 @@ mod sequenced;
 use core::time::Duration;
 use std::sync::Arc;
 
+use crdt_core::DotStore;
 use crdt_core::small::Nested as _;
-use crdt_core::{Delta, DotStore};
 
 use super::turns::Turns;
 use super::{Action, Context, Order};
-use crate::few::Few;
-use crate::strong::DECIDES;
-use crate::{Call, EditError, Event, Extension, Fate, Message, Now, Outcome, Own, PeerId, Record, SlotMessage, Steady};
+use crate::terms::few::Few;
+use crate::terms::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
+use crate::wire::{Extension, Fate, Message, Record, SlotMessage};
 
 /// The extension of a record that no other commit has alike.
 const MARK: u64 = 2;
@@ -316,7 +316,7 @@ impl<S: DotStore> Order<S> {
 
     /// The record that is proposed under this name, for those who check what becomes of it.
     #[cfg(feature = "sim")]
-    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, Delta<S>)> {
+    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, crdt_core::Delta<S>)> {
         let is_it = |one: &&Proposal<S>| matches!(one.origin, Origin::Here { name, .. } if name == commit);
         let proposal = self.proposals.waiting.iter().find(is_it)?;
         Some((proposal.record.own, proposal.hash, proposal.record.delta()))

@@ -7,8 +7,8 @@ use crdt_core::{Dot, DotStore};
 use super::{Action, Context, Order};
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::view::View;
-use crate::strong::DECIDES;
-use crate::{Ballot, Message, Mode, PeerId, Record, Reply, SlotMessage, Ticket};
+use crate::terms::{Ballot, DECIDES, Mode, PeerId, Ticket};
+use crate::wire::{Message, Record, Reply, SlotMessage};
 
 /// A ballot of a round that is higher by more than this is made up: it would leave no rounds to anybody else.
 const JUMP_MAX: u64 = 1 << 32;

@@ -8,9 +8,9 @@ use crdt_core::{Causal, Delta, Dot, DotStore, ReplicaId};
 use super::checkpoints::{Checkpoints, restore};
 use super::reissue::Reissue;
 use super::{Action, Context, Rescue};
-use crate::replica::journal::log::Log;
 use crate::replica::view::View;
-use crate::{Own, Record};
+use crate::terms::Own;
+use crate::wire::Record;
 
 /// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::Replica::guard_edits).
 #[derive(Clone, Debug)]
@@ -130,7 +130,7 @@ impl<S: DotStore> Rescue<S> {
 
     /// Keeps the hashes from the log, as the store of a page would have.
     #[cfg(feature = "sim")]
-    pub(crate) fn keep_hashes(&mut self, state: &Causal<S>, log: &Log<S>) {
+    pub(crate) fn keep_hashes(&mut self, state: &Causal<S>, log: &crate::replica::journal::log::Log<S>) {
         let firsts = self.checkpoint_firsts(state).into_iter();
         self.guard.hashes = firsts.filter_map(|first| Some((first, log.hash_of(first)?))).collect();
     }

@@ -18,8 +18,10 @@ use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 use super::{Action, Context, Rescue};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::schedule::Allowance;
-use crate::{LinkKind, Message, Meta, Now, Opening, PeerId, Role, Steady};
+use crate::storage::Meta;
+use crate::terms::schedule::Allowance;
+use crate::terms::{LinkKind, Now, Opening, PeerId, Role, Steady};
+use crate::wire::Message;
 
 /// How many own openings a store keeps; one with a former id counts twice. It does not notice a roll-back that lies further back.
 const OWN_MAX: usize = 16;
@@ -185,10 +187,10 @@ impl<S: DotStore> Rescue<S> {
 
     /// The replica at this link leaves.
     pub(crate) fn remember_opening(&mut self, cx: &mut Context<'_, S>, link: PeerId) {
-        if let Some(peer) = cx.view.peers.get(&link).filter(|_| cx.view.has_rows) {
-            if self.openings.heard.add_linked(peer, cx.view.received) {
-                cx.actions.push(Action::SaveMeta);
-            }
+        if let Some(peer) = cx.view.peers.get(&link).filter(|_| cx.view.has_rows)
+            && self.openings.heard.add_linked(peer, cx.view.received)
+        {
+            cx.actions.push(Action::SaveMeta);
         }
     }
 

@@ -6,8 +6,9 @@
 use crdt_core::{Causal, Checkpoint, Delta, Dot, DotSet, DotStore, Merge as _, Writer};
 
 use super::{Action, Context, Rescue};
-use crate::schedule::Draw;
-use crate::{CancelReason, Message, PeerId, RepairId};
+use crate::terms::PeerId;
+use crate::terms::schedule::Draw;
+use crate::wire::{CancelReason, Message, RepairId};
 
 /// True repairs have smaller names.
 const NAMES_FROM: u64 = 1 << 20;

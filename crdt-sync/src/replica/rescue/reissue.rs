@@ -10,8 +10,8 @@ use crdt_core::{Causal, Checkpoint, Dot, DotRun, DotSet, DotStore, ReplicaId};
 use super::checkpoints::Checkpoints;
 use super::{Action, Context, Rescue};
 use crate::replica::view::View;
-use crate::schedule::Draw;
-use crate::{Opening, Own};
+use crate::terms::schedule::Draw;
+use crate::terms::{Opening, Own};
 
 /// What becomes of the unshown edits.
 pub(super) enum Reissue<S: DotStore> {

@@ -23,7 +23,8 @@ use super::reissue::Reissue;
 use super::{Context, Rescue};
 use crate::replica::journal::log::Log;
 use crate::replica::view::View;
-use crate::{Now, Opening, PeerId, Record, Steady};
+use crate::terms::{Now, Opening, PeerId, Steady};
+use crate::wire::Record;
 
 /// How long the replica waits for a peer's record.
 const PROOF_WITHIN: Duration = Duration::from_secs(10);

@@ -18,7 +18,9 @@ use super::{Action, Context, Rescue};
 use crate::repair::{LogIndex as _, RepairAction};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
-use crate::{Event, Message, Meta, Own, Payload, PeerId, Record};
+use crate::storage::Meta;
+use crate::terms::{Event, Own, PeerId};
+use crate::wire::{Message, Payload, Record};
 
 /// Which own edits have not left this replica, and which records it compares with those of its peers.
 #[derive(Default)]

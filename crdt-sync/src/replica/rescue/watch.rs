@@ -10,7 +10,8 @@ use std::collections::VecDeque;
 use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
 
 use crate::replica::journal::log::Log;
-use crate::{Event, Message, Own, PeerId};
+use crate::terms::{Event, Own, PeerId};
+use crate::wire::Message;
 
 pub(crate) struct Watch<S: DotStore> {
     unconfirmed: DotSet,

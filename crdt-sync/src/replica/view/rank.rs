@@ -6,7 +6,9 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use super::View;
 use crate::replica::links::peer::{Peer, Rank};
-use crate::{Electorate, Payload, PeerId, Record};
+use crate::strong::Electorate;
+use crate::terms::PeerId;
+use crate::wire::{Payload, Record};
 
 impl View<'_> {
     pub(crate) fn rank(&self, link: PeerId) -> Rank {

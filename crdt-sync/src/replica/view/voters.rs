@@ -6,8 +6,8 @@ use crdt_core::small::{Nested as _, Sort as _};
 use super::View;
 use crate::replica::links::peer::Peer;
 use crate::replica::voting::may_vote;
-use crate::strong::{DECIDES, Here};
-use crate::{Electorate, Own, PeerId, Voters};
+use crate::strong::{Electorate, Here};
+use crate::terms::{DECIDES, Own, PeerId, Voters};
 
 impl View<'_> {
     pub(crate) fn votes(&self) -> bool {

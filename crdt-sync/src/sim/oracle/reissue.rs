@@ -8,7 +8,7 @@ use crdt_core::laws::execution::EventId;
 use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, Merge, Writer};
 
 use super::{Knowledge, Named, Oracle, number_of};
-use crate::Replica;
+use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
 
 /// What a replica has made, while nobody was shown it. It outlasts a restart.

@@ -9,8 +9,9 @@ use crdt_core::laws::Enrolled;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Oracle;
+use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
-use crate::{Achieved, Ack, Guarantees, Level, Receipt, Replica, Token, Voters};
+use crate::terms::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
 
 /// What is true of clients and voters.
 #[derive(Default)]

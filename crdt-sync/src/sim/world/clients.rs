@@ -10,9 +10,10 @@ use core::time::Duration;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
+use crate::replica::{Session, SessionError};
 use crate::sim::oracle::sessions::{Sight, Writing};
 use crate::sim::violation::{Check, Violation};
-use crate::{Ack, Call, Guarantees, Level, Outcome, Session, SessionError, Ticket, Token};
+use crate::terms::{Ack, Call, Guarantees, Level, Outcome, Ticket, Token};
 
 /// What clients rely on, one after the other.
 const GUARANTEES: [Guarantees; 5] = [
@@ -124,7 +125,7 @@ impl<S: Enrolled> World<S> {
             acknowledged,
             committed: self.oracle.shown_commits(),
             level,
-            achieved: crate::Achieved::default(),
+            achieved: crate::terms::Achieved::default(),
         };
         self.expect(node, call, ms);
         let life = self.nodes[node].life;

@@ -6,7 +6,7 @@ use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
 use crate::sim::violation::{Check, Violation};
-use crate::{Call, Outcome, Own, Ticket};
+use crate::terms::{Call, Outcome, Own, Ticket};
 
 /// How long somebody waits to hear what became of a commit.
 const FOLLOWED_MS: u64 = 5_000;

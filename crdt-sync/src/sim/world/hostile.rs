@@ -7,7 +7,8 @@ use super::World;
 use crate::sim::chance::Chance;
 use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
-use crate::{Config, FrameWriter, LinkKind, Message, Open, Role, with_check};
+use crate::terms::{Config, LinkKind, Open, Role};
+use crate::wire::{FrameWriter, Message, with_check};
 
 /// More links than a replica has repair slots.
 const CROWD: u128 = 10;
@@ -61,14 +62,14 @@ impl<S: Enrolled> World<S> {
         peers.into_iter().try_for_each(|peer| self.leave(node, peer))
     }
 
-    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::PeerId, Violation> {
+    pub(super) fn stranger(&mut self, node: usize, kind: LinkKind) -> Result<crate::terms::PeerId, Violation> {
         let peer = self.fresh_peer();
         self.nodes[node].strangers.push(peer);
         self.input(node, |replica, now| replica.peer_up(peer, kind, now))?;
         Ok(peer)
     }
 
-    pub(super) fn leave(&mut self, node: usize, peer: crate::PeerId) -> Result<(), Violation> {
+    pub(super) fn leave(&mut self, node: usize, peer: crate::terms::PeerId) -> Result<(), Violation> {
         if self.nodes[node].strangers.contains(&peer) {
             self.close(node, peer)?;
         }
@@ -84,7 +85,7 @@ impl<S: Enrolled> World<S> {
         (link.kind, link.heard[chance.below(2) as usize].clone())
     }
 
-    fn throw(&mut self, node: usize, peer: crate::PeerId, frame: &[u8]) -> Result<(), Violation> {
+    fn throw(&mut self, node: usize, peer: crate::terms::PeerId, frame: &[u8]) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let before = (replica.state().dots_digest(), replica.received().clone());
         let refused = replica.stats().frames_refused;

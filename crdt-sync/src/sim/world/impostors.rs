@@ -6,13 +6,11 @@ use crdt_core::laws::Enrolled;
 use crdt_core::{Delta, DotSet, ReplicaId, Timestamp};
 
 use super::World;
+use crate::replica::Replica;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
-use crate::strong::group_of;
-use crate::{
-    Ask, Ballot, Config, FrameWriter, LinkKind, Message, Open, Opening, Own, Payload, Record, Refuse, RefuseReason,
-    Replica, Role, SlotMessage,
-};
+use crate::terms::{Ballot, Config, LinkKind, Open, Opening, Own, RefuseReason, Role, group_of};
+use crate::wire::{Ask, FrameWriter, Message, Payload, Record, Refuse, SlotMessage};
 
 const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);
 

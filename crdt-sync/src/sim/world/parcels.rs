@@ -9,7 +9,8 @@ use super::World;
 use crate::sim::chance::Chance;
 use crate::sim::step::Damage;
 use crate::sim::violation::{Check, Violation};
-use crate::{ParcelError, Ticket};
+use crate::terms::Ticket;
+use crate::wire::ParcelError;
 
 /// So many lie about at a time; of more, the oldest is lost.
 const ABOUT_MAX: usize = 16;

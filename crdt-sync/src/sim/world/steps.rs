@@ -5,11 +5,11 @@ use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Dot, DotSet};
 
 use super::{Happening, World};
-use crate::Fault;
 use crate::sim::chance::Chance;
 use crate::sim::disk::{Image, Marker};
 use crate::sim::step::Step;
 use crate::sim::violation::{Check, Violation};
+use crate::terms::Fault;
 
 impl<S: Enrolled> World<S> {
     /// Takes one step, and lets what it sets off at once happen.

@@ -5,7 +5,7 @@ use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
 use crate::sim::violation::Violation;
-use crate::{LinkKind, Role};
+use crate::terms::{LinkKind, Role};
 
 /// Ids that a home has at hand: so few that it asks for more.
 const OFFERED: usize = 2;
@@ -54,7 +54,7 @@ impl<S: Enrolled> World<S> {
     }
 
     /// A link of a tab to a replica that keeps data.
-    fn home_of(&self, tab: usize) -> Option<crate::PeerId> {
+    fn home_of(&self, tab: usize) -> Option<crate::terms::PeerId> {
         self.links.iter().find_map(|link| {
             let side = link.side_of(tab)?;
             (self.role(link.ends[1 - side].node) == Role::Replica).then_some(link.ends[side].peer).flatten()

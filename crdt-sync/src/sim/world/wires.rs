@@ -3,10 +3,9 @@
 use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
-use crate::FrameError;
-use crate::PeerId;
 use crate::sim::net::{Fate, damaged};
 use crate::sim::violation::{Check, Violation};
+use crate::terms::{FrameError, PeerId};
 
 impl<S: Enrolled> World<S> {
     pub(super) fn fresh_peer(&mut self) -> PeerId {

@@ -12,8 +12,8 @@ use super::fault::in_store;
 use super::look::{load, table};
 use super::marker::{Marker, sync_folder_of};
 use super::tables::{FEED, LOG, LOG_INDEX, RECEIVED, RETIRED, ROWS, SEEN, SMALL, STAGED, SUM};
-use crate::StorageError;
-use crate::storage::{Snapshot, StorageFault};
+use crate::storage::Snapshot;
+use crate::terms::{StorageError, StorageFault};
 
 impl RedbStorage {
     /// Writes a consistent copy of the store to a new file. Blocks until the copy is on disk. While a node uses the

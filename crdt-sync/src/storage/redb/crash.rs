@@ -17,7 +17,9 @@ use redb::{Database, StorageBackend};
 use super::fault::in_store;
 use super::marker::Marker;
 use super::{RedbStorage, checking};
-use crate::{Config, Event, LinkKind, Loaded, Now, PeerId, Replica, ScopeId, Steady, Storage, StorageError, Wall};
+use crate::replica::Replica;
+use crate::storage::{Loaded, Storage};
+use crate::terms::{Config, Event, LinkKind, Now, PeerId, ScopeId, Steady, StorageError, Wall};
 
 /// What a stopped disk keeps of the writes that were not flushed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -9,7 +9,8 @@ use crdt_core::{Dot, ReplicaId};
 
 use super::RedbStorage;
 use super::crash::{Disk, made, open};
-use crate::{Batch, Loaded, LogRecord, Meta, Own, ScopeId, Storage, StorageError};
+use crate::storage::{Batch, Loaded, LogRecord, Meta, Storage};
+use crate::terms::{Own, ScopeId, StorageError};
 
 const PAGE: usize = 4_096;
 

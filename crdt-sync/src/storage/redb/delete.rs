@@ -9,8 +9,7 @@ use super::RedbStorage;
 use super::fault::in_store;
 use super::marker::{Marker, sync_folder_of};
 use super::memo::Memo;
-use crate::StorageError;
-use crate::storage::StorageFault;
+use crate::terms::{StorageError, StorageFault};
 
 impl RedbStorage {
     /// Deletes a store, damaged or not, and its marker file.

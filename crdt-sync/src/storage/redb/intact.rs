@@ -14,8 +14,9 @@ use super::key::{Key, dot};
 use super::look::{log_entry, log_record, table};
 use super::seal::unseal;
 use super::tables::{LOG, LOG_INDEX, META, ROWS, SMALL};
-use crate::storage::StorageFault;
-use crate::{Meta, Own, Payload, Record, rows};
+use crate::storage::{Meta, rows};
+use crate::terms::{Own, StorageFault};
+use crate::wire::{Payload, Record};
 
 /// A row takes at least this many bytes of its file: pages that lead in a circle have no more.
 const ROW_BYTES_MIN: u64 = 32;

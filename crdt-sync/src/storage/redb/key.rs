@@ -3,7 +3,7 @@
 
 use crdt_core::{Dot, ReplicaId};
 
-use crate::storage::StorageFault;
+use crate::terms::StorageFault;
 
 pub(super) type Key = [u8; 24];
 

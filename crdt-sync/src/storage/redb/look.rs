@@ -21,8 +21,8 @@ use super::tables::{
     CHECKPOINTS, COMMITS, FEED, FRONTIER, LOG, LOG_INDEX, META, RECEIVED, RETIRED, ROWS, SEEN, SLOT, SMALL, STAGED, SUM,
 };
 use super::{RedbStorage, checking, runs};
-use crate::storage::StorageFault;
-use crate::{Loaded, LogEntry, LogRecord, Meta, Own, StorageError};
+use crate::storage::{Loaded, LogEntry, LogRecord, Meta};
+use crate::terms::{Own, StorageError, StorageFault};
 
 impl RedbStorage {
     /// Reads the content of a store for inspection. Neither the file nor its marker is changed. If the last process

@@ -23,7 +23,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::storage::StorageFault;
+use crate::terms::StorageFault;
 
 /// What the marker of every version begins with.
 const PREFIX: &str = "crdt-sync marker ";

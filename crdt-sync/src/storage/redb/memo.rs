@@ -2,7 +2,7 @@
 //!
 //! A volume that is put back to a snapshot brings the store and its marker back together, so nothing on the volume shows
 //! it. The memo lies in the computer's memory instead. A replica keeps its id only if the memo vouches for its store.
-//! Without a memo, as after a restart of the computer or in a new container, it asks its peers first (`replica/former.rs`).
+//! Without a memo, as after a restart of the computer or in a new container, it asks its peers first (`replica/identity/former.rs`).
 //! So a memo that can't be written is no error.
 //!
 //! A memo is the target of a symbolic link in `/dev/shm`. A link is replaced in one step, and needs neither an open file nor
@@ -114,7 +114,9 @@ mod tests {
     use crdt_core::{OrSet, ReplicaId};
 
     use super::*;
-    use crate::{Config, Now, RedbStorage, Replica, ScopeId, Storage as _};
+    use crate::replica::Replica;
+    use crate::storage::{RedbStorage, Storage as _};
+    use crate::terms::{Config, Now, ScopeId};
 
     /// Opens a replica, which is one commit. Returns what the memo says then.
     fn open_once(path: &Path, fresh: u128) -> Written {

@@ -15,10 +15,10 @@ use super::fault::in_store;
 use super::intact::Intact;
 use super::marker::Marker;
 use super::tables::Tables;
-use crate::repair::join_frontiers;
-use crate::rows::Rows;
-use crate::storage::StorageFault;
-use crate::{Batch, ScopeId, Storage as _, StorageError};
+use crate::storage::rows::Rows;
+use crate::storage::{Batch, Storage as _};
+use crate::terms::{ScopeId, StorageError, StorageFault};
+use crate::wire::join_frontiers;
 
 /// The result of [`RedbStorage::rescue`].
 #[derive(Clone, PartialEq, Eq, Debug)]

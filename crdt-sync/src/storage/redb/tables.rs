@@ -7,8 +7,8 @@ use super::key::{Key, key, key_of};
 use super::runs;
 use super::seal::seal;
 use super::sum::{Sum, Summed};
-use crate::Batch;
-use crate::storage::{Stage, StorageFault};
+use crate::storage::{Batch, Stage};
+use crate::terms::StorageFault;
 
 /// The live entries, mostly one to a row: an add costs its own size, never the set's.
 pub(super) const ROWS: TableDefinition<'_, &Key, &[u8]> = TableDefinition::new("rows");

@@ -7,7 +7,8 @@ use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::RedbStorage;
 use super::backup::Unnamed;
-use crate::{Batch, LogRecord, MemoryStorage, Meta, Own, ScopeId, Stage, Storage, StorageFault};
+use crate::storage::{Batch, LogRecord, MemoryStorage, Meta, Stage, Storage};
+use crate::terms::{Own, ScopeId, StorageFault};
 
 fn replica(number: u64) -> ReplicaId {
     ReplicaId::from_u128(u128::from(number) + 1)

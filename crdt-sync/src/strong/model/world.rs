@@ -6,8 +6,9 @@ use std::sync::Arc;
 use crdt_core::ReplicaId;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::Config;
-use crate::strong::{Ballot, Here, Reply, Seat, SlotMessage, Vote};
+use crate::strong::{Here, Seat, Vote};
+use crate::terms::{Ballot, Config};
+use crate::wire::{Reply, SlotMessage};
 
 pub(super) const VOTERS: usize = 3;
 
@@ -171,7 +172,7 @@ impl World {
         self.store(at, config);
     }
 
-    /// What a replica does after each input, as `replica/order.rs` has it.
+    /// What a replica does after each input, as `replica/flow/propose.rs` has it.
     pub(super) fn advance(&mut self, at: usize, config: &Config) {
         loop {
             let place = &mut self.places[at];

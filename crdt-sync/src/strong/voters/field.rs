@@ -9,7 +9,7 @@
 use crdt_core::{Causal, Delta, Document, Dot, DotStore, Merge as _, ReplicaId, Value, Writer};
 
 use super::Electorate;
-use crate::Voters;
+use crate::terms::Voters;
 
 const FIELD: &str = Document::VOTERS;
 

@@ -8,7 +8,8 @@ use crdt_core::{Counter, DotSet, Red};
 
 use crate::drive::across::{Participant, Transactions};
 use crate::drive::node::Node;
-use crate::{Batch, Config, Loaded, LogRecord, MemoryStorage, ScopeId, Storage, StorageError, Voters};
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
+use crate::terms::{Config, ScopeId, StorageError, Voters};
 
 pub(super) const OPENING: i64 = 100;
 

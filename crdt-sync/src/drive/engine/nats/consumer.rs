@@ -14,8 +14,8 @@ use tokio::time::timeout;
 
 use super::answer::{disconnected, failed, no_jetstream};
 use super::{ANSWER_WITHIN, Nats};
-use crate::ScopeId;
 use crate::drive::engine::{EngineError, Page, Pages};
+use crate::terms::ScopeId;
 
 pub(super) fn pages(nats: &Nats, scope: ScopeId, from: u64) -> Pages<'_> {
     Box::pin(stream::try_unfold(Stage::New, move |stage| async move {

@@ -18,7 +18,7 @@ use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::drive::net::backoff::Backoff;
 use crate::drive::net::swim::{BYTES_MAX, Change, Swim};
-use crate::{PeerId, Steady};
+use crate::terms::{PeerId, Steady};
 use crdt_core::ReplicaId;
 use directory::Directory;
 
@@ -343,7 +343,8 @@ mod tests {
     use crdt_core::OrSet;
 
     use super::*;
-    use crate::{Config, MemoryStorage, ScopeId};
+    use crate::storage::MemoryStorage;
+    use crate::terms::{Config, ScopeId};
 
     /// It found out at its next timer, after up to a minute, and kept all of the node until then.
     #[tokio::test]

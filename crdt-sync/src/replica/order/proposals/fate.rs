@@ -6,8 +6,8 @@ use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
 use crate::replica::journal::log::Log;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
-use crate::strong::DECIDES;
-use crate::{Call, Fate, Message, Now, Outcome, Own, PeerId, Record, SlotMessage, Steady};
+use crate::terms::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady};
+use crate::wire::{Fate, Message, Record, SlotMessage};
 
 impl<S: DotStore> Order<S> {
     /// A record of the group has taken effect here: it has its slot.

@@ -6,7 +6,8 @@ use crdt_core::DotStore;
 
 use super::{Origin, Proposal};
 use crate::replica::order::{Action, Context, Order};
-use crate::{Fate, Now, Record, Steady};
+use crate::terms::{Now, Steady};
+use crate::wire::{Fate, Record};
 
 const HELD: Steady = Steady(u64::MAX);
 

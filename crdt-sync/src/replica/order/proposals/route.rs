@@ -8,8 +8,8 @@ use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
 use crate::replica::links::peer::Rank;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
-use crate::strong::DECIDES;
-use crate::{LinkKind, Message, Now, PeerId, Record, SlotMessage};
+use crate::terms::{DECIDES, LinkKind, Now, PeerId};
+use crate::wire::{Message, Record, SlotMessage};
 
 impl<S: DotStore> Order<S> {
     /// Whether this voter is to put a proposal to the others, or whoever leads.

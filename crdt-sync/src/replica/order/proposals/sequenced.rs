@@ -5,10 +5,9 @@ use std::sync::Arc;
 use crdt_core::DotStore;
 
 use super::Origin;
-use crate::drive::sequencer::Entry;
 use crate::replica::order::{Context, Order};
 use crate::replica::view::View;
-use crate::{Fate, Record};
+use crate::wire::{Entry, Fate, Record};
 
 impl<S: DotStore> Order<S> {
     pub(crate) fn has_proposals(&self) -> bool {

@@ -3,7 +3,7 @@
 use super::*;
 use crate::storage::redb::crash::{Disk, Kept, open};
 use crate::storage::redb::{checking, look};
-use crate::{Loaded, Storage as _};
+use crate::storage::{Loaded, Storage as _};
 
 fn sample(name: &str) -> Vec<u8> {
     let packed = std::fs::read(format!("tests/releases/b7c24c6/{name}.z")).unwrap();

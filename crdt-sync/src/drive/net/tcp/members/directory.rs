@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use crate::PeerId;
+use crate::terms::PeerId;
 
 /// Addresses, and the links that lead there.
 ///

@@ -1,0 +1,54 @@
+//! What the simulator may see of a replica beyond its public methods.
+
+use crdt_core::{Delta, Dot, DotStore};
+
+use crate::replica::Replica;
+use crate::terms::{Call, Own};
+
+/// What is held on behalf of others.
+pub(crate) struct Load {
+    pub(crate) links: usize,
+    /// Bytes of messages that wait for the disk, to all peers.
+    pub(crate) all_links_bytes: usize,
+    /// The same, to the one with the most.
+    pub(crate) heaviest_link_bytes: usize,
+    pub(crate) repairs: usize,
+    /// Bytes of entries that came in one unfinished repair.
+    pub(crate) heaviest_repair_bytes: usize,
+    /// Bytes of entries that came in cut ones.
+    pub(crate) staged_bytes: usize,
+    pub(crate) roster: usize,
+}
+
+impl<S: DotStore> Replica<S> {
+    /// Whether its store failed: it takes nothing in any more.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.journal.has_failed()
+    }
+
+    /// What is held at this moment on behalf of others, for those who check that it is bounded.
+    pub(crate) fn load(&self) -> Load {
+        let (repairs, heaviest_repair, staged) = self.delivery.repairs.load();
+        Load {
+            links: self.links.peers().len(),
+            all_links_bytes: self.links.peers().values().map(|peer| peer.held).sum(),
+            heaviest_link_bytes: self.links.peers().values().map(|peer| peer.held).max().unwrap_or(0),
+            repairs,
+            heaviest_repair_bytes: heaviest_repair,
+            staged_bytes: staged,
+            roster: self.roster.active().count(),
+        }
+    }
+
+    pub(crate) fn slots_taken(&mut self) -> Vec<(Own, u64)> {
+        self.order.slots_taken()
+    }
+
+    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, Delta<S>)> {
+        self.order.proposal(commit)
+    }
+
+    pub(crate) fn checkpoint_firsts(&self) -> Vec<Dot> {
+        self.rescue.checkpoint_firsts(&self.state)
+    }
+}

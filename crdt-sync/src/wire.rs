@@ -1,0 +1,25 @@
+//! What replicas say to each other, and its bytes. `PROTOCOL.md` specifies them.
+
+#[cfg(feature = "drive")]
+mod entry;
+pub(crate) mod frame;
+mod frontier;
+mod message;
+pub(crate) mod parcel;
+pub(crate) mod prefix;
+pub(crate) mod record;
+mod rights;
+mod slot;
+mod stats;
+
+#[cfg(feature = "drive")]
+pub(crate) use entry::Entry;
+pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
+pub use frontier::join_frontiers;
+pub use message::{Answer, Ask, CancelReason, Cell, Finish, Hello, Message, Refuse, RepairId, SummaryOf, Verdict};
+pub use parcel::ParcelError;
+pub use record::{Extension, Payload, Record};
+pub use rights::AskRights;
+pub(crate) use slot::VOTES;
+pub use slot::{Fate, Promise, Reply, SlotMessage};
+pub use stats::{Stats, Tier, Traffic, Violations};

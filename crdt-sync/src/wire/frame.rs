@@ -1,0 +1,493 @@
+//! Messages as bytes. `PROTOCOL.md` has the whole layout; what holds for every frame is here.
+//!
+//! ```text
+//! frame      := version u8 · kind u8 · flags u8 · [scope, 16 bytes] · [new ids] · body · [extensions] · check, 4 bytes
+//! flags      := bit 0: scope · 1: new ids · 2: forget all ids before these · 3: extensions · 4: packed, see `pack.rs`
+//! new ids    := count · per id: kind u8 (0: plain) · 16 bytes; ascending, none known before, each used in the body
+//! extensions := count · per extension: tag · length · bytes; odd tags must be understood
+//! check      := over all bytes before it; see `check.rs`
+//! ```
+//!
+//! Nothing says how long a frame is: WebSockets and datagrams delimit by themselves, a byte stream needs a length in
+//! front. On a stream the scope stands in `Open` alone, as a link carries one scope; frames that may arrive without
+//! their `Open` (datagrams, somebody else's message system) all name it, since merging another scope's dots could not
+//! be undone. Such frames bring all their ids along; a stream's dictionary lasts as long as the link.
+
+mod body;
+mod check;
+mod codec;
+pub(crate) mod outdated;
+mod pack;
+pub(crate) mod pieces;
+mod postmark;
+mod sets;
+
+pub use check::with_check;
+pub use codec::DeltaCodec;
+pub(crate) use pack::plain_len;
+
+use check::{CHECK_BYTES, checked};
+use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crdt_core::small::Sort as _;
+use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
+use pack::{Packer, Past};
+
+use crate::terms::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
+use crate::wire::record::codec::read_extensions;
+use crate::wire::rights::ASK_RIGHTS;
+use crate::wire::{Message, VOTES};
+
+const SCOPE: u8 = 1;
+const NEW_IDS: u8 = 1 << 1;
+const FORGET: u8 = 1 << 2;
+const EXTENSIONS: u8 = 1 << 3;
+const KNOWN_FLAGS: u8 = SCOPE | NEW_IDS | FORGET | EXTENSIONS;
+
+/// The kind of dictionary entry that is an id as it is. A tab's provisional ids will be another kind.
+const PLAIN: u8 = 0;
+
+/// From this kind on, frames of a kind that is not known are skipped.
+const SKIPPED_FROM: u8 = 128;
+const HEARD: u8 = 128;
+
+/// Whether this build knows frames of a kind.
+fn is_known(kind: u8) -> bool {
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD
+}
+
+const OPEN: u8 = 0;
+const REFUSE: u8 = 1;
+pub(crate) const PUSH: u8 = 2;
+
+fn names_scope(link: LinkKind, kind: u8) -> bool {
+    link != LinkKind::Stream || kind == OPEN
+}
+
+fn bytes_max(link: LinkKind, limits: &Limits) -> usize {
+    match link {
+        LinkKind::Stream | LinkKind::Hint => limits.frame_bytes_max,
+        LinkKind::Datagram => pieces::bytes_max(limits),
+    }
+}
+
+/// The scope that a frame asks for, if it is an `Open` that arrived whole: what a server of many scopes has to know
+/// before it has a reader. The check and the head of an `Open` are the same in every version.
+#[cfg(feature = "relay")]
+pub(crate) fn scope_opened(frame: &[u8]) -> Option<ScopeId> {
+    match checked(frame, false)? {
+        [_, OPEN, flags, rest @ ..] if flags & SCOPE != 0 => rest.first_chunk().copied().map(ScopeId::from_bytes),
+        _ => None,
+    }
+}
+
+/// Encodes messages as frames for one link.
+///
+/// On a stream link, the writer remembers which ids and bytes the peer already knows. You must therefore send every
+/// frame, in the order in which they were written. Create a new writer when the link comes up again.
+///
+/// A frame may be longer than a datagram. A [`Replica`](crate::Replica) cuts it into pieces; this writer does not.
+#[derive(Clone)]
+pub struct FrameWriter {
+    link: LinkKind,
+    scope: ScopeId,
+    ids: Ids,
+    /// Whether the next frame has to say that all ids before it are void.
+    forget: bool,
+    ids_max: usize,
+    bytes_max: usize,
+    /// None until a stream pushes an edit of a text or list. Other records repeat too little to pay for it.
+    packer: Option<Packer>,
+    /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
+    pub(crate) is_for_outdated: bool,
+    /// The postmark for the next frame.
+    pub(crate) postmark: Option<crate::terms::Opening>,
+}
+
+impl FrameWriter {
+    /// Creates a writer for a link that has just come up.
+    #[must_use]
+    pub fn new(link: LinkKind, scope: ScopeId, limits: &Limits) -> Self {
+        Self {
+            link,
+            scope,
+            ids: Ids::default(),
+            forget: false,
+            ids_max: limits.dictionary_ids_max,
+            bytes_max: bytes_max(link, limits),
+            packer: None,
+            is_for_outdated: false,
+            postmark: None,
+        }
+    }
+
+    /// Sets the seed of the writer's hash table. A random seed protects against ids that an attacker chose to collide.
+    #[must_use]
+    pub fn seeded(mut self, seed: u64) -> Self {
+        self.ids = Ids::with_seed(seed);
+        self
+    }
+
+    /// Sets the largest frame that the peer accepts, from its [`Open`].
+    pub fn peer_takes(&mut self, frame_bytes_max: u32) {
+        self.bytes_max = self.bytes_max.min(usize::try_from(frame_bytes_max).unwrap_or(usize::MAX));
+    }
+
+    /// Encodes a message, without a limit on the size of the frame.
+    #[must_use]
+    pub fn write<S: DotStore>(&mut self, message: &Message<S>) -> Vec<u8> {
+        let bare = self.write_bare(message);
+        self.finish(bare)
+    }
+
+    /// Packs a frame that will be sent, and adds its check.
+    fn finish(&mut self, bare: Vec<u8>) -> Vec<u8> {
+        if self.is_for_outdated && bare[1] == REFUSE {
+            return bare;
+        }
+        with_check(match &mut self.packer {
+            Some(packer) if bare[1] == PUSH => packer.pack(bare, self.bytes_max.saturating_sub(CHECK_BYTES)),
+            _ => bare,
+        })
+    }
+
+    /// A frame that is not packed, without its check.
+    fn write_bare<S: DotStore>(&mut self, message: &Message<S>) -> Vec<u8> {
+        let kind = message.kind();
+        let mut flags = if names_scope(self.link, kind) { SCOPE } else { 0 };
+        let new = self.take_in_ids(message, &mut flags);
+        let postmark =
+            self.postmark.take().map(|postmark| postmark::write(postmark, &self.ids)).inspect(|_| flags |= EXTENSIONS);
+        let mut to = Encoder::new(&self.ids);
+        to.byte(Open::VERSION);
+        to.byte(kind);
+        to.byte(flags | if new.is_empty() { 0 } else { NEW_IDS });
+        if flags & SCOPE != 0 {
+            to.raw(&self.scope.to_bytes());
+        }
+        if !new.is_empty() {
+            to.varint(new.len() as u64);
+            for id in &new {
+                to.byte(PLAIN);
+                to.raw(&id.to_bytes());
+            }
+        }
+        message.write_body(&mut to);
+        if let Some(postmark) = postmark {
+            crate::wire::record::codec::write_extensions(&[postmark], &mut to);
+        }
+        if to.has_sequence() && kind == PUSH && self.link == LinkKind::Stream {
+            self.packer.get_or_insert_with(Packer::new);
+        }
+        to.into_bytes()
+    }
+
+    /// Encodes a message within the limits that the peer accepts.
+    ///
+    /// # Errors
+    /// If the frame would be too large, or would contain too many new ids. Send a smaller message instead.
+    pub fn try_write<S: DotStore>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
+        self.try_write_bare(message).map(|bare| self.finish(bare))
+    }
+
+    /// The same, not packed and without its check: for parcels, which have one for all.
+    pub(crate) fn try_write_bare<S: DotStore>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
+        let frame = self.write_bare(message);
+        let error = if frame.len() + CHECK_BYTES > self.bytes_max {
+            too_long(self.bytes_max)
+        } else if self.ids.len() > self.ids_max {
+            too_many_ids(self.ids_max)
+        } else {
+            return Ok(frame);
+        };
+        // The other end will not hear of this frame's ids, so start over with them.
+        self.ids = Ids::with_seed(self.ids.seed());
+        self.forget = self.link == LinkKind::Stream;
+        Err(error)
+    }
+
+    /// Gives the message's ids their places; returns those that the other end has to be told.
+    fn take_in_ids<S: DotStore>(&mut self, message: &Message<S>, flags: &mut u8) -> Vec<ReplicaId> {
+        let mut new = Vec::new();
+        message.each_id(&mut |id| new.push(id));
+        new.order();
+        new.dedup();
+        if self.link == LinkKind::Stream {
+            let all = new.clone();
+            new.retain(|id| self.ids.index_of(*id).is_none());
+            if self.forget || self.ids.len() + new.len() > self.ids_max {
+                self.ids = Ids::with_seed(self.ids.seed());
+                *flags |= FORGET;
+                new = all;
+            }
+            self.forget = false;
+        } else {
+            self.ids = Ids::with_seed(self.ids.seed());
+        }
+        for id in &new {
+            self.ids.insert(*id);
+        }
+        new
+    }
+}
+
+fn too_long(allowed: usize) -> FrameError {
+    FrameError::too_large("frame_bytes_max", allowed as u64)
+}
+
+fn too_many_ids(allowed: usize) -> FrameError {
+    FrameError::too_large("dictionary_ids_max", allowed as u64)
+}
+
+/// Decodes the frames of one link, in the order in which they arrive.
+///
+/// A frame with a wrong checksum was corrupted in transit and is ignored completely.
+///
+/// Of an invalid frame on a stream link, the reader still learns the new replica ids, because later frames refer to
+/// them. If it can't read them, it refuses all later frames of that link: it might otherwise mistake one replica for
+/// another.
+#[derive(Clone)]
+pub struct FrameReader {
+    link: LinkKind,
+    scope: ScopeId,
+    limits: Limits,
+    ids: Ids,
+    past: Past,
+    seed: u64,
+    opened: bool,
+    out_of_step: bool,
+    /// Takes a count of ids for granted before it is held against what is left, for a fault.
+    #[cfg(any(test, feature = "sim"))]
+    believes: bool,
+    /// Reads damaged frames, for a fault.
+    trusts: bool,
+    /// The postmark of the last frame that was read.
+    pub(crate) postmark: Option<crate::terms::Opening>,
+}
+
+/// What stands before the body.
+struct Head {
+    kind: u8,
+    flags: u8,
+    scope: Option<ScopeId>,
+    new: Vec<ReplicaId>,
+    body: usize,
+}
+
+impl FrameReader {
+    /// Creates a reader for a link that has just come up.
+    #[must_use]
+    pub fn new(link: LinkKind, scope: ScopeId, limits: &Limits) -> Self {
+        Self {
+            link,
+            scope,
+            limits: limits.clone(),
+            ids: Ids::default(),
+            past: Past::default(),
+            seed: 0,
+            opened: false,
+            out_of_step: false,
+            #[cfg(any(test, feature = "sim"))]
+            believes: false,
+            trusts: false,
+            postmark: None,
+        }
+    }
+
+    /// Whether the reader refuses all later frames of this stream, because one was damaged or its new ids could not be
+    /// read. Close the link in that case.
+    pub(crate) fn is_out_of_step(&self) -> bool {
+        self.out_of_step
+    }
+
+    /// Does wrong what a test has switched on.
+    pub(crate) fn with_faults_of(mut self, config: &Config) -> Self {
+        self.trusts = faulty!(config, CheckUnread);
+        #[cfg(any(test, feature = "sim"))]
+        {
+            self.believes = faulty!(config, LengthBelieved);
+        }
+        self
+    }
+
+    /// Sets the seed of the hash tables in decoded messages. A random seed protects against ids and keys that an
+    /// attacker chose to collide.
+    #[must_use]
+    pub fn seeded(mut self, seed: u64) -> Self {
+        self.seed = seed;
+        self.ids = Ids::with_seed(seed);
+        self
+    }
+
+    /// Decodes a frame. Returns `None` for an unknown kind of message that may be ignored.
+    ///
+    /// Memory and time are bounded by the length of the frame and the limits, whatever the frame contains.
+    ///
+    /// # Errors
+    /// If the frame is invalid; see [`FrameError`].
+    pub fn read<S: DotStore>(&mut self, frame: &[u8]) -> Result<Option<Message<S>>, FrameError> {
+        if self.out_of_step {
+            return Err(FrameError::Closed);
+        }
+        let bytes_max = bytes_max(self.link, &self.limits);
+        let whole = if frame.len() > bytes_max {
+            Err(too_long(bytes_max))
+        } else {
+            checked(frame, self.trusts).ok_or(FrameError::Damaged)
+        };
+        match whole {
+            Ok(bare) if self.link == LinkKind::Stream && pack::is_packed(bare) => {
+                let plain = self.past.unpack(bare).inspect_err(|_| self.out_of_step = true)?;
+                self.read_bare(&plain)
+            }
+            Ok(bare) => self.read_bare(bare),
+            Err(error) => {
+                self.out_of_step = self.link == LinkKind::Stream;
+                let is_first = self.link != LinkKind::Hint && !self.opened;
+                Err(if is_first && outdated::is_open(frame) { FrameError::Outdated } else { error })
+            }
+        }
+    }
+
+    /// The message in a frame without its check.
+    pub(crate) fn read_bare<S: DotStore>(&mut self, frame: &[u8]) -> Result<Option<Message<S>>, FrameError> {
+        if self.out_of_step {
+            return Err(FrameError::Closed);
+        }
+        let head = match self.head(frame) {
+            Ok(head) => head,
+            Err(error) => {
+                self.out_of_step = self.link == LinkKind::Stream;
+                return Err(error);
+            }
+        };
+        if self.link != LinkKind::Stream || head.flags & FORGET != 0 {
+            self.ids = Ids::with_seed(self.seed);
+        }
+        for id in &head.new {
+            self.ids.insert(*id);
+        }
+        if head.scope.is_some_and(|scope| scope != self.scope) {
+            return Err(FrameError::OtherScope);
+        }
+        if self.link == LinkKind::Stream && !self.opened && !matches!(head.kind, OPEN | REFUSE) {
+            return Err(FrameError::OutOfTurn(head.kind));
+        }
+        self.opened |= head.kind == OPEN;
+        if !is_known(head.kind) {
+            return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
+        }
+        self.body(frame, &head).map(Some)
+    }
+
+    fn head(&self, frame: &[u8]) -> Result<Head, FrameError> {
+        let bytes_max = bytes_max(self.link, &self.limits);
+        if frame.len() > bytes_max {
+            return Err(too_long(bytes_max));
+        }
+        let mut from = Decoder::new(frame, &self.ids);
+        let version = from.byte()?;
+        if version != Open::VERSION {
+            return Err(FrameError::Version(version));
+        }
+        let (kind, flags) = (from.byte()?, from.byte()?);
+        if flags & !KNOWN_FLAGS != 0 {
+            return Err(from.error(DecodeErrorKind::Unknown(flags)).into());
+        }
+        // Of a kind that is not known nobody can say whether it names the scope.
+        let says_scope = flags & SCOPE != 0;
+        if is_known(kind) && says_scope != names_scope(self.link, kind)
+            || flags & FORGET != 0 && self.link != LinkKind::Stream
+        {
+            return Err(from.error(DecodeErrorKind::NotCanonical).into());
+        }
+        let scope =
+            if says_scope { Some(ScopeId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"))) } else { None };
+        let new = if flags & NEW_IDS != 0 { self.new_ids(flags, &mut from)? } else { Vec::new() };
+        Ok(Head { kind, flags, scope, new, body: from.position() })
+    }
+
+    fn new_ids(&self, flags: u8, from: &mut Decoder<'_>) -> Result<Vec<ReplicaId>, FrameError> {
+        let count = self.count_of_ids(from)?;
+        let keeps = self.link == LinkKind::Stream && flags & FORGET == 0;
+        let known = if keeps { self.ids.len() } else { 0 };
+        let ids_max = self.limits.dictionary_ids_max;
+        if known + count > ids_max {
+            return Err(too_many_ids(ids_max));
+        }
+        if count == 0 {
+            return Err(from.error(DecodeErrorKind::NotCanonical).into());
+        }
+        let mut new: Vec<ReplicaId> = Vec::with_capacity(count);
+        for _ in 0..count {
+            let kind = from.byte()?;
+            if kind != PLAIN {
+                return Err(from.error(DecodeErrorKind::Unknown(kind)).into());
+            }
+            let id = ReplicaId::from_bytes(from.raw(16)?.try_into().expect("16 bytes"));
+            if new.last().is_some_and(|before| *before >= id) || keeps && self.ids.index_of(id).is_some() {
+                return Err(from.error(DecodeErrorKind::NotCanonical).into());
+            }
+            new.push(id);
+        }
+        Ok(new)
+    }
+
+    /// Held against what is left before anything is allocated.
+    fn count_of_ids(&self, from: &mut Decoder<'_>) -> Result<usize, FrameError> {
+        #[cfg(any(test, feature = "sim"))]
+        if self.believes {
+            let count = from.varint()? as usize;
+            // A real allocation that fails would abort all tests, and no check could see it.
+            assert!(count <= 1 << 30, "asked for the memory of {count} ids");
+            let fits = count <= from.remaining() / 17;
+            return if fits { Ok(count) } else { Err(from.error(DecodeErrorKind::TooShort).into()) };
+        }
+        Ok(from.count(17)?)
+    }
+
+    fn body<S: DotStore>(&mut self, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
+        let limits = DecodeLimits {
+            set_replicas_max: self.limits.set_replicas_max,
+            set_runs_max: self.limits.set_runs_max,
+            entries_max: self.limits.frame_entries_max,
+            copied_bytes_max: self.limits.copied_bytes_max,
+            seed: self.seed,
+        };
+        let mut from = Decoder::within(frame, head.body, &self.ids, limits);
+        let message =
+            Message::read_body(head.kind, self.scope, &self.limits, &mut from).map_err(|error| self.named(error))?;
+        let extensions =
+            if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
+        // Other frames bring no edits, and some of them are read before their sender is authorised.
+        let may_have_one = self.link != LinkKind::Stream && matches!(message, Message::Push(_) | Message::Finish(_));
+        self.postmark = postmark::read(&extensions, &self.ids).filter(|_| may_have_one);
+        if from.remaining() > 0 {
+            return Err(from.error(DecodeErrorKind::TooLong).into());
+        }
+        if !head.new.is_empty() {
+            let mut used = Vec::new();
+            message.each_id(&mut |id| used.push(id));
+            used.order();
+            if head.new.iter().any(|id| used.binary_search(id).is_err()) {
+                return Err(crdt_core::DecodeError { at: head.body, kind: DecodeErrorKind::NotCanonical }.into());
+            }
+        }
+        Ok(message)
+    }
+
+    /// A limit that core met, by its name.
+    fn named(&self, error: FrameError) -> FrameError {
+        let FrameError::Malformed(broken) = &error else { return error };
+        match broken.kind {
+            DecodeErrorKind::TooManyReplicas => {
+                FrameError::too_large("set_replicas_max", self.limits.set_replicas_max as u64)
+            }
+            DecodeErrorKind::TooManyRuns => FrameError::too_large("set_runs_max", self.limits.set_runs_max as u64),
+            DecodeErrorKind::TooManyEntries => {
+                FrameError::too_large("frame_entries_max", self.limits.frame_entries_max)
+            }
+            DecodeErrorKind::TooManyCopies => FrameError::too_large("copied_bytes_max", self.limits.copied_bytes_max),
+            _ => error,
+        }
+    }
+}

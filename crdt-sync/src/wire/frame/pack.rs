@@ -1,0 +1,232 @@
+//! Frames that point at what their stream has carried before (Ziv, Lempel 1977).
+//!
+//! Each keystroke names its place in full: the fields, keys and items around the text, and the branches above the letter.
+//! The next one differs from it in about five bytes. A dictionary of branches would spare only the branches.
+//!
+//! ```text
+//! packed := version · kind · flags, with bit 4 · number u8 · piece*
+//! piece  := copied << 3 | moved << 2 | min(fresh, 3) · [moved: distance] · [fresh − 3] · the fresh bytes
+//! ```
+
+use crdt_core::codec::{Decoder, Encoder, Ids};
+use crdt_core::{DecodeError, DecodeErrorKind};
+
+const PACKED: u8 = 1 << 4;
+
+/// Version, kind and flags stay as they are.
+const HEAD: usize = 3;
+/// How far back a piece may point. Each end keeps that much.
+const WINDOW: usize = 4_096;
+/// What one piece copies at most. So one byte stands for fewer than 128.
+const COPIED_MAX: usize = 255;
+/// The longest frame that is packed, without its check.
+const PLAIN_MAX: usize = 64 << 10;
+/// The writer finds earlier bytes in a table with an index of so many bits.
+const TABLE_BITS: u32 = 10;
+
+pub(super) fn is_packed(frame: &[u8]) -> bool {
+    matches!(frame, [crate::terms::Open::VERSION, super::PUSH, flags, ..] if flags & PACKED != 0)
+}
+
+/// How long a frame with its check is once it is unpacked. Whoever counts what a peer sends has to count this.
+pub(crate) fn plain_len(frame: &[u8]) -> usize {
+    if !is_packed(frame) {
+        return frame.len();
+    }
+    let no_ids = Ids::default();
+    let pieces = frame.get(HEAD + 1..frame.len().saturating_sub(super::CHECK_BYTES)).unwrap_or_default();
+    let (mut from, mut len) = (Decoder::new(pieces, &no_ids), HEAD + super::CHECK_BYTES);
+    while let Ok(piece) = Piece::read(&mut from) {
+        len = PLAIN_MAX.min(len + piece.copied + piece.fresh.len());
+    }
+    len.max(frame.len())
+}
+
+/// Some bytes that were there before, and then some new ones.
+#[derive(Default)]
+struct Piece<'b> {
+    copied: usize,
+    /// How far back they are, unless that is as in the piece before.
+    distance: Option<usize>,
+    fresh: &'b [u8],
+}
+
+impl<'b> Piece<'b> {
+    fn write(&self, to: &mut Encoder<'_>) {
+        if self.copied + self.fresh.len() == 0 {
+            return;
+        }
+        to.varint((self.copied << 3 | usize::from(self.distance.is_some()) << 2 | self.fresh.len().min(3)) as u64);
+        if let Some(distance) = self.distance {
+            to.varint(distance as u64);
+        }
+        if let Some(more) = self.fresh.len().checked_sub(3) {
+            to.varint(more as u64);
+        }
+        to.raw(self.fresh);
+    }
+
+    fn read(from: &mut Decoder<'b>) -> Result<Self, DecodeError> {
+        let head = at_most(COPIED_MAX << 3 | 7, from)?;
+        let distance = if head & 4 == 0 { None } else { Some(at_most(WINDOW, from)?) };
+        let fresh = if head & 3 == 3 { 3 + at_most(PLAIN_MAX, from)? } else { head & 3 };
+        Ok(Self { copied: head >> 3, distance, fresh: from.raw(fresh)? })
+    }
+}
+
+fn at_most(most: usize, from: &mut Decoder<'_>) -> Result<usize, DecodeError> {
+    let int = from.varint()?;
+    if int > most as u64 { Err(from.error(DecodeErrorKind::TooLarge)) } else { Ok(int as usize) }
+}
+
+/// What both ends remember of the packed frames of one direction.
+#[derive(Clone, Default)]
+pub(super) struct Past {
+    bytes: Vec<u8>,
+    distance: usize,
+    /// Counts the frames. If a link lost one unnoticed, the next would else unpack to an edit that nobody made.
+    number: u8,
+}
+
+impl Past {
+    /// Ends a frame whose bytes were appended.
+    fn settle(&mut self) {
+        let old = self.bytes.len().saturating_sub(WINDOW);
+        self.bytes.copy_within(old.., 0);
+        self.bytes.truncate(WINDOW);
+        self.bytes.shrink_to(2 * WINDOW);
+        self.number = self.number.wrapping_add(1);
+    }
+
+    /// The frame that a packed one stands for. After an error the stream is out of step.
+    pub(super) fn unpack(&mut self, frame: &[u8]) -> Result<Vec<u8>, DecodeError> {
+        let no_ids = Ids::default();
+        let mut from = Decoder::new(frame, &no_ids);
+        let mut plain = from.raw(HEAD)?.to_vec();
+        plain[HEAD - 1] &= !PACKED;
+        if from.byte()? != self.number {
+            return Err(from.error(DecodeErrorKind::NotCanonical));
+        }
+        let start = self.bytes.len();
+        while from.remaining() > 0 {
+            let Piece { copied, distance, fresh } = Piece::read(&mut from)?;
+            self.distance = distance.unwrap_or(self.distance);
+            let at = self.bytes.len();
+            if copied > 0 && !(1..=at).contains(&self.distance) || HEAD + at - start + copied + fresh.len() > PLAIN_MAX
+            {
+                return Err(from.error(DecodeErrorKind::TooLarge));
+            }
+            for at in at..at + copied {
+                self.bytes.push(self.bytes[at - self.distance]);
+            }
+            self.bytes.extend_from_slice(fresh);
+        }
+        plain.extend_from_slice(&self.bytes[start..]);
+        self.settle();
+        Ok(plain)
+    }
+}
+
+/// The writing end.
+#[derive(Clone)]
+pub(super) struct Packer {
+    past: Past,
+    /// Where in the stream four bytes with this hash stood last, modulo 2¹⁶. It is only a guess.
+    table: Vec<u16>,
+    /// Where in the stream the oldest byte of the past stands, modulo 2¹⁶.
+    offset: u16,
+    /// The length of the frame before, without its head.
+    last_len: usize,
+}
+
+impl Packer {
+    pub(super) fn new() -> Self {
+        Self { past: Past::default(), table: vec![0; 1 << TABLE_BITS], offset: 0, last_len: 0 }
+    }
+
+    /// Packs a frame. It stays as it is if it is too long for that, or would grow beyond `bytes_max`.
+    pub(super) fn pack(&mut self, plain: Vec<u8>, bytes_max: usize) -> Vec<u8> {
+        if plain.len() > PLAIN_MAX {
+            return plain;
+        }
+        let no_ids = Ids::default();
+        let mut to = Encoder::new(&no_ids);
+        to.raw(&[plain[0], plain[1], plain[2] | PACKED, self.past.number]);
+        let start = self.past.bytes.len();
+        self.past.bytes.extend_from_slice(&plain[HEAD..]);
+        let distance = self.write_pieces(start, &mut to);
+        if to.written() > bytes_max {
+            self.past.bytes.truncate(start);
+            return plain;
+        }
+        self.offset = self.offset.wrapping_add(self.past.bytes.len().saturating_sub(WINDOW) as u16);
+        (self.past.distance, self.last_len) = (distance, plain.len() - HEAD);
+        self.past.settle();
+        to.into_bytes()
+    }
+
+    /// Writes the bytes from `start` on. Returns the last distance.
+    fn write_pieces(&mut self, start: usize, to: &mut Encoder<'_>) -> usize {
+        let (bytes, mut distance) = (&self.past.bytes[..], self.past.distance);
+        let (mut piece, mut copied_to) = (Piece::default(), start);
+        for at in start..bytes.len() {
+            let guess = bytes[at..].first_chunk().map_or(0, |four| {
+                let slot = u32::from_le_bytes(*four).wrapping_mul(0x9e37_79b1) >> (32 - TABLE_BITS);
+                let here = self.offset.wrapping_add(at as u16);
+                usize::from(here.wrapping_sub(core::mem::replace(&mut self.table[slot as usize], here)))
+            });
+            if at < copied_to {
+                continue;
+            }
+            let mut best = Piece { copied: alike(bytes, at, distance), ..Piece::default() };
+            for other in [self.last_len, guess] {
+                let copied = alike(bytes, at, other);
+                // Another distance takes up to two bytes.
+                if copied > best.copied + 2 {
+                    best = Piece { copied, distance: Some(other), fresh: &[] };
+                }
+            }
+            if best.copied > 1 || best.copied == 1 && at - copied_to < 3 {
+                Piece { fresh: &bytes[copied_to..at], ..piece }.write(to);
+                distance = best.distance.unwrap_or(distance);
+                copied_to = at + best.copied;
+                piece = best;
+            }
+        }
+        Piece { fresh: &bytes[copied_to..], ..piece }.write(to);
+        distance
+    }
+}
+
+/// How many bytes from `at` on a piece can copy over this distance.
+fn alike(bytes: &[u8], at: usize, distance: usize) -> usize {
+    let most = if (1..=at.min(WINDOW)).contains(&distance) { COPIED_MAX.min(bytes.len() - at) } else { 0 };
+    (at..at + most).take_while(|at| bytes[*at] == bytes[at - distance]).count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::with_check;
+    use xxhash_rust::xxh3::xxh3_64;
+
+    #[test]
+    fn frames_of_any_length_and_likeness_come_out_as_they_went_in() {
+        let (mut packer, mut past, mut left_plain) = (Packer::new(), Past::default(), 0);
+        let edges = [WINDOW - 1, WINDOW, WINDOW, WINDOW + 1, WINDOW + 1, PLAIN_MAX - HEAD, PLAIN_MAX - HEAD + 1];
+        for (round, len) in edges.into_iter().chain((0..600).map(|round| round * 7 % 400)).enumerate() {
+            // Every so many bytes differ from those of the frame before.
+            let byte = |at: usize| {
+                xxh3_64(&(at + if at.is_multiple_of(1 + round % 9) { round << 20 } else { 0 }).to_le_bytes())
+            };
+            let plain: Vec<u8> = [1, 2, 0].into_iter().chain((0..len).map(|at| byte(at) as u8)).collect();
+            let bytes_max = if round % 2 == 0 { plain.len() } else { usize::MAX };
+            let frame = packer.pack(plain.clone(), bytes_max);
+            assert!(frame.len() <= bytes_max && plain_len(&with_check(frame.clone())) >= plain.len());
+            left_plain += usize::from(!is_packed(&frame));
+            assert!(plain == if is_packed(&frame) { past.unpack(&frame).unwrap() } else { frame }, "round {round}");
+            assert!(past.bytes.capacity() <= 2 * WINDOW);
+        }
+        assert!((10..300).contains(&left_plain), "{left_plain}");
+    }
+}

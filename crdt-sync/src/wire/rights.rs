@@ -1,0 +1,56 @@
+//! The question for rights to spend from a bounded counter.
+//!
+//! ```text
+//! 34 AskRights := of: index · to: index · hops u8 · granted varint · amount varint · root, with one entry
+//! ```
+
+use crdt_core::codec::{Decoder, Encoder};
+use crdt_core::{DecodeErrorKind, Delta, DotStore, ReplicaId};
+
+use crate::terms::FrameError;
+
+/// The kind of its frame.
+pub(crate) const ASK_RIGHTS: u8 = 34;
+
+/// Asks a replica to grant some of its rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter). The grant is an
+/// edit like any other, and arrives like one.
+#[derive(Clone, PartialEq, Debug)]
+pub struct AskRights<S: DotStore> {
+    /// The replica that has the rights. Others pass the question on to it.
+    pub of: ReplicaId,
+    /// The replica that wants them.
+    pub to: ReplicaId,
+    /// How often the question was passed on.
+    pub hops: u8,
+    /// The number of rights that `of` has granted to `to` so far, as far as `to` knows.
+    pub granted: u64,
+    /// How many more are wanted.
+    pub amount: u64,
+    /// Where the counter lies; see [`Causal::rights_entry`](crdt_core::Causal::rights_entry).
+    pub entry: Delta<S>,
+}
+
+impl<S: DotStore> AskRights<S> {
+    pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
+        [self.of, self.to].into_iter().chain(self.entry.own().runs().map(|(id, ..)| id)).for_each(take);
+    }
+
+    pub(crate) fn write(&self, to: &mut Encoder<'_>) {
+        to.id(self.of);
+        to.id(self.to);
+        to.byte(self.hops);
+        to.varint(self.granted);
+        to.varint(self.amount);
+        self.entry.write_entries_to(to);
+    }
+
+    pub(crate) fn read(from: &mut Decoder<'_>) -> Result<Self, FrameError> {
+        let (of, to, hops) = (from.replica()?, from.replica()?, from.byte()?);
+        let (granted, amount) = (from.varint()?, from.varint()?);
+        let entry = Delta::read_entries_from(from)?;
+        if entry.entry_count() != 1 {
+            return Err(from.error(DecodeErrorKind::NotCanonical).into());
+        }
+        Ok(Self { of, to, hops, granted, amount, entry })
+    }
+}
