@@ -136,7 +136,43 @@ impl<R> ById<R> {
         at
     }
 
-    /// All rows, in the order of arrival: only where order cannot be seen.
+    /// Takes out the row of an id. The last row takes its position.
+    pub(crate) fn remove(&mut self, id: ReplicaId) {
+        let Some(at) = self.position(id) else { return };
+        let last = self.rows.len() - 1;
+        if last <= SCANNED_ROWS_MAX {
+            self.index = None;
+        }
+        if let Some(Index { table, key }) = self.index.as_deref_mut() {
+            if let Ok(entry) = table.find_entry(hash(id, *key), |other| *other as usize == at) {
+                entry.remove();
+            }
+            if let Some(moved) = table.find_mut(hash(self.rows[last].0, *key), |other| *other as usize == last) {
+                *moved = at as u32;
+            }
+        }
+        self.rows.swap(at, last);
+        self.rows.pop();
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// The rows of the ids that both have, at the cost of the one with fewer rows.
+    pub(crate) fn common<'r, O>(&'r self, other: &'r ById<O>) -> impl Iterator<Item = (ReplicaId, &'r R, &'r O)> {
+        (0..self.len().min(other.len())).filter_map(move |at| {
+            if self.len() <= other.len() {
+                let (id, mine) = &self.rows[at];
+                Some((*id, mine, other.get(*id)?))
+            } else {
+                let (id, theirs) = &other.rows[at];
+                Some((*id, self.get(*id)?, theirs))
+            }
+        })
+    }
+
+    /// All rows, in no certain order: only where order cannot be seen.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (ReplicaId, &R)> + Clone {
         self.rows.iter().map(|(id, row)| (*id, row))
     }
@@ -201,6 +237,23 @@ mod tests {
             let places: BTreeSet<u64> = (0..40_000).map(|n| hash(chosen(n), seed) & 0xffff).collect();
             let tags: BTreeSet<u64> = (0..40_000).map(|n| hash(chosen(n), seed) >> 57).collect();
             assert!(places.len() > 20_000 && tags.len() > 100, "{} places, {} tags", places.len(), tags.len());
+        }
+    }
+
+    #[test]
+    fn the_other_rows_are_found_after_each_removal() {
+        let (mut rows, mut plain) = (ById::<u128>::default(), BTreeSet::new());
+        for step in 0..600u128 {
+            let n = step * step % 61;
+            if step / 100 % 2 == 0 && step % 7 != 0 {
+                *rows.entry(ReplicaId::from_u128(n)) = n;
+                plain.insert(n);
+            } else {
+                rows.remove(ReplicaId::from_u128(n));
+                plain.remove(&n);
+            }
+            assert_eq!(rows.len(), plain.len());
+            assert!((0..61).all(|n| rows.get(ReplicaId::from_u128(n)) == plain.get(&n)), "step {step}");
         }
     }
 

@@ -1,5 +1,7 @@
 //! Sets of dots, such as all dots that a replica has seen.
 
+mod rows;
+
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt;
@@ -11,6 +13,7 @@ use crate::nested::Nested as _;
 use crate::runs::{Run, Runs};
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, Merge, ReplicaId, VersionVector};
+use rows::Rows;
 
 /// A set of dots, which may have gaps. The literature calls it a causal context (Almeida, Shoker, Baquero, *Delta State
 /// Replicated Data Types*, 2018, section 7.2).
@@ -33,7 +36,8 @@ use crate::{Dot, DotRun, Merge, ReplicaId, VersionVector};
 /// ```
 #[derive(Clone, Default)]
 pub struct DotSet {
-    rows: ById<Runs>,
+    /// None of them is empty.
+    rows: Rows,
 }
 
 impl DotSet {
@@ -47,7 +51,7 @@ impl DotSet {
     /// an attacker could choose ids that collide in the table.
     #[must_use]
     pub fn with_seed(seed: u64) -> Self {
-        Self { rows: ById::with_seed(seed) }
+        Self { rows: Rows::Own(ById::with_seed(seed)) }
     }
 
     /// Makes an empty set with room for the dots of that many replicas.
@@ -71,17 +75,41 @@ impl DotSet {
         self.rows.get(replica)
     }
 
+    pub(crate) fn by_id(&self) -> &ById<Runs> {
+        &self.rows
+    }
+
+    /// Returns a copy whose cost does not grow with the number of replicas. Both sets share their memory. If one changes
+    /// while the other still exists, it pays for the copy then.
+    ///
+    /// ```
+    /// # use crdt_core::{Dot, DotSet, ReplicaId};
+    /// let mut seen: DotSet = (0..100).filter_map(|id| Dot::new(ReplicaId::from_u128(id), 1)).collect();
+    /// let before = seen.share();
+    /// seen.subtract(&before);
+    /// assert_eq!((before.replica_count(), seen.replica_count()), (100, 0));
+    /// ```
+    #[must_use]
+    pub fn share(&mut self) -> Self {
+        self.rows.share();
+        self.clone()
+    }
+
+    /// Returns the number of replicas that have a dot in the set. Takes O(1).
+    #[must_use]
+    pub fn replica_count(&self) -> usize {
+        self.rows.len()
+    }
+
     /// Rows with at least one dot, in any order.
     #[inline]
     pub(crate) fn rows(&self) -> impl Iterator<Item = (ReplicaId, &Runs)> + Clone {
-        self.rows.iter().filter(|(_, runs)| !runs.is_empty())
+        self.rows.iter()
     }
 
     /// Rows with at least one dot, by replica.
     pub(crate) fn sorted_rows(&self) -> SmallVec<[(ReplicaId, &Runs); 1]> {
-        let mut rows = self.rows.sorted();
-        rows.retain(|(_, runs)| !runs.is_empty());
-        rows
+        self.rows.sorted()
     }
 
     /// Adds a dot. Returns true if it was missing.
@@ -123,10 +151,7 @@ impl DotSet {
     #[inline]
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        match self.rows.only() {
-            Some((_, runs)) => runs.is_empty(),
-            None => self.rows.iter().all(|(_, runs)| runs.is_empty()),
-        }
+        self.rows.len() == 0
     }
 
     /// Returns the number of dots, or `u64::MAX` if there are more.
@@ -164,35 +189,37 @@ impl DotSet {
         for (replica, runs) in other.rows() {
             if let Some(mine) = self.rows.get_mut(replica) {
                 runs.iter().for_each(|run| mine.remove(run));
+                if mine.is_empty() {
+                    self.rows.remove(replica);
+                }
             }
         }
     }
 
-    /// Returns the dots that are in both sets.
+    /// Returns the dots that are in both sets. Looks only at the replicas of the set that has fewer.
     #[must_use]
     pub fn intersection(&self, other: &Self) -> Self {
-        self.row_by_row(other, Runs::intersection, false)
+        let mut both = Self::with_seed(self.seed());
+        for (replica, mine, theirs) in self.rows.common(&other.rows) {
+            both.push_row(replica, mine.intersection(theirs));
+        }
+        both
     }
 
     /// Returns the dots that are in this set but not in `other`.
     #[must_use]
     pub fn difference(&self, other: &Self) -> Self {
-        self.row_by_row(other, Runs::difference, true)
+        let mut rest = Self::with_seed(self.seed());
+        for (replica, mine) in self.rows() {
+            rest.push_row(replica, other.row(replica).map_or_else(|| mine.clone(), |theirs| mine.difference(theirs)));
+        }
+        rest
     }
 
-    fn row_by_row(&self, other: &Self, combine: fn(&Runs, &Runs) -> Runs, alone: bool) -> Self {
-        let mut result = Self::with_seed(self.rows.seed());
-        for (replica, runs) in self.rows() {
-            let combined = match other.row(replica) {
-                Some(theirs) => combine(runs, theirs),
-                None if alone => runs.clone(),
-                None => continue,
-            };
-            if !combined.is_empty() {
-                result.rows.push(replica, combined);
-            }
+    fn push_row(&mut self, replica: ReplicaId, runs: Runs) {
+        if !runs.is_empty() {
+            self.rows.push(replica, runs);
         }
-        result
     }
 
     /// Returns whether `other` contains every dot of this set.
@@ -205,7 +232,7 @@ impl DotSet {
     /// Returns whether the sets have no dot in common. Costs one search for each run of the smaller set.
     #[must_use]
     pub fn is_disjoint(&self, other: &Self) -> bool {
-        other.rows().all(|(replica, runs)| self.row(replica).is_none_or(|mine| mine.is_disjoint(runs)))
+        self.rows.common(&other.rows).all(|(_, mine, theirs)| mine.is_disjoint(theirs))
     }
 
     /// Returns the gap-free part of the set: for each replica, the highest n for which the set contains all of the dots

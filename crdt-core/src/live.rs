@@ -612,8 +612,7 @@ impl<P: Place> Live<P> {
     /// The dots that are live here, were seen there, and are no longer live there. The dots of a run may lie at several places.
     pub(crate) fn retired_by(&self, seen: &DotSet, live: &Self) -> Vec<DotRun> {
         let mut retired = Vec::new();
-        for (replica, pages) in self.rows.iter() {
-            let Some(seen) = seen.row(replica) else { continue };
+        for (replica, pages, seen) in self.rows.common(seen.by_id()) {
             let mut theirs = live.rows.get(replica).into_iter().through(|pages| pages.0.iter()).peekable();
             for page in pages.0.iter() {
                 while theirs.next_if(|other| other.number < page.number).is_some() {}

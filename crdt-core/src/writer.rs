@@ -86,10 +86,8 @@ impl Writer {
             mine.insert_run(self.id, 1, self.last.min(COUNTER_MAX));
         }
         let mut under_my_id = DotSet::new();
-        for (replica, first, last) in seen.runs().filter(|(replica, ..)| *replica == self.id) {
-            under_my_id.insert_run(replica, first, last);
-        }
-        under_my_id.difference(&mine)
+        under_my_id.insert_run(self.id, 1, COUNTER_MAX);
+        under_my_id.intersection(seen).difference(&mine)
     }
 
     /// The next dot, past those of this id that `seen` holds, so that no dot which is known here is ever used again. A
