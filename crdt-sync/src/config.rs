@@ -262,6 +262,8 @@ impl Default for Timing {
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// Bytes of one frame, and so the most that an unknown peer can make this replica buffer. Default: 1 MiB.
+    ///
+    /// A peer that was let in may send a list of writers in parts. That may have eight times the bytes, ids and runs of a frame.
     pub frame_bytes_max: usize,
     /// Bytes of one datagram. The default of 1,200 fits any network path. A longer frame is sent in up to 1,024 pieces.
     /// Both ends of a link need the same value.

@@ -63,8 +63,8 @@ pub enum Event {
     /// To solve the problem, raise that limit at both replicas.
     ///
     /// It is also reported, once for each link, if a single entry does not fit a frame of that link. Later edits wait for that
-    /// entry, so give all replicas the same [`frame_bytes_max`](crate::Limits::frame_bytes_max). The same holds if a frame cannot list all replicas
-    /// that have written, also retired ones.
+    /// entry, so give all replicas the same [`frame_bytes_max`](crate::Limits::frame_bytes_max). The same holds if eight frames cannot list all replicas
+    /// that have written, also retired ones. On a datagram link, and with a peer of an older release, one frame has to.
     TooLarge {
         /// The link.
         peer: PeerId,

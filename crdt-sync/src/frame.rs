@@ -15,6 +15,7 @@
 
 mod body;
 mod check;
+pub(crate) mod long;
 pub(crate) mod outdated;
 mod pack;
 pub(crate) mod pieces;
@@ -97,6 +98,8 @@ pub struct FrameWriter {
     packer: Option<Packer>,
     /// Whether the peer is [`outdated`]: it reads a refusal only without a check.
     pub(crate) is_for_outdated: bool,
+    /// Whether the peer takes [`long`] frames.
+    pub(crate) writes_long: bool,
     /// The postmark for the next frame.
     pub(crate) postmark: Option<crate::Opening>,
 }
@@ -114,6 +117,7 @@ impl FrameWriter {
             bytes_max: bytes_max(link, limits),
             packer: None,
             is_for_outdated: false,
+            writes_long: false,
             postmark: None,
         }
     }
@@ -253,6 +257,12 @@ pub struct FrameReader {
     seed: u64,
     opened: bool,
     out_of_step: bool,
+    /// Whether the peer has said that it knows [`long`] frames.
+    reads_long: bool,
+    /// What has come of such a frame.
+    parts: Vec<u8>,
+    /// The bytes of the last message that came in frames before its last one.
+    pub(crate) earlier_bytes: usize,
     /// Takes a count of ids for granted before it is held against what is left, for a fault.
     #[cfg(any(test, feature = "sim"))]
     believes: bool,
@@ -284,6 +294,9 @@ impl FrameReader {
             seed: 0,
             opened: false,
             out_of_step: false,
+            reads_long: false,
+            parts: Vec::new(),
+            earlier_bytes: 0,
             #[cfg(any(test, feature = "sim"))]
             believes: false,
             trusts: false,
@@ -316,7 +329,8 @@ impl FrameReader {
         self
     }
 
-    /// Decodes a frame. Returns `None` for an unknown kind of message that may be ignored.
+    /// Decodes a frame. Returns `None` for an unknown kind of message that may be ignored, and for each part of a long
+    /// message but the last.
     ///
     /// Memory and time are bounded by the length of the frame and the limits, whatever the frame contains.
     ///
@@ -371,10 +385,19 @@ impl FrameReader {
             return Err(FrameError::OutOfTurn(head.kind));
         }
         self.opened |= head.kind == OPEN;
+        self.earlier_bytes = 0;
+        if head.kind == long::PART && self.reads_long {
+            // The next part could not be told from a first one.
+            return self.read_part(frame).inspect_err(|_| self.out_of_step = true);
+        }
         if !is_known(head.kind) {
             return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
         }
-        self.body(frame, &head).map(Some)
+        let message = self.body(frame, &head)?;
+        if let Message::Open(open) = &message {
+            self.reads_long = self.link == LinkKind::Stream && open.features & Open::LONG_FRAMES != 0;
+        }
+        Ok(Some(message))
     }
 
     fn head(&self, frame: &[u8]) -> Result<Head, FrameError> {

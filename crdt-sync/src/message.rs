@@ -214,6 +214,9 @@ impl Open {
     /// The feature bit of a replica that answers [questions](Ask).
     pub const ASKS: u64 = 2;
 
+    /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.
+    pub const LONG_FRAMES: u64 = 4;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

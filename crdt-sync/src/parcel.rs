@@ -136,10 +136,14 @@ pub(crate) fn pack<S: DotStore>(
     out.extend([VERSION, kind as u8]);
     let mut frames = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
     frames.peer_takes(frame_bytes_max);
+    // A reader that does not know them reports a newer version. Without them, there would be no parcel at all.
+    frames.writes_long = true;
     for message in core::iter::once(Message::Open(open)).chain(messages) {
-        let frame = frames.try_write_bare(&message)?;
-        out.extend(u32::try_from(frame.len()).expect("a frame is shorter than 4 GiB").to_be_bytes());
-        out.extend(frame);
+        let whole = frames.try_write_bare(&message).map(|frame| vec![frame]);
+        for frame in whole.or_else(|error| frames.parts(&message, usize::MAX).ok_or(error))? {
+            out.extend(u32::try_from(frame.len()).expect("a frame is shorter than 4 GiB").to_be_bytes());
+            out.extend(frame);
+        }
         if out.len() + SEAL_BYTES > config.limits.staged_bytes_max {
             return Err(ParcelError::TooLarge { allowed: config.limits.staged_bytes_max });
         }
@@ -178,7 +182,7 @@ impl Messages<'_> {
                     self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
                 }
                 Some(message) => return Ok(Some((message, length))),
-                // A kind that may be skipped.
+                // A kind that may be skipped, or a part of a long frame.
                 None => {}
             }
         }

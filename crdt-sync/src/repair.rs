@@ -22,7 +22,7 @@
 pub(crate) mod carried;
 mod exchange;
 mod fit;
-mod frontier;
+pub(crate) mod frontier;
 mod leg;
 mod link;
 mod plan;

@@ -27,6 +27,12 @@ pub enum Standing {
 /// Runs in what one replica is said to have: a megabyte.
 const KNOWN_RUNS_MAX: usize = 65_536;
 
+/// Up to this many writers, it is cheapest to look at all of them each time.
+const FEW_WRITERS: usize = 16;
+
+/// A list of more writers than this is too long to be stored or sent every few seconds.
+pub(crate) const MANY_WRITERS: usize = 1_024;
+
 struct Member {
     standing: Standing,
     /// Joining or dormant, and repaired: it holds back what is stable from now on, and counts once it has what was
@@ -34,6 +40,8 @@ struct Member {
     repaired: bool,
     heard: Steady,
     known: DotSet,
+    /// Runs that it was said to have since those of `known` were counted.
+    runs_added: usize,
 }
 
 /// The replicas of a scope as far as heard.
@@ -56,6 +64,8 @@ pub(crate) struct Roster {
     /// Those of these that may be complete by now.
     may_settle: Vec<ReplicaId>,
     stable: DotSet,
+    /// What is durable here and not stable. None if that has to be found by a look at all writers.
+    unstable: Option<DotSet>,
     /// Runs in what all members are known to have, or more: to count them costs as many.
     known_runs: usize,
     /// How many were added since they were counted.
@@ -81,7 +91,13 @@ impl Roster {
         now: Steady,
     ) -> Self {
         let member = |known: &DotSet| {
-            Box::new(Member { standing: Standing::Active, repaired: true, heard: now, known: known.clone() })
+            Box::new(Member {
+                standing: Standing::Active,
+                repaired: true,
+                heard: now,
+                known: known.clone(),
+                runs_added: 0,
+            })
         };
         let mut roster = Self {
             members: members.iter().map(|(replica, known)| (*replica, member(known))).collect(),
@@ -107,7 +123,8 @@ impl Roster {
         if self.members.len() >= limits.roster_max {
             return false;
         }
-        let joining = Member { standing: Standing::Joining, repaired: false, heard: now, known: DotSet::new() };
+        let joining =
+            Member { standing: Standing::Joining, repaired: false, heard: now, known: DotSet::new(), runs_added: 0 };
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
         true
@@ -131,6 +148,7 @@ impl Roster {
         if news {
             self.known_runs += runs;
             self.runs_added += runs;
+            member.runs_added += runs;
         }
         news
     }
@@ -140,12 +158,14 @@ impl Roster {
         self.runs_added = 0;
     }
 
-    /// Whether to look now at what is stable, and who counts. That costs what all members are known to have, so where
+    /// Whether to look now at what is stable, and who counts. That costs what is not stable, for each member. So where
     /// this is much it is not done after each word of each peer.
     pub(crate) fn is_due(&mut self) -> bool {
         self.is_late = self.now < self.next;
         if !self.is_late {
-            let pause = (self.members.len() + self.known_runs) / LOOKED_AT_PER_MS;
+            let for_each_member = |unstable: &DotSet| unstable.run_count().saturating_mul(self.members.len());
+            let runs = self.unstable.as_ref().map_or(self.known_runs, for_each_member).min(self.known_runs);
+            let pause = (self.members.len() + runs) / LOOKED_AT_PER_MS;
             self.next = self.now + Duration::from_millis(pause as u64);
         }
         !self.is_late
@@ -236,17 +256,24 @@ impl Roster {
         let crowded = self.known_runs > limits.roster_runs_max / 2;
         for member in self.members.values_mut() {
             // Claims about what is not here are believed until there are too many of them to keep.
-            if crowded || member.known.run_count() > KNOWN_RUNS_MAX {
+            let is_due = member.runs_added > KNOWN_RUNS_MAX;
+            if is_due {
+                member.runs_added = 0;
+            }
+            if crowded || is_due && member.known.run_count() > KNOWN_RUNS_MAX {
                 member.known = member.known.intersection(mine);
             }
         }
         if crowded {
             self.count_runs();
         }
-        let mut news = mine.difference(&self.stable);
+        let mut news = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
+        // A crowded roster is gone through anyway, and `is_due` has to allow for that.
+        let unstable = (mine.replica_count() > FEW_WRITERS && !crowded).then(|| news.clone());
         for member in self.members.values().filter(|member| member.repaired) {
             news = news.intersection(&member.known);
         }
+        self.unstable = unstable.map(|unstable| unstable.difference(&news));
         if news.is_empty() {
             return false;
         }
@@ -260,6 +287,27 @@ impl Roster {
     /// These dots name other edits from now on.
     pub(crate) fn withdraw(&mut self, dots: &DotSet) {
         self.stable.subtract(dots);
+        self.unstable = None;
+    }
+
+    /// These dots have become durable here. Each has to be told before [`advance`](Self::advance) can find it.
+    pub(crate) fn note_durable(&mut self, dots: &DotSet) {
+        if let Some(unstable) = &mut self.unstable {
+            unstable.union_with(&dots.difference(&self.stable));
+        }
+    }
+
+    /// A copy of what is stable. It costs nothing if it is dropped before more becomes stable.
+    pub(crate) fn share_stable(&mut self) -> DotSet {
+        self.stable.share()
+    }
+
+    /// The active members with what they have, and what is stable, for the store. That is written every few seconds. So among
+    /// very many writers it tells only of the `own` dots, and the first repairs tell the rest again.
+    pub(crate) fn to_store(&self, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
+        let is_much = self.stable.replica_count() > MANY_WRITERS;
+        let part = |dots: &DotSet| if is_much { dots.intersection(own) } else { dots.clone() };
+        (self.active().map(|(replica, known)| (replica, part(known))).collect(), part(&self.stable))
     }
 
     pub(crate) fn stable(&self) -> &DotSet {

@@ -12,7 +12,7 @@ use super::leg::Leg;
 use super::send::{Sender, Sketched};
 use super::{RepairAction, Theirs, Told, Work};
 use crate::{CancelReason, Hello, Message, Plan, RepairId, RepairTier, Steady, SummaryOf};
-use tell::fits_hello;
+use tell::{fits_hello, spares_much};
 
 /// One repair.
 #[derive(Clone, Debug)]
@@ -111,7 +111,8 @@ impl<S: DotStore> Exchange<S> {
         let base = exchange.worth_its_name(base, knows, work);
         let summary = exchange.summary(work.link.least, base, knows, work);
         // Nothing changed since both were equal: most likely nothing did there.
-        let inline = !briefly && fits_hello(&summary) && (!unchanged || work.link.least != Plan::Ask);
+        let is_needed = !unchanged || work.link.least != Plan::Ask;
+        let inline = !briefly && (fits_hello(&summary) && is_needed || spares_much(&summary, &exchange.told.received));
         if let Phase::Asked { summarised, .. } = &mut exchange.phase {
             *summarised = inline;
         }

@@ -6,10 +6,21 @@ use crdt_core::DotSet;
 /// and knows something later.
 #[must_use]
 pub fn join_frontiers(mine: (&DotSet, &DotSet), theirs: (&DotSet, &DotSet)) -> DotSet {
-    let mut joined = mine.0.intersection(theirs.0);
-    joined.union_with(&mine.0.difference(theirs.1));
-    joined.union_with(&theirs.0.difference(mine.1));
+    let mut joined = mine.0.clone();
+    join_into((&mut joined, mine.1), theirs);
     joined
+}
+
+/// The same in place, at the cost of their sets.
+pub(crate) fn join_into(mine: (&mut DotSet, &DotSet), theirs: (&DotSet, &DotSet)) {
+    mine.0.subtract(&mine.0.intersection(theirs.1).difference(theirs.0));
+    mine.0.union_with(&theirs.0.difference(mine.1));
+}
+
+/// What stands in for a frontier that is not known. The last dot of each run is maximal, or lies below one that is: naming
+/// it as well says nothing false.
+pub(crate) fn last_dots(received: &DotSet) -> DotSet {
+    received.runs().filter_map(|(replica, _, last)| crdt_core::Dot::new(replica, last)).collect()
 }
 
 #[cfg(test)]

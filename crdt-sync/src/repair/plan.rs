@@ -15,6 +15,10 @@ const SAMPLE: u64 = 64;
 const PROBES: u64 = 64;
 /// About what one run takes in a set of dots.
 const RUN_BYTES: u64 = 3;
+/// About what each writer takes there, if the link does not know its id.
+const ROW_BYTES: u64 = 20;
+/// So many writers are left out of the estimates. They take little, as the link mostly knows their ids.
+const FREE_ROWS: usize = 64;
 
 /// How much of what differs is known before anything is sent.
 pub(super) struct Choice {
@@ -44,7 +48,8 @@ pub(super) fn choose<S: DotStore>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choi
     let Sizes { theirs, want, common, alphabet, least } = sizes;
     let live_len = view.state.live_len() as u64;
     let live_common = live_len - want.len();
-    let bitmap = common.len() / 8;
+    let rows = ROW_BYTES * common.replica_count().saturating_sub(FREE_ROWS) as u64;
+    let bitmap = rows + common.len() / 8;
     let each = entry_bytes(view, want);
     let entries = each.saturating_mul(want.len());
 
@@ -67,12 +72,12 @@ pub(super) fn choose<S: DotStore>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choi
     if rank(*least) <= rank(Plan::Log) && serves_log(theirs, entries, retired_here, bitmap, view) {
         return done(Plan::Log);
     }
-    let whole = each.saturating_mul(live_len);
+    let whole = each.saturating_mul(live_len).saturating_add(rows.min(ROW_BYTES * live_common));
     if *least == Plan::Whole || theirs.seen.is_empty() || whole <= view.config.limits.whole_bytes_max as u64 {
         return done(Plan::Whole);
     }
     // The set of live dots takes a bit per dot that both have seen, or a few bytes per run of live ones.
-    let set = bitmap.min(view.state.live_runs_len() as u64 * RUN_BYTES);
+    let set = bitmap.min(view.state.live_runs_len() as u64 * RUN_BYTES + rows.min(ROW_BYTES * live_common));
     let cells = first as u64 * cell;
     let may_sketch = rank(*least) <= rank(Plan::Sketch) && alphabet.is_some();
     if may_sketch && is_mostly_text(common, view) {

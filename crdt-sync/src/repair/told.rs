@@ -37,7 +37,8 @@ pub(super) struct Told {
 
 impl Told {
     pub(super) fn now<S: DotStore>(view: &View<'_, S>) -> Self {
-        let received = received_of(view).clone();
+        // Links keep copies of it.
+        let received = received_of(view).clone().share();
         let received_hash = view.sketch.key().set(&received);
         let (retired, retired_dots) = (view.retired, view.retired_dots.clone());
         let (seen, sum) = (view.state.seen().clone(), view.sketch.sum());
@@ -169,7 +170,8 @@ impl Theirs {
 /// Whether a set can be the maximal dots of another: every edit goes through them one by one, so a run of billions would
 /// be the end.
 pub(super) fn is_frontier<S: DotStore>(frontier: &DotSet, received: &DotSet, view: &View<'_, S>) -> bool {
-    frontier.len() <= view.config.limits.set_runs_max as u64 && frontier.is_subset(received)
+    frontier.len() <= view.config.limits.set_runs_max.saturating_mul(crate::frame::long::FACTOR) as u64
+        && frontier.is_subset(received)
 }
 
 /// Whether a set that came beside a summary can be believed.

@@ -145,3 +145,9 @@ pub(super) fn fits_hello(summary: &SummaryOf) -> bool {
     let sets = [&summary.received, &summary.ahead, &summary.frontier, &summary.staged];
     sets.into_iter().map(|dots| RUN_BYTES * runs(dots)).sum::<usize>() <= HELLO_SUMMARY_BYTES_MAX
 }
+
+/// Whether a summary leaves out most of very many writers. If the peer had to ask for it, both sides would list them all.
+pub(super) fn spares_much(summary: &SummaryOf, received: &DotSet) -> bool {
+    let listed = summary.received.replica_count() + summary.frontier.replica_count();
+    received.replica_count() > HELLO_SUMMARY_BYTES_MAX.max(16 * listed)
+}
