@@ -464,7 +464,7 @@ impl<S: DotStore> Replica<S> {
             let Some(link) = self.peers.get_mut(&peer) else { continue };
             link.writer.postmark = postmark;
             // Too long for the other end: a repair, which sizes its parts, has to bring what it said.
-            let Ok(frame) = link.writer.try_write(&message) else {
+            let Ok((frame, rest)) = link.writer.try_write_all(&message, link.path_bytes_max) else {
                 self.stats.frames_too_large += 1;
                 link.behind = true;
                 match message {
@@ -484,9 +484,11 @@ impl<S: DotStore> Replica<S> {
                 }
                 continue;
             };
-            self.stats.sent(&message, frame.len());
+            let bytes = frame.len() + rest.iter().map(Vec::len).sum::<usize>();
+            self.pieces.extend(rest.into_iter().rev().map(|frame| Transmit { peer, frame }));
+            self.stats.sent(&message, bytes);
             if Tier::of(&message) == Tier::Repair {
-                link.repair_bytes += frame.len() as u64;
+                link.repair_bytes += bytes as u64;
             }
             let limits = &self.config.limits;
             if link.kind != LinkKind::Datagram || frame.len() <= limits.datagram_bytes_max {

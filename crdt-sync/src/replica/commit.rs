@@ -55,6 +55,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.frontier = DotSet::new();
         self.frontier.insert(own.last_dot());
+        self.roster.note_durable(&own.to_dot_set());
         Some(self.disk.durable)
     }
 
@@ -116,15 +117,18 @@ impl<S: DotStore> Replica<S> {
         if tops.is_empty() {
             return;
         }
-        let mut frontier = self.frontier.difference(&covered);
+        let mut newest = DotSet::new();
         for (replica, _, last) in tops.difference(&covered).runs() {
             // Where records come in any order, a later one of the same writer may be here already.
             if last == tops.last(replica) && last >= self.frontier.last(replica) {
-                frontier.insert_run(replica, last, last);
+                newest.insert_run(replica, last, last);
             }
         }
-        self.frontier = frontier;
-        self.pending.batch.frontier = Some(self.frontier.clone());
+        // While the batch shares the frontier, a change would copy it.
+        self.pending.batch.frontier = None;
+        self.frontier.subtract(&covered);
+        self.frontier.union_with(&newest);
+        self.pending.batch.frontier = Some(self.frontier.share());
     }
 
     pub(super) fn write_record(&mut self, own: Own, payload: Payload<S>, now: Now) {
@@ -181,6 +185,7 @@ impl<S: DotStore> Replica<S> {
             self.disk.last = self.next_ticket();
             self.disk.durable = self.disk.last;
             self.disk.received.union_with(&batch.received);
+            self.roster.note_durable(&batch.received);
             self.spread(now);
             return self.advance_stable();
         }
@@ -223,6 +228,7 @@ impl<S: DotStore> Replica<S> {
         while self.disk.on_the_way.front().is_some_and(|(on_the_way, _)| *on_the_way <= ticket) {
             if let Some((_, received)) = self.disk.on_the_way.pop_front() {
                 self.disk.received.union_with(&received);
+                self.roster.note_durable(&received);
             }
         }
         let mut still_held = std::collections::VecDeque::new();

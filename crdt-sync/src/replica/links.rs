@@ -109,6 +109,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn greeting(&self) -> Open {
         let mut open = Open::new(self.writer.id(), self.instance, &self.config);
         open.schema = self.schema();
+        open.features |= Open::LONG_FRAMES;
         open.former = self.former.as_ref().map(|former| former.replica);
         open
     }
@@ -153,7 +154,7 @@ impl<S: DotStore> Replica<S> {
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
         let same = before == Some(replica);
-        peer.writer.peer_takes(open.frame_bytes_max);
+        peer.writer.meet(&open);
         peer.open = Some(open);
         if !same {
             // What was known of another replica at this end says nothing of this one.

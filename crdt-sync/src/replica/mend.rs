@@ -8,7 +8,8 @@ use super::Replica;
 use super::receive::News;
 use super::screen::Shown;
 use crate::peer::Peer;
-use crate::repair::{RepairAction, Repairs, View, join_frontiers};
+use crate::repair::frontier::{join_into, last_dots};
+use crate::repair::{RepairAction, Repairs, View};
 use crate::{Durability, Event, FrameError, LinkKind, Message, Now, PeerId, RepairTier, Stage, Ticket};
 
 impl<S: DotStore> Replica<S> {
@@ -205,9 +206,9 @@ impl<S: DotStore> Replica<S> {
         self.pending.batch.received.union_with(received);
         self.pending.batch.seen.union_with(received);
         self.move_frontier();
-        self.frontier = join_frontiers((&self.frontier, &self.received), (frontier, received));
+        join_into((&mut self.frontier, &self.received), (frontier, received));
         self.received.union_with(received);
-        self.pending.batch.frontier = Some(self.frontier.clone());
+        self.pending.batch.frontier = Some(self.frontier.share());
         if !faulty!(self.config, VotersBesideState) {
             self.follow_voters(now);
         }
@@ -229,6 +230,23 @@ impl<S: DotStore> Replica<S> {
     /// If a dot's counter is implausibly high; see [`counter_jump_max`](crate::Limits::counter_jump_max). Nothing has
     /// changed.
     pub fn merge_outside(&mut self, delta: &Delta<S>, seen: &DotSet, now: Now) -> Result<bool, FrameError> {
+        self.merge_outside_with_frontier(Cow::Borrowed(delta), seen, &DotSet::new(), now)
+    }
+
+    /// Like [`merge_outside`](Self::merge_outside), with the [`frontier`](Self::frontier) of the replica that the delta comes
+    /// from. Without it, the next record made here names every writer that the delta brings, in 20 bytes each.
+    ///
+    /// A frontier is ignored if it is empty, or has a dot that is not the last of its writer. An owned delta may save a copy.
+    ///
+    /// # Errors
+    /// As [`merge_outside`](Self::merge_outside).
+    pub fn merge_outside_with_frontier(
+        &mut self,
+        delta: Cow<'_, Delta<S>>,
+        seen: &DotSet,
+        frontier: &DotSet,
+        now: Now,
+    ) -> Result<bool, FrameError> {
         let mut received = seen.clone();
         received.union_with(delta.own());
         self.check_jump(&received)?;
@@ -236,21 +254,19 @@ impl<S: DotStore> Replica<S> {
         if self.disk.failed || !seen.is_subset(&self.received) || !delta.retired().is_subset(&received) {
             return Ok(false);
         }
-        if self.screen_carried(&Shown { entries: Some(delta), ..Shown::of(&received) }, now) {
-            return self.merge_outside(delta, seen, now);
+        if self.screen_carried(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
+            return self.merge_outside_with_frontier(delta, seen, frontier, now);
         }
         self.check_unshown(&received);
         self.check_identity(&received, now);
-        if received.is_subset(&self.received) && self.state.moves_of(delta) == Moves::default() {
+        if received.is_subset(&self.received) && self.state.moves_of(&delta) == Moves::default() {
             return Ok(true);
         }
         // As in a repair: what is open was made before this.
         self.commit(now);
-        // Which dots are maximal is not said. The last of each writer is, or lies below one that is: naming it as well
-        // says nothing false.
-        let last = received.runs().map(|(replica, _, last)| (replica, last));
-        let frontier = last.filter_map(|(replica, last)| crdt_core::Dot::new(replica, last)).collect();
-        self.take_told(Cow::Borrowed(delta), &received, &frontier, None, now);
+        let last = last_dots(&received);
+        let frontier = if !frontier.is_empty() && frontier.is_subset(&last) { frontier } else { &last };
+        self.take_told(delta, &received, frontier, None, now);
         // At once, even if the disk is busy. A store that makes its rows from the state would otherwise write the batch above
         // with the removals of this one, and without their replacements.
         self.commit(now);
@@ -370,7 +386,7 @@ impl<S: DotStore> Replica<S> {
             self.calls.wake_active();
             self.due.rounds_to_forget = super::timers::QUIET_ROUNDS;
             // Not worth a commit of its own: what is on disk of it holds less, which is true as well.
-            self.events.push_back(Event::Stable(self.roster.stable().clone()));
+            self.events.push_back(Event::Stable(self.roster.share_stable()));
         }
         // Who counts is kept: after a restart it must still hold back what it lacks.
         if self.roster.admit() {

@@ -230,6 +230,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     pub(super) fn meta(&self) -> Meta {
+        let (acked, stable) = self.roster.to_store(&self.written());
         Meta {
             scope: self.config.scope,
             replica: self.writer.id(),
@@ -242,8 +243,8 @@ impl<S: DotStore> Replica<S> {
             time_hi: self.disk.time_hi,
             clean: self.disk.clean,
             marker: self.disk.marker,
-            acked: self.roster.active().map(|(replica, known)| (replica, known.clone())).collect(),
-            stable: self.roster.stable().clone(),
+            acked,
+            stable,
             former: self.former.clone(),
             lent: self.lent.iter().map(|(replica, last)| (*replica, *last)).collect(),
             unshown: self.first_unshown(),

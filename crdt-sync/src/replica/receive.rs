@@ -59,12 +59,16 @@ impl<S: DotStore> Replica<S> {
             frame
         };
         let kind = frame.get(1).copied().unwrap_or_default();
+        if kind == crate::frame::long::PART {
+            self.repairs.hear(from, now.steady);
+        }
         let message = match peer.reader.read::<S>(frame) {
             Ok(Some(message)) => message,
             Ok(None) => return Ok(()),
             Err(error) => return Err(self.strike(from, kind, error)),
         };
-        self.stats.received(&message, frame.len());
+        let (kind, bytes) = (message.kind(), frame.len() + peer.reader.earlier_bytes);
+        self.stats.received(&message, bytes);
         let is_greeting = matches!(message, Message::Open(_) | Message::Refuse(_));
         if !is_greeting && !peer.is_open() {
             let error = FrameError::OutOfTurn(kind);
@@ -80,7 +84,7 @@ impl<S: DotStore> Replica<S> {
         self.remember_postmark(from, postmark);
         self.hear(from, now);
         self.pending.bytes += crate::frame::plain_len(frame);
-        let result = self.take_message(from, kind, message, frame.len(), now);
+        let result = self.take_message(from, kind, message, bytes, now);
         self.check_postmark(from, postmark, now);
         self.peek_for_watch(from, now);
         self.commit_received(now);

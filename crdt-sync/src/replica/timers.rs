@@ -234,8 +234,11 @@ impl<S: DotStore> Replica<S> {
         let chosen = partners[self.draw.below(partners.len())];
         let mut rows: Vec<(ReplicaId, DotSet)> =
             self.roster.active().map(|(replica, known)| (replica, known.clone())).into_vec();
-        rows.push((self.writer.id(), self.disk.received.clone()));
-        let start = self.draw.below(rows.len());
+        // Each repair tells the peer that, too, and names only the writers that are new.
+        if self.disk.received.replica_count() <= crate::roster::MANY_WRITERS {
+            rows.push((self.writer.id(), self.disk.received.clone()));
+        }
+        let start = self.draw.below(rows.len().max(1));
         let full = self.frame_bytes_max(chosen) / 2;
         let mut room = full;
         let Some(peer) = self.peers.get_mut(&chosen) else { return };
