@@ -107,7 +107,7 @@ impl Acks {
 pub(crate) fn without_gap(dots: &DotSet, replica: ReplicaId) -> u64 {
     // Listing the runs sorts them, and mostly there is no gap.
     let last = dots.last(replica);
-    if dots.contains_run(replica, 1, last) {
+    if last == 0 || dots.contains_run(replica, 1, last) {
         return last;
     }
     dots.runs().find(|(of, first, _)| (*of, *first) == (replica, 1)).map_or(0, |(.., last)| last)

@@ -86,7 +86,8 @@ impl Doc {
             out.u32(link.0 as usize);
         };
         match event {
-            Event::Changed { changes, .. } => {
+            Event::Changed { changes, received } => {
+                self.has_grown |= !received.is_empty();
                 self.changes_made = self.changes_made.wrapping_add(1);
                 out.u8(CHANGED);
                 change::write(&changes, &self.handles, out);

@@ -4,9 +4,12 @@
 //! 0xC1 …                                     a bare state, as any Rust program writes it
 //! 0xD0 · scope 16 · state                    a state that says whose it is
 //! 0xD1 · scope 16 · bytes (dots) · delta     what somebody who has seen those dots lacks
-//! 0xD2 to 0xDF                               kept for newer versions
+//! 0xD2 · bytes (dots) · 0xD0 … or 0xD1 …     the same with its frontier, where it brings many writers
+//! 0xD3 to 0xDF                               kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
+
+use std::borrow::Cow;
 
 use crdt_sync::crdt_core::{Causal, Delta, Document, DotSet};
 use crdt_sync::{Event, LinkKind, PeerId};
@@ -19,14 +22,28 @@ use crate::unchecked;
 
 const STATE: u8 = 0xD0;
 const SINCE: u8 = 0xD1;
+const FRONTIER: u8 = 0xD2;
 /// The upper half of the first byte of all that crdt-core writes.
 const CORE: u8 = 0xC0;
 
 /// Deltas that may wait for what they build on. Dropping one is safe: it was not acknowledged.
 const WAITING_MAX: usize = 64;
 
+/// Bytes that bring up to this many writers have no frontier, so that every release reads them.
+const UNORDERED_WRITERS_MAX: usize = 256;
+
 impl Doc {
+    /// Without a frontier, the reader's first edit has to name all writers of these dots as its causes.
+    fn write_frontier(&self, brought: &DotSet, out: &mut Out) {
+        let frontier = self.replica.frontier();
+        if brought.replica_count() > UNORDERED_WRITERS_MAX.max(2 * frontier.replica_count()) {
+            out.u8(FRONTIER);
+            out.bytes(&dots_to_bytes(frontier));
+        }
+    }
+
     pub(crate) fn encode(&self, out: &mut Out) {
+        self.write_frontier(self.replica.state().seen(), out);
         out.u8(STATE);
         out.raw(&self.scope().to_bytes());
         out.raw(&self.replica.state().encode());
@@ -35,22 +52,26 @@ impl Doc {
     pub(crate) fn delta_since(&self, version: &[u8], out: &mut Out) -> Result<(), Code> {
         let state = self.replica.state();
         let seen = dots(version)?.intersection(state.seen());
+        let delta = state.delta_since(&seen);
+        self.write_frontier(delta.own(), out);
         out.u8(SINCE);
         out.raw(&self.scope().to_bytes());
         out.bytes(&dots_to_bytes(&seen));
-        out.raw(&state.delta_since(&seen).encode());
+        out.raw(&delta.encode());
         Ok(())
     }
 
     /// Takes in what was encoded somewhere; says whether anything was new, and how much waits.
     pub(crate) fn merge(&mut self, bytes: &[u8], out: &mut Out) -> Result<(), Code> {
-        let before = self.replica.state().seen().digest();
+        self.write_events();
+        self.has_grown = false;
+        let (frontier, bytes) = split_frontier(bytes)?;
         match bytes.first() {
             None => return Err(Code::BadBytes),
-            Some(first) if first & 0xF0 == CORE => self.merge_state(bytes)?,
+            Some(first) if first & 0xF0 == CORE => self.merge_state(bytes, &frontier)?,
             Some(&STATE) => {
                 let state = self.of_this_scope(bytes)?.rest();
-                self.merge_state(state)?;
+                self.merge_state(state, &frontier)?;
             }
             Some(&SINCE) => {
                 let mut from = self.of_this_scope(bytes)?;
@@ -59,7 +80,7 @@ impl Doc {
                 if !delta.retired().is_subset(&seen) {
                     return Err(Code::BadBytes);
                 }
-                self.merge_since(delta, seen)?;
+                self.merge_since(delta, seen, &frontier)?;
             }
             Some(first) if first & 0xF0 == STATE => return Err(Code::UnsupportedFormat),
             Some(_) => match unchecked::completed(bytes) {
@@ -69,7 +90,8 @@ impl Doc {
         }
         self.retry_waiting();
         self.settle();
-        out.u8(u8::from(self.replica.state().seen().digest() != before));
+        self.write_events();
+        out.u8(u8::from(self.has_grown));
         out.u32(self.waiting.len() + self.replica.stats().parked_records);
         Ok(())
     }
@@ -80,12 +102,12 @@ impl Doc {
         if from.raw(16)? == self.scope().to_bytes() { Ok(from) } else { Err(Code::WrongDocument) }
     }
 
-    fn merge_state(&mut self, bytes: &[u8]) -> Result<(), Code> {
+    fn merge_state(&mut self, bytes: &[u8], frontier: &DotSet) -> Result<(), Code> {
         // Its header says that all of it is known: as a link would, it is left at that.
         if Causal::<Document>::peek_seen(bytes)?.is_subset(self.replica.received()) {
             return Ok(());
         }
-        self.merge_whole(&Causal::decode(bytes)?)
+        self.merge_whole(&Causal::decode(bytes)?, frontier)
     }
 
     /// Takes in what other tabs have left in the store.
@@ -95,21 +117,25 @@ impl Doc {
         if !stored.received.is_subset(self.replica.received()) {
             self.ledger.take_from(&stored.checkpoints);
             self.show();
-            self.merge_whole(&stored.state)?;
+            self.merge_whole(&stored.state, &stored.frontier())?;
             self.retry_waiting();
             self.settle();
         }
         Ok(())
     }
 
-    fn merge_whole(&mut self, state: &Causal<Document>) -> Result<(), Code> {
+    fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
         let delta = state.diff_to(self.replica.state());
         let seen = state.seen().difference(delta.own());
-        if self.replica.merge_outside(&delta, &seen, self.now)? { Ok(()) } else { Err(Code::Storage) }
+        if self.replica.merge_outside_with_frontier(Cow::Owned(delta), &seen, frontier, self.now)? {
+            Ok(())
+        } else {
+            Err(Code::Storage)
+        }
     }
 
-    fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet) -> Result<(), Code> {
-        if !self.replica.merge_outside(&delta, &seen, self.now)? {
+    fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet, frontier: &DotSet) -> Result<(), Code> {
+        if !self.replica.merge_outside_with_frontier(Cow::Borrowed(&delta), &seen, frontier, self.now)? {
             if self.waiting.len() == WAITING_MAX {
                 return Err(Code::TooLarge);
             }
@@ -166,4 +192,11 @@ impl Doc {
             }
         }
     }
+}
+
+/// The frontier that these bytes begin with, or an empty one; and the rest.
+fn split_frontier(bytes: &[u8]) -> Result<(DotSet, &[u8]), Code> {
+    let [FRONTIER, rest @ ..] = bytes else { return Ok((DotSet::new(), bytes)) };
+    let mut from = In::new(rest);
+    Ok((dots(from.bytes()?)?, from.rest()))
 }

@@ -58,8 +58,7 @@ pub(crate) struct Doc {
     pub(crate) deltas: Option<PeerId>,
     /// What the edits of this batch touch; none if nobody wants to know.
     touched: Option<Touched>,
-    /// No stamp lies above it, as the store says.
-    time_hi: u64,
+    written: rows::Written,
     /// The counter of the last dot before the first edit of this batch.
     pub(crate) before: Option<u64>,
     pub(crate) histories: Table<History<Document>>,
@@ -81,6 +80,8 @@ pub(crate) struct Doc {
     pub(crate) bytes_in: u64,
     /// How many items with changes were written, modulo 2³².
     pub(crate) changes_made: u32,
+    /// Whether edits have arrived since the last `merge` began.
+    pub(crate) has_grown: bool,
 }
 
 impl Doc {
@@ -115,6 +116,7 @@ impl Doc {
         let (state, loaded) = stored.into_loaded(scope, fresh);
         let replica = Replica::open_state(state, loaded, config, fresh, seed, now)?;
         acks.note(replica.id(), 0);
+        let written = rows::Written { time_hi, uncovered: replica.frontier().clone() };
         let mut doc = Self {
             replica,
             handles: Handles::new(),
@@ -124,7 +126,7 @@ impl Doc {
             links: 0,
             deltas: None,
             touched: Some(Touched::default()),
-            time_hi,
+            written,
             before: None,
             histories: Table::new(),
             recording: NEVER,
@@ -137,6 +139,7 @@ impl Doc {
             waiting: Vec::new(),
             bytes_in: 0,
             changes_made: 0,
+            has_grown: false,
         };
         if flags & HEIR != 0 {
             doc.replica.answer_for_former_ids();
@@ -178,7 +181,7 @@ impl Doc {
                 &persist,
                 &self.replica,
                 self.run,
-                &mut self.time_hi,
+                &mut self.written,
                 &mut self.acks,
                 &mut self.ledger,
                 &mut self.items,

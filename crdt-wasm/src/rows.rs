@@ -9,8 +9,9 @@
 //! 'm' · id · acked u64 (big-endian)             →  1 · acked u64 · u32 0   a local writer, and how far it is confirmed
 //! 's' · id · first u64 · hash u64 · number u64  →  as 'd' above: unsent edits begin here, on these running totals
 //! 'm' · id · first u64 · hash u64               →  1 · 0 u64 · u32 0       those edits have left
+//! 's' · hash u64 · 'c'                          →  1 · bytes (dots) · empty delta   these are causes of other stored edits
 //! ```
-//! To versions that do not know the last three kinds, they are times long past and entries that the store has seen.
+//! To versions that do not know the last four kinds, they are times long past and entries that the store has seen.
 //! A fold writes all ones for `acked` in its key.
 //!
 //! If the delta creates just the dots that were received, a row 'd' or 's' is `3 · delta`.
@@ -43,6 +44,10 @@ const RECORD: u8 = b'r';
 const DELTA: u8 = b'd';
 const SNAPSHOT: u8 = b's';
 const META: u8 = b'm';
+const COVERED: u8 = b'c';
+
+/// After an opening, the first edit names at most so many writers as its causes that it would not have to name.
+const UNCOVERED_MAX: usize = 32;
 
 /// About how long a folded row is: a page that opens the document reads row by row, and is free to do something else
 /// after each.
@@ -61,6 +66,8 @@ const COPIED_ENTRIES_MAX: usize = 4_096;
 pub(crate) struct Stored {
     pub(crate) state: Causal<Document>,
     pub(crate) received: DotSet,
+    /// Received dots that are known not to be in the frontier.
+    covered: DotSet,
     pub(crate) time_hi: u64,
     pub(crate) acks: Acks,
     pub(crate) checkpoints: Checkpoints,
@@ -78,6 +85,7 @@ impl Stored {
         Self {
             state,
             received,
+            covered: DotSet::with_seed(seed),
             time_hi: 0,
             acks: Acks::default(),
             checkpoints: Checkpoints::default(),
@@ -110,6 +118,9 @@ impl Stored {
             match key {
                 [DELTA, ..] if row.is_err() => return row.map(drop),
                 [SNAPSHOT, name @ ..] if name.len() == 40 => self.take_checkpoint(name, row?).map_err(blame)?,
+                [SNAPSHOT, hash @ .., COVERED] if hash.len() == 8 => {
+                    self.covered.union_with(&read_delta_row(row?).map_err(blame)?.0.unwrap_or_default());
+                }
                 [META, name @ ..] if name.len() == 32 => {
                     self.checkpoints.mark_left(row.and(read_name(&mut In::new(name)))?)
                 }
@@ -170,6 +181,7 @@ impl Stored {
         self.state.merge(entries);
         self.state.merge(Delta::retiring(stays.difference(&live), DotSet::new()));
         self.received.subtract(&withdrawn);
+        self.covered.subtract(&withdrawn);
         self.checkpoints.withdraw(&withdrawn);
         self.left = None;
         Ok(())
@@ -197,9 +209,14 @@ impl Stored {
         }
     }
 
+    /// The newest dots, and perhaps some of their causes.
+    pub(crate) fn frontier(&self) -> DotSet {
+        let last = self.received.runs().filter_map(|(replica, _, last)| Dot::new(replica, last));
+        last.filter(|dot| !self.covered.contains(*dot)).collect()
+    }
+
     /// The state, and what a replica has to know beside it. The writer is a fresh one, so the identity is nobody's.
     pub(crate) fn into_loaded(self, scope: ScopeId, fresh: ReplicaId) -> (Causal<Document>, Loaded) {
-        let frontier = self.received.runs().filter_map(|(replica, _, last)| Dot::new(replica, last));
         let meta = Meta {
             scope,
             replica: fresh,
@@ -216,7 +233,7 @@ impl Stored {
             heard: Vec::new(),
         };
         let loaded = Loaded {
-            frontier: frontier.collect(),
+            frontier: self.frontier(),
             received: self.received,
             retired: self.retired,
             meta: Some(meta),
@@ -252,6 +269,9 @@ impl Stored {
         if is_first && (self.time_hi > 0 || !self.retired.is_empty()) {
             // Of a writer that nobody is, so that no tab writes the same.
             rows.put(&meta_key(ReplicaId::from_u128(0)), &meta_row(self.time_hi, &self.retired));
+        }
+        if is_first && !self.covered.is_empty() {
+            rows.put_covered(&self.covered.intersection(&self.received));
         }
         if is_first {
             self.checkpoints.drop_confirmed(&self.acks);
@@ -324,6 +344,11 @@ impl<'o> Rows<'o> {
         self.put(&key, &row);
     }
 
+    fn put_covered(&mut self, dots: &DotSet) {
+        let row = delta_row(dots, &Delta::new());
+        self.put(&[&[SNAPSHOT][..], &hash(&row).to_be_bytes(), &[COVERED]].concat(), &row);
+    }
+
     /// Tabs may know different counters, so each counter has a key of its own.
     fn put_ack(&mut self, writer: ReplicaId, name: u64, acked: u64) {
         let mut key = meta_key(writer);
@@ -360,13 +385,20 @@ pub(crate) fn write_withdrawal(persist: &Persist, out: &mut Out) {
     out.bytes(&withdrawal.into_bytes());
 }
 
+/// What the store has already: a document that is only opened writes no row.
+pub(crate) struct Written {
+    /// No stamp lies above it.
+    pub(crate) time_hi: u64,
+    /// The dots that may be in the frontier, for all that the store knows.
+    pub(crate) uncovered: DotSet,
+}
+
 /// A batch of a replica as rows. `run` tells this run of the document from all others.
-/// `time_hi` is what the store has already: a document that is only opened writes no row.
 pub(crate) fn write(
     persist: &Persist,
     replica: &Replica<Document>,
     run: u64,
-    time_hi: &mut u64,
+    Written { time_hi, uncovered }: &mut Written,
     acks: &mut Acks,
     ledger: &mut Ledger,
     out: &mut Out,
@@ -402,6 +434,13 @@ pub(crate) fn write(
         key.extend(run.to_be_bytes());
         key.extend(persist.ticket.0.to_be_bytes());
         rows.put(&key, &delta_row(&batch.received, &delta));
+    }
+    uncovered.subtract(&batch.withdrawn);
+    uncovered.union_with(&batch.received);
+    if let Some(frontier) = &batch.frontier
+        && uncovered.replica_count() > frontier.replica_count() + UNCOVERED_MAX
+    {
+        rows.put_covered(&core::mem::replace(uncovered, frontier.clone()).difference(frontier));
     }
     if !batch.retired.is_empty() {
         let mut key = vec![META];

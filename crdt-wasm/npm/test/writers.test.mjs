@@ -1,0 +1,80 @@
+// Documents that many visits have edited, each under a new id.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { connect, createDoc, openDoc, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { portPair } from "crdt-wasm/testing";
+
+const options = { schema: { body: t.text(), visits: t.orSet() }, documentId: "d" };
+const make = (initial) => createDoc({ ...options, initial });
+
+/** The document after each visit. */
+const saved = [];
+while (saved.length < 300) {
+  const visit = make(saved.at(-1));
+  visit.root.body.insert(visit.root.body.length, "entry\n");
+  saved.push(visit.encode());
+  visit.dispose();
+}
+
+async function firstDelta(doc) {
+  const delta = new Promise((got) => doc.onDelta(got));
+  doc.root.body.insert(doc.root.body.length, "k");
+  const bytes = await delta;
+  await doc.dispose();
+  return bytes;
+}
+
+const starts = {
+  encode: () => make(saved.at(-1)),
+  deltaSince: () => make(make(saved.at(-1)).deltaSince(make().version())),
+  async store() {
+    const store = memoryStore();
+    await (await openDoc({ ...options, store, initial: saved.at(-1) })).dispose();
+    return openDoc({ ...options, store });
+  },
+};
+
+for (const [name, start] of Object.entries(starts)) {
+  test(`the first delta does not name all earlier writers, and still waits for them (${name})`, async () => {
+    const delta = await firstDelta(await start());
+    assert.ok(delta.length <= 1_500, `${delta.length} bytes`);
+    const behind = make(saved.at(-2));
+    assert.deepEqual(behind.merge(delta), { grew: false, waiting: 1 });
+    assert.deepEqual(behind.merge(saved.at(-1)), { grew: true, waiting: 0 });
+    assert.equal(behind.root.body.length, 6 * saved.length + 1);
+  });
+}
+
+test("up to 256 writers, the bytes are those that older releases read", () => {
+  assert.deepEqual([saved[255][0], saved[256][0]], [0xd0, 0xd2]);
+  assert.deepEqual(make(saved.at(-1)).encode(), saved.at(-1));
+  for (const length of [1, 3, 12, 30]) assert.throws(() => make(saved.at(-1).subarray(0, length)), { code: "BAD_BYTES" });
+});
+
+/** A document with one element from each of these visitors. */
+function gather(from, to) {
+  const [doc, step] = [make(), Math.ceil((to - from) / 400)];
+  if (to - from === 1) doc.root.visits.add(from);
+  for (let at = from; to - from > 1 && at < to; at += step) {
+    const part = gather(at, Math.min(to, at + step));
+    doc.merge(part.encode());
+    part.dispose();
+  }
+  return doc;
+}
+
+test("100,000 writers reach a new replica, and so does the next edit", { skip: Boolean(process.env.SHORT) }, async () => {
+  const [full, fresh] = [gather(0, 100_000), make()];
+  const [one, other] = portPair();
+  connect(full, one);
+  connect(fresh, other);
+  try {
+    await fresh.until(() => fresh.root.visits.size === 100_000, { within: 60_000 });
+    fresh.root.visits.add("new");
+    await full.until(() => full.root.visits.has("new"), { within: 60_000 });
+  } finally {
+    for (const doc of [full, fresh]) doc.dispose();
+  }
+});
