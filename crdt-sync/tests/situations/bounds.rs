@@ -466,7 +466,10 @@ fn a_repair_goes_on_where_only_the_newcomer_limits_its_frames() {
 fn a_summary_that_fits_no_frame_of_a_link_is_reported_once() {
     let mut net = narrow_link();
     net.cut(0, 1);
-    hear_writers(&mut net, 0, 300);
+    // Not even a long frame holds so many.
+    let writers = (1_000..3_000).filter_map(|id| Dot::new(ReplicaId::from_u128(id), 1)).collect();
+    let now = net.now();
+    net.replicas[0].0.merge_outside(&Delta::retiring(writers, DotSet::new()), &DotSet::new(), now).unwrap();
     net.link(0, 1);
     net.pass(120_000);
     assert_eq!(too_large(&net, 0), 1);

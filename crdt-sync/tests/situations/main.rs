@@ -40,3 +40,4 @@ mod upgrade;
 mod usurped;
 mod voters;
 mod window;
+mod writers;
