@@ -16,6 +16,7 @@ mod stats;
 pub(crate) use entry::Entry;
 pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
 pub use frontier::join_frontiers;
+pub(crate) use frontier::{join_into, last_dots};
 pub use message::{Answer, Ask, CancelReason, Cell, Finish, Hello, Message, Refuse, RepairId, SummaryOf, Verdict};
 pub use parcel::ParcelError;
 pub use record::{Extension, Payload, Record};

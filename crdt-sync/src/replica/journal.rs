@@ -27,7 +27,7 @@ use crate::storage::rows::Stored;
 use crate::storage::{Batch, Loaded, Persist};
 use crate::terms::few::Few;
 use crate::terms::{Config, Durability, Event, Now, Own, Steady, Ticket};
-use crate::wire::{Record, join_frontiers};
+use crate::wire::{Record, join_into};
 
 /// How often the application hears of one clock that is ahead.
 const SKEWED_EVERY: Duration = Duration::from_secs(60);
@@ -253,7 +253,7 @@ impl<S: DotStore> Journal<S> {
     pub(super) fn note_told(&mut self, received: &DotSet, frontier: &DotSet) {
         self.note_seen(received);
         self.move_frontier();
-        self.set_frontier(join_frontiers((&self.frontier, &self.received), (frontier, received)));
+        self.change_frontier(|mine, here| join_into((mine, here), (frontier, received)));
         self.note_all_received(received);
     }
 
@@ -268,14 +268,25 @@ impl<S: DotStore> Journal<S> {
         if tops.is_empty() {
             return;
         }
-        let mut frontier = self.frontier.difference(&covered);
+        let mut newest = DotSet::new();
         for (replica, _, last) in tops.difference(&covered).runs() {
             // Where records come in any order, a later one of the same writer may be here already.
             if last == tops.last(replica) && last >= self.frontier.last(replica) {
-                frontier.insert_run(replica, last, last);
+                newest.insert_run(replica, last, last);
             }
         }
-        self.set_frontier(frontier);
+        self.change_frontier(|frontier, _| {
+            frontier.subtract(&covered);
+            frontier.union_with(&newest);
+        });
+    }
+
+    /// The closure also gets the received dots.
+    fn change_frontier(&mut self, f: impl FnOnce(&mut DotSet, &DotSet)) {
+        // While the batch shares the frontier, a change would copy it.
+        self.pending.batch.frontier = None;
+        f(&mut self.frontier, &self.received);
+        self.pending.batch.frontier = Some(self.frontier.share());
     }
 
     fn set_frontier(&mut self, frontier: DotSet) {

@@ -153,7 +153,7 @@ impl<S: DotStore> Links<S> {
             // What was known of another replica at this end says nothing of this one.
             peer.forget();
         }
-        peer.writer.peer_takes(open.frame_bytes_max);
+        peer.writer.meet(&open);
         peer.open.replace(open)
     }
 

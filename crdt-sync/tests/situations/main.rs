@@ -41,3 +41,4 @@ mod upgrade;
 mod usurped;
 mod voters;
 mod window;
+mod writers;

@@ -79,6 +79,9 @@ impl<S: DotStore> Replica<S> {
         self.journal.truncate_log(&self.config, self.identity.id(), self.roster.stable(), at_home, now);
         let checkpoints = self.rescue.take_checkpoints(&view!(self), &self.state);
         let meta = self.journal.prepare_meta(now).then(|| self.meta());
+        if !self.journal.has_disk() {
+            self.roster.note_durable(self.journal.newly_received());
+        }
         self.journal.end_batch(&self.state, meta, checkpoints, now);
         self.spread(now);
         if !self.journal.has_disk() {
@@ -88,7 +91,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Reports that all batches up to this ticket are on disk. Messages that waited for them can now be sent.
     pub fn durable(&mut self, ticket: Ticket, now: Now) {
-        if !self.journal.note_durable(ticket) {
+        if !self.journal.note_durable(ticket, |dots| self.roster.note_durable(dots)) {
             return;
         }
         self.links.release(&mut self.events, ticket);

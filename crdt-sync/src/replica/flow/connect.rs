@@ -90,6 +90,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn greeting(&self) -> Open {
         let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
         open.schema = self.schema();
+        open.features |= Open::LONG_FRAMES;
         open.former = self.identity.former().map(|former| former.replica);
         open
     }

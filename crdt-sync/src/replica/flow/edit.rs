@@ -191,6 +191,7 @@ impl<S: DotStore> Replica<S> {
         if !self.links.was_linked()
             && let Some(ticket) = self.journal.take_in_alone(own)
         {
+            self.roster.note_durable(&own.to_dot_set());
             return ticket;
         }
         self.journal.note_entries(&delta.entry_dots(), delta.retired());

@@ -21,7 +21,9 @@ impl<S: DotStore> Replica<S> {
 
     fn try_hint(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<Vec<Arc<Record<S>>>, FrameError> {
         self.calls.notice_sleep(now);
-        let Some((message, postmark)) = self.links.read(&mut self.stats, from, frame)? else { return Ok(Vec::new()) };
+        let Some((message, postmark, _)) = self.links.read(&mut self.stats, from, frame)? else {
+            return Ok(Vec::new());
+        };
         let Message::Push(records) = message else {
             return Err(FrameError::OutOfTurn(frame.get(1).copied().unwrap_or_default()));
         };

@@ -140,9 +140,10 @@ impl<S: DotStore> Replica<S> {
     }
 
     pub(super) fn meta(&self) -> Meta {
+        let (acked, stable) = self.roster.to_store(&self.written());
         Meta {
-            acked: self.roster.active().map(|(replica, known)| (replica, known.clone())).collect(),
-            stable: self.roster.stable().clone(),
+            acked,
+            stable,
             former: self.identity.former().cloned(),
             lent: self.identity.lent(),
             unshown: self.rescue.first_unshown(&self.view()),

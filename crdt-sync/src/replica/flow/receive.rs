@@ -10,6 +10,7 @@ use super::connect::{CANCEL, HELLO};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::terms::{Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason};
+use crate::wire::frame::long::PART;
 use crate::wire::frame::pieces::PIECE;
 use crate::wire::prefix::without_gap;
 use crate::wire::{Message, Payload, Record};
@@ -55,11 +56,15 @@ impl<S: DotStore> Replica<S> {
             frame
         };
         let kind = frame.get(1).copied().unwrap_or_default();
-        let (message, postmark) = match self.links.read(&mut self.stats, from, frame) {
+        if kind == PART {
+            self.delivery.repairs.hear(from, now.steady);
+        }
+        let (message, postmark, bytes) = match self.links.read(&mut self.stats, from, frame) {
             Ok(Some(read)) => read,
             Ok(None) => return Ok(()),
             Err(error) => return Err(self.strike(from, kind, error)),
         };
+        let kind = message.kind();
         if !message.is_greeting() && !is_open {
             let error = FrameError::OutOfTurn(kind);
             // On a link that loses frames, the introduction may be what was lost.
@@ -72,7 +77,7 @@ impl<S: DotStore> Replica<S> {
         self.rescue.remember_postmark(&view!(self), from, postmark);
         self.hear(from, now);
         self.journal.count_frame(crate::wire::frame::plain_len(frame));
-        let result = self.take_message(from, kind, message, frame.len(), now);
+        let result = self.take_message(from, kind, message, bytes, now);
         self.check_postmark(from, postmark, now);
         self.peek_for_watch(from, now);
         self.commit_received(now);

@@ -6,6 +6,7 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
+use crate::replica::roster::MANY_WRITERS;
 use crate::terms::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
@@ -167,7 +168,10 @@ impl<S: DotStore> Replica<S> {
         let chosen = partners[self.draw.below(partners.len())];
         let mut rows: Vec<(ReplicaId, DotSet)> =
             self.roster.active().map(|(replica, known)| (replica, known.clone())).into_vec();
-        rows.push((self.id(), self.journal.durably_received().clone()));
+        // Each repair tells the peer that, too, and names only the writers that are new.
+        if self.journal.durably_received().replica_count() <= MANY_WRITERS {
+            rows.push((self.id(), self.journal.durably_received().clone()));
+        }
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.

@@ -187,8 +187,8 @@ impl<S: DotStore> Journal<S> {
         self.disk.persists.pop_front()
     }
 
-    /// Returns false if that is no news.
-    pub(crate) fn note_durable(&mut self, ticket: Ticket) -> bool {
+    /// Hands `each` the dots of each batch up to this one. Returns false if that is no news.
+    pub(crate) fn note_durable(&mut self, ticket: Ticket, mut each: impl FnMut(&DotSet)) -> bool {
         if ticket <= self.disk.durable || ticket > self.disk.last || self.disk.failed {
             return false;
         }
@@ -196,6 +196,7 @@ impl<S: DotStore> Journal<S> {
         while self.disk.on_the_way.front().is_some_and(|(on_the_way, _)| *on_the_way <= ticket) {
             if let Some((_, received)) = self.disk.on_the_way.pop_front() {
                 self.disk.received.union_with(&received);
+                each(&received);
             }
         }
         true

@@ -6,8 +6,8 @@ use super::Links;
 use crate::terms::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
 use crate::wire::{Message, Stats};
 
-/// A message, with the postmark of its frame.
-type Read<S> = (Message<S>, Option<Opening>);
+/// A message, with the postmark of its frame and the length of all its parts.
+type Read<S> = (Message<S>, Option<Opening>, usize);
 
 impl<S: DotStore> Links<S> {
     /// Returns the frame once all its pieces are here.
@@ -23,9 +23,10 @@ impl<S: DotStore> Links<S> {
     ) -> Result<Option<Read<S>>, FrameError> {
         let peer = self.peers.get_mut(&link).ok_or(FrameError::Closed)?;
         let Some(message) = peer.reader.read::<S>(frame)? else { return Ok(None) };
-        stats.received(&message, frame.len());
+        let bytes = frame.len() + peer.reader.earlier_bytes;
+        stats.received(&message, bytes);
         peer.confirmed |= peer.is_open() && !message.is_greeting();
-        Ok(Some((message, peer.reader.postmark)))
+        Ok(Some((message, peer.reader.postmark, bytes)))
     }
 
     /// Sets whether the peer reads only frames without a check.
