@@ -9,8 +9,6 @@ use super::{Calls, Context};
 use crate::replica::view::View;
 use crate::terms::{Ack, Call, EditError, Now, Outcome};
 
-/// The build for JavaScript has a window of its own, which never cuts a batch of writes in half.
-const IS_KEPT: bool = cfg!(not(crdt_small));
 /// A question that most voters have not answered in this time makes way for a new one.
 const ASKED_FOR: Duration = Duration::from_secs(60);
 
@@ -26,7 +24,7 @@ pub(super) struct Window {
 impl Window {
     /// Takes the answer to a call, and says whether the call was the window's own.
     pub(super) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
-        let is_own = IS_KEPT && self.asked.take_if(|asked| *asked == call).is_some();
+        let is_own = self.asked.take_if(|asked| *asked == call).is_some();
         if is_own && let Outcome::Acked(receipt) = outcome {
             for (writer, _, last) in receipt.dots.runs() {
                 self.confirmed.insert_run(writer, 1, last);
@@ -39,14 +37,14 @@ impl Window {
 impl Calls {
     #[inline]
     pub(crate) fn check_window(&self, view: &View<'_>) -> Result<(), EditError> {
-        let Some(window) = view.config.window.filter(|_| IS_KEPT) else { return Ok(()) };
+        let Some(window) = view.config.window else { return Ok(()) };
         let unacked = self.unacked(view);
         if unacked < window { Ok(()) } else { Err(EditError::WindowFull { unacked }) }
     }
 
     /// Begins a call for the voters to confirm new edits if some of them are behind a home, one question at a time.
     pub(crate) fn move_window(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
-        if !IS_KEPT || cx.view.config.window.is_none() || self.window.asked.is_some() {
+        if cx.view.config.window.is_none() || self.window.asked.is_some() {
             return None;
         }
         let voters = cx.view.config.voters.as_ref()?;
