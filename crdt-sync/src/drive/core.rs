@@ -7,7 +7,6 @@ pub(super) mod aside;
 pub(super) mod calls;
 mod clock;
 pub(super) mod disk;
-pub(super) mod error;
 mod events;
 pub(super) mod have;
 pub(super) mod later;
@@ -43,7 +42,6 @@ use self::calls::{Answering, Calls};
 use self::clock::Clock;
 pub(super) use self::clock::now_since;
 use self::disk::{Disk, Task};
-use self::error::NodeError;
 pub(super) use self::events::Events;
 use self::have::Have;
 use self::link::Outgoing;
@@ -53,7 +51,10 @@ use self::pool::Jobs;
 pub(super) use self::store::Durable;
 use self::watch::Watch;
 use self::workers::Workers;
-use crate::{Durability, Event, Limits, Now, PeerId, Replica, Steady, Storage, Ticket};
+use crate::replica::Replica;
+use crate::storage::Storage;
+use crate::terms::NodeError;
+use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 
 /// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
 pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
@@ -106,7 +107,7 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
     meter: meter::Meter,
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
-    told: crate::Stats,
+    told: crate::wire::Stats,
     replica: R,
 }
 
@@ -140,7 +141,7 @@ impl<S: Data> Core<S> {
                 #[cfg(feature = "metrics")]
                 meter: meter::Meter::new(),
                 #[cfg(feature = "tracing")]
-                told: crate::Stats::default(),
+                told: crate::wire::Stats::default(),
             }),
             holder: AtomicUsize::new(0),
             closed: AtomicBool::new(false),

@@ -28,10 +28,10 @@ use self::route::Route;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
 use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
-use crate::Limits;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
+use crate::terms::Limits;
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";

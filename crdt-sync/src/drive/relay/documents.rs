@@ -16,11 +16,10 @@ use super::presence::Presence;
 use super::shelf::Shelf;
 use super::vitals::Vitals;
 use super::voters::Electorate;
-use crate::ScopeId;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
+use crate::terms::{NodeError, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
 type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + Sync;
@@ -400,7 +399,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::{Config, MemoryStorage};
+    use crate::storage::MemoryStorage;
+    use crate::terms::Config;
 
     fn in_memory(scope: ScopeId) -> Result<Option<RelayNode>, NodeError> {
         Node::open(MemoryStorage::new(), Config::new(scope)).map(Some)

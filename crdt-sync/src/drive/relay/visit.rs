@@ -28,10 +28,10 @@ use super::hook::Question;
 use super::rooms::Place;
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
-use crate::ScopeId;
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
-use crate::frame::{outdated, scope_opened};
+use crate::terms::ScopeId;
+use crate::wire::frame::{outdated, scope_opened};
 
 /// A client that is in a document.
 struct Visit {
@@ -227,7 +227,7 @@ impl Relay {
             if visit.pass.is_relay {
                 return Duration::ZERO;
             }
-            let (bytes, limits) = (crate::frame::plain_len(frame), &self.settings.borrow().config.limits);
+            let (bytes, limits) = (crate::wire::frame::plain_len(frame), &self.settings.borrow().config.limits);
             let shares = std::iter::once(&seat.share).chain(&visit.by_token);
             shares.map(|share| share.take(bytes as u64, edits, limits)).max().unwrap_or(Duration::ZERO)
         };
