@@ -11,8 +11,9 @@ use crdt_core::{Delta, DotSet, DotStore};
 use super::leg::Leg;
 use super::send::{Sender, Sketched};
 use super::{RepairAction, Theirs, Told, Work};
-use crate::{CancelReason, Hello, Message, Plan, RepairId, RepairTier, Steady, SummaryOf};
-use tell::fits_hello;
+use crate::terms::{Plan, RepairTier, Steady};
+use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf};
+use tell::{fits_hello, spares_much};
 
 /// One repair.
 #[derive(Clone, Debug)]
@@ -111,7 +112,8 @@ impl<S: DotStore> Exchange<S> {
         let base = exchange.worth_its_name(base, knows, work);
         let summary = exchange.summary(work.link.least, base, knows, work);
         // Nothing changed since both were equal: most likely nothing did there.
-        let inline = !briefly && fits_hello(&summary) && (!unchanged || work.link.least != Plan::Ask);
+        let is_needed = !unchanged || work.link.least != Plan::Ask;
+        let inline = !briefly && (fits_hello(&summary) && is_needed || spares_much(&summary, &exchange.told.received));
         if let Phase::Asked { summarised, .. } = &mut exchange.phase {
             *summarised = inline;
         }
@@ -375,7 +377,7 @@ impl<S: DotStore> Exchange<S> {
 
 fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::Fault::UnitedBeforeFinish) {
+    if work.view.config.faults.has(crate::terms::Fault::UnitedBeforeFinish) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,
@@ -390,7 +392,7 @@ fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &m
 
 fn united_per_chunk<S: DotStore>(repair: RepairId, entries: &Delta<S>, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
-    if work.view.config.faults.has(crate::Fault::UnitedPerChunk) {
+    if work.view.config.faults.has(crate::terms::Fault::UnitedPerChunk) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,

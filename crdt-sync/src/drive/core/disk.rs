@@ -7,7 +7,8 @@ use std::task::{Context, Poll};
 
 use super::pool::Jobs;
 use super::watch::Watch;
-use crate::{Batch, Fetch, LogRecord, Persist, Stage, Storage, StorageError, Ticket};
+use crate::storage::{Batch, Fetch, LogRecord, Persist, Stage, Storage};
+use crate::terms::{StorageError, Ticket};
 
 /// Something that wants the store for itself.
 pub(in crate::drive) type Errand = Box<dyn FnOnce(&mut dyn Storage) + Send>;

@@ -4,10 +4,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use super::disk::{Done, Report, Task};
-use super::error::NodeError;
 use super::link::Outgoing;
 use super::{Driver, Machine};
-use crate::Ticket;
+use crate::terms::{NodeError, Ticket};
 
 /// How far the disk is.
 #[derive(Debug, Default)]

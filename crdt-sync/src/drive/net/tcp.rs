@@ -34,7 +34,7 @@ use crate::drive::core::any::AnyReplica;
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::{Limits, Now, PeerId};
+use crate::terms::{Limits, Now, PeerId};
 
 /// How a link is encrypted and authenticated.
 #[derive(Clone, Debug, Default)]

@@ -11,8 +11,9 @@ use super::store::files::{self, Files};
 use super::store::sqlite::file;
 use super::store::sqlite::tables::{Tables, Tails};
 use super::store::{Stored, Trust};
+use crate::storage::RedbStorage;
 use crate::storage::parts::free_name;
-use crate::{RedbStorage, ScopeId, StorageError, StorageFault};
+use crate::terms::{ScopeId, StorageError, StorageFault};
 
 /// The result of [`RelayConfig::restore`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -16,10 +16,11 @@ use super::store::files::{self, Files};
 use super::store::sqlite::file;
 use super::store::sqlite::tables::{Tables, Tails};
 use super::store::{Stored, Trust};
-use crate::drive::core::error::NodeError;
 use crate::drive::core::random::{fresh_id, fresh_seed};
+use crate::replica::Replica;
 use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
-use crate::{Config, Loaded, Now, RedbStorage, Replica, Rescued, ScopeId, StorageError, StorageFault};
+use crate::storage::{Loaded, RedbStorage, Rescued};
+use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
 
 /// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the
 /// relay has open fail with [`StorageFault::InUse`].

@@ -9,8 +9,8 @@ use super::access::{Access, Pass};
 use super::claims::{Claims, User};
 use super::farewell::Farewell;
 use super::shelf::Shelf;
-use crate::ScopeId;
 use crate::peer::Owners;
+use crate::terms::ScopeId;
 
 /// Readers leave one of so many places to writers.
 const FOR_WRITERS: usize = 4;

@@ -18,7 +18,8 @@ use super::store::{Archive, Done, Stored, wait};
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::storage::parts::remove_if_there;
-use crate::{Batch, Loaded, LogRecord, Meta, ScopeId, Snapshot, Stage, Storage, StorageError, StorageFault};
+use crate::storage::{Batch, Loaded, LogRecord, Meta, Snapshot, Stage, Storage};
+use crate::terms::{ScopeId, StorageError, StorageFault};
 
 pub(super) struct Shelf {
     folder: PathBuf,

@@ -19,7 +19,7 @@ mod tests;
 
 use std::ops::Range;
 
-use crate::{ScopeId, StorageFault};
+use crate::terms::{ScopeId, StorageFault};
 
 pub(super) type Stored<T> = Result<T, StorageFault>;
 
@@ -84,7 +84,7 @@ impl Trust {
     pub(super) const COPIED: Self = Self::Copied { commits_missing: 0 };
 
     /// The verdict on a store that has this marker inside.
-    fn of(loaded: &crate::Loaded, inside: Option<u64>) -> Self {
+    fn of(loaded: &crate::storage::Loaded, inside: Option<u64>) -> Self {
         match (loaded.marker == inside, loaded.is_newest) {
             (true, true) => Self::Newest,
             (true, false) => Self::Doubted,

@@ -7,10 +7,10 @@ use crdt_core::Document;
 
 use super::RelayNode;
 use crate::drive::core::any::AnyReplica;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
-use crate::{Replica, Steady};
+use crate::replica::Replica;
+use crate::terms::{NodeError, Steady};
 
 /// About what a node without data takes.
 const EMPTY_BYTES: usize = 32 << 10;

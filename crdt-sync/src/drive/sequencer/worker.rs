@@ -6,16 +6,17 @@ use std::time::{Duration, Instant};
 
 use crdt_core::DotSet;
 
-use super::{Entry, Sequencer, SequencerError};
+use super::Sequencer;
 use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
-use crate::drive::core::error::NodeError;
 use crate::drive::core::later::Later;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
-use crate::{Now, Replica, ScopeId, Steady};
+use crate::replica::Replica;
+use crate::terms::{NodeError, Now, ScopeId, SequencerError, Steady};
+use crate::wire::Entry;
 
 const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 /// An idle node reads so often. It then finds the commit of a node that died before it could tell anybody.
@@ -152,7 +153,7 @@ impl<S: Data> Worker<S> {
             // After a crash, this node would use the dots of edits again that were not on its disk.
             Later::new(self.core.reach(ticket)).wait().map_err(SequencerError::unavailable)?;
         }
-        if !self.with(|replica, _| replica.let_out(&entry.record))? {
+        if !self.with(|replica, now| replica.let_out(&entry.record, now))? {
             return Ok(());
         }
         let sent = Instant::now();

@@ -16,9 +16,9 @@ use super::intact::Intact;
 use super::marker::Marker;
 use super::tables::Tables;
 use crate::repair::join_frontiers;
-use crate::rows::Rows;
-use crate::storage::StorageFault;
-use crate::{Batch, Loaded, ScopeId, Storage as _, StorageError};
+use crate::storage::rows::Rows;
+use crate::storage::{Batch, Loaded, Storage as _, StorageFault};
+use crate::terms::{ScopeId, StorageError};
 
 /// The result of [`RedbStorage::rescue`].
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,8 @@ use crdt_core::DotSet;
 
 use super::Stored;
 use super::entry::Entry;
-use crate::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage, StorageError};
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Stage, Storage};
+use crate::terms::StorageError;
 
 /// A folded entry ends after so many bytes of rows or records. Damage to one costs no more than that.
 pub(super) const PIECE_BYTES: usize = 64 << 10;

@@ -12,7 +12,8 @@ use super::entry::Entry;
 use super::{Archive, Done, Held, Stored, Trust, Write, wait};
 use crate::drive::core::watch::Watch;
 use crate::storage::parts::write_backup;
-use crate::{Batch, Loaded, LogRecord, Own, ScopeId, Snapshot, StorageError, StorageFault};
+use crate::storage::{Batch, Loaded, LogRecord, Snapshot};
+use crate::terms::{Own, ScopeId, StorageError, StorageFault};
 
 /// An open document is not folded for fewer new bytes than this.
 const UNFOLDED_BYTES_MIN: usize = 256 << 10;

@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 
 use super::Stored;
-use crate::{Batch, LogRecord, Meta, Own, Stage, StorageFault};
+use crate::storage::{Batch, LogRecord, Meta, Stage};
+use crate::terms::{Own, StorageFault};
 
 const VERSION: u8 = 1;
 

@@ -9,8 +9,9 @@ use std::{fs, io};
 
 use super::content::{Content, Replay};
 use super::{Archive, Trust, wait};
+use crate::storage::RedbStorage;
 use crate::storage::parts::{remove_if_there, sync_folder_of};
-use crate::{RedbStorage, ScopeId, StorageError};
+use crate::terms::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";
 

@@ -19,7 +19,7 @@ use self::tables::{Tables, Tails};
 use self::writer::{Change, Job, Queue, Writer};
 use super::{Archive, Done, Each, Held, Stored, Trust, Write};
 use crate::drive::core::watch::Watch;
-use crate::{ScopeId, StorageFault};
+use crate::terms::{ScopeId, StorageFault};
 
 pub(in crate::drive::relay) struct Sqlite {
     path: PathBuf,

@@ -17,7 +17,8 @@ use crate::drive::core::disk::Store as _;
 use crate::drive::relay::RelayConfig;
 use crate::drive::relay::shelf::{Shelf, Store};
 use crate::storage::parts::{AnyBatch, forget_memo, meta};
-use crate::{Batch, Loaded, LogRecord, MemoryStorage, Own, RedbStorage, ScopeId, Storage, StorageError, StorageFault};
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, RedbStorage, Storage};
+use crate::terms::{Own, ScopeId, StorageError, StorageFault};
 
 struct Folder(tempfile::TempDir);
 

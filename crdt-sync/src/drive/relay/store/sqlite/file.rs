@@ -8,9 +8,9 @@ use std::time::Duration;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
 use super::rows::State;
-use crate::StorageFault;
 use crate::drive::relay::store::Stored;
 use crate::storage::parts::{Unnamed, Witness, remove_if_there};
+use crate::terms::StorageFault;
 
 const APPLICATION: i32 = i32::from_be_bytes(*b"crdt");
 const VERSION: i32 = 1;

@@ -9,8 +9,8 @@
 
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::ScopeId;
 use crate::drive::relay::store::Trust;
+use crate::terms::ScopeId;
 
 fn sum(key: &[u8], bytes: &[u8]) -> [u8; 8] {
     xxh3_64_with_seed(bytes, xxh3_64(key)).to_le_bytes()

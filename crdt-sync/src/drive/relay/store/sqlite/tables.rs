@@ -14,7 +14,7 @@ use super::file::{self, broken, fault};
 use super::rows::{self, Head, State};
 use crate::drive::relay::store::content::{PIECE_BYTES, Replay};
 use crate::drive::relay::store::{Each, Stored, Trust, damaged};
-use crate::{ScopeId, StorageFault};
+use crate::terms::{ScopeId, StorageFault};
 
 /// Dropping this undoes its changes.
 pub(in crate::drive::relay) struct Tables<'c> {

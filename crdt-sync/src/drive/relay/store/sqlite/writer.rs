@@ -15,7 +15,7 @@ use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::relay::store::{Done, Held, Stored, Trust, Write};
 use crate::storage::parts::Witness;
-use crate::{ScopeId, StorageFault};
+use crate::terms::{ScopeId, StorageFault};
 
 /// While so many documents change within `LOAD_WINDOW`, flushes begin at least `GATHER` apart. A lone writer never waits.
 const LOAD_DOCUMENTS: usize = 16;
