@@ -9,7 +9,7 @@ use super::access::{Access, Pass};
 use super::claims::{Claims, User};
 use super::farewell::Farewell;
 use super::shelf::Shelf;
-use crate::peer::Owners;
+use crate::replica::Owners;
 use crate::terms::ScopeId;
 
 /// Readers leave one of so many places to writers.
