@@ -294,6 +294,9 @@ impl Relay {
             self.save_rooms().await;
             self.clients.forget();
             self.tell().await;
+            if self.shelf.take_failure() {
+                self.documents.fail();
+            }
         }
     }
 

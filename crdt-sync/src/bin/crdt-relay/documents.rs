@@ -85,6 +85,7 @@ pub(crate) fn rescue(config: &RelayConfig, called: &str) -> Outcome {
             let set_aside = set_aside.display();
             say!("the document is empty now; {entries} entries are intact in the damaged file")?;
             say!("let peers and clients fill it; then `documents salvage {called} {set_aside}` adds the rest")?;
+            say!("that can bring back deleted data, unless a peer or client has sent the deletion")?;
         }
     }
     Ok(())
@@ -106,7 +107,7 @@ pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) ->
 }
 
 pub(crate) fn rebuild(config: &RelayConfig) -> Outcome {
-    let Some(Rebuilt { copied, damaged, set_aside, .. }) = config.rebuild()? else {
+    let Some(Rebuilt { copied, damaged, lost, set_aside, .. }) = config.rebuild()? else {
         return Ok(say!("what the documents share is not damaged, and the store was left as it is")?);
     };
     let set_aside = set_aside.display();
@@ -114,7 +115,11 @@ pub(crate) fn rebuild(config: &RelayConfig) -> Outcome {
     for id in damaged {
         say!("{id} is empty now; let peers and clients fill it, then run `documents salvage {id} {set_aside}`")?;
     }
-    Ok(())
+    match lost {
+        Some(0) => Ok(()),
+        Some(lost) => Err(format!("{lost} more documents are lost, and would open empty: restore a backup").into()),
+        None => Err("more documents may be lost, and would open empty: restore a backup".into()),
+    }
 }
 
 fn is_in_use(error: &StorageError) -> bool {

@@ -101,6 +101,7 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     let (address, status, secure) = (config.address, config.status, config.tls.is_some());
     let files = config.sockets_max + 128;
     let relay = Relay::new(config)?;
+    wait_for_store(&relay).await?;
     allow_files(files);
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     memory::keep_giving_back();
@@ -132,6 +133,18 @@ async fn run(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
     closed?;
     say!("closed")?;
     Ok(())
+}
+
+/// The relay before this one may still be shutting down. Other faults of the store show at `/readyz`, as they may pass.
+async fn wait_for_store(relay: &Relay) -> Result<(), &'static str> {
+    let in_use = crdt_sync::StorageFault::InUse.to_string();
+    for _ in 0..60 {
+        if !relay.ready().await.is_err_and(|why| why.ends_with(&in_use)) {
+            return Ok(());
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+    }
+    Err("another relay uses this data folder")
 }
 
 async fn listen(address: std::net::SocketAddr) -> Result<TcpListener, String> {

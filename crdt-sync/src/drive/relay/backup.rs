@@ -33,6 +33,8 @@ pub struct Rebuilt {
     pub copied: usize,
     /// The documents that are empty now. [Salvage](super::KeptDocument::salvage) them from `set_aside`.
     pub damaged: Vec<ScopeId>,
+    /// The number of documents of which not even the id is left. They open as new ones. `None` if that is unknown.
+    pub lost: Option<usize>,
     /// The new path of the damaged store.
     pub set_aside: PathBuf,
 }
@@ -80,6 +82,7 @@ impl RelayConfig {
                 }
             }
             if file::exists(&path).map_err(at(&path))? {
+                file::check_newest(&path).map_err(at(&path))?;
                 look(&path, |store, tails| {
                     for document in whole(store.documents())? {
                         unread.remove(&document);
@@ -125,7 +128,7 @@ impl RelayConfig {
                 let (copy, start) = (Moved::read(backup, tails, document)?, std::time::Instant::now());
                 let mut add = || {
                     let mut store = Tables::write(&connection)?;
-                    if Files::of(&self.data, document).store.try_exists()? || store.head(document)?.is_some() {
+                    if Files::of(&self.data, document).is_unmigrated() || store.head(document)?.is_some() {
                         restored.present += 1;
                         return Ok(());
                     }
@@ -146,7 +149,12 @@ impl RelayConfig {
     /// If they are damaged, or can't be read.
     pub fn check_store(&self) -> Result<(), StorageError> {
         let path = file::path_in(&self.data);
-        if file::exists(&path).map_err(at(&path))? { look(&path, |store, _| Ok(store.check_pages()?)) } else { Ok(()) }
+        if file::exists(&path).map_err(at(&path))? {
+            file::check_newest(&path).map_err(at(&path))?;
+            look(&path, |store, _| Ok(store.check_pages()?))
+        } else {
+            Ok(())
+        }
     }
 
     /// Replaces a damaged store by a new one with all documents that can be read, and keeps the damaged file under another name.
@@ -173,15 +181,17 @@ pub(super) fn whole<T>((found, is_all): (T, Stored<()>)) -> Stored<T> {
 
 fn rebuild(path: &Path) -> Stored<Rebuilt> {
     let _lock = file::lock(path)?;
-    let mut rebuilt = Rebuilt { copied: 0, damaged: Vec::new(), set_aside: free_name(path)? };
+    let mut rebuilt = Rebuilt { copied: 0, lost: None, damaged: Vec::new(), set_aside: free_name(path)? };
     let (new, ()) = file::make(path, |connection| {
         let old = file::connect_to_damaged(path)?;
+        let had = Tables::read(&old).map(|old| old.state.documents).ok();
         let (old, mut new) = (Tables::of_damaged(&old)?, Tables::write(connection)?);
         let (tails, _) = old.tails();
-        for document in old.documents().0 {
+        for document in old.traces(&tails) {
             let content = match old.replay(document, &tails) {
                 Ok(replay) => replay.content(),
                 Err(newer @ StorageFault::Foreign(_)) => return Err(newer),
+                Err(StorageFault::Io(error)) if error.kind() != io::ErrorKind::NotFound => return Err(error.into()),
                 Err(_) => {
                     rebuilt.damaged.push(document);
                     Content::default()
@@ -191,6 +201,7 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
                 .write(&mut new, document)?;
         }
         rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();
+        rebuilt.lost = had.map(|had| had.saturating_sub(new.state.documents) as usize);
         new.commit()
     })?;
     file::replace(path, new, &rebuilt.set_aside)?;

@@ -16,9 +16,11 @@ use super::presence::Presence;
 use super::shelf::Shelf;
 use super::vitals::Vitals;
 use super::voters::Electorate;
+use crate::drive::core::disk::Done;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
+use crate::terms::StorageFault;
 use crate::terms::{NodeError, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
@@ -281,6 +283,15 @@ impl Documents {
         };
         stream::iter(over).for_each_concurrent(CLOSING_MAX, close).await;
         bytes
+    }
+
+    /// Ends all open documents, as the store that they share has failed.
+    pub(super) fn fail(&self) {
+        for (_, place) in self.0.all() {
+            if let Some(core) = place.0.try_lock().ok().and_then(|opened| Some(opened.as_ref()?.node.core.driver())) {
+                core.post(|core| core.done(Done::Failed(StorageFault::Poisoned.into())));
+            }
+        }
     }
 
     /// Waits until the engine has the edits of all open documents.

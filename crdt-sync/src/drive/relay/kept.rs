@@ -13,8 +13,8 @@ use super::config::RelayConfig;
 use super::store::content::{Content, Replay};
 use super::store::entry::Entry;
 use super::store::files::{self, Files};
-use super::store::sqlite::file;
 use super::store::sqlite::tables::{Tables, Tails};
+use super::store::sqlite::{file, room};
 use super::store::{Stored, Trust};
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::replica::Replica;
@@ -119,12 +119,12 @@ impl KeptDocument {
     /// # Errors
     /// If it is damaged.
     pub fn check(&self) -> Result<(), StorageError> {
-        match self.own_file() {
-            Some(file) => RedbStorage::check(file),
-            None => look(&self.store(), |store, tails| {
-                Ok(store.replay(self.id, tails).and(store.claims(self.id)).map(drop)?)
-            }),
+        if let Some(file) = self.own_file() {
+            return RedbStorage::check(file);
         }
+        let path = self.store();
+        file::check_newest(&path).map_err(at(&path))?;
+        look(&path, |store, tails| Ok(store.replay(self.id, tails).and(store.claims(self.id)).map(drop)?))
     }
 
     /// Replaces a damaged document by an empty one, and keeps what is left of it in another file; see
@@ -161,7 +161,8 @@ impl KeptDocument {
     }
 
     /// Adds to a rescued document the intact entries of the damaged file that nobody has sent since. Returns their
-    /// number. Read [`RedbStorage::salvage`] for when to call this.
+    /// number. Read [`RedbStorage::salvage`] for when to call this. If the lost part held a deletion that no peer or client
+    /// has sent since, the deleted data comes back.
     ///
     /// # Errors
     /// If a relay has the document open, or the damaged file is missing or of another document.
@@ -188,13 +189,24 @@ impl KeptDocument {
     /// If a relay has the document open, or a file can't be deleted.
     pub fn delete(self) -> Result<(), StorageError> {
         let had_file = self.own_file().map(RedbStorage::delete).transpose()?.is_some();
-        if !had_file || self.store().exists() {
+        let (path, files) = (self.store(), Files::of(&self.folder, self.id));
+        if had_file && !path.exists() {
+            return Ok(files.delete_remains()?);
+        }
+        let remove = || {
             self.change(|store, _| match store.head(self.id) {
                 Ok(None) if had_file => Ok(()),
-                _ => store.remove(self.id, &self.store()).and_then(|()| store.set_claims(self.id, None)),
-            })?;
-        }
-        Ok(Files::of(&self.folder, self.id).delete_remains()?)
+                _ => store.remove(self.id, &path).and_then(|()| store.set_claims(self.id, None)),
+            })
+        };
+        // On a full disk, either step may need the reserve.
+        let with_room = |step: &dyn Fn() -> Result<(), StorageError>| match step() {
+            Err(error) if matches!(error.fault(), StorageFault::Io(_)) && room::spend_reserve(&path) => step(),
+            done => done,
+        };
+        with_room(&remove)?;
+        files.delete_remains()?;
+        with_room(&|| room::shrink(&path).map_err(at(&path)))
     }
 
     fn store(&self) -> PathBuf {
@@ -203,12 +215,12 @@ impl KeptDocument {
 
     /// The file of an earlier release, until the relay has migrated it.
     fn own_file(&self) -> Option<PathBuf> {
-        Some(Files::of(&self.folder, self.id).store).filter(|file| file.exists())
+        Some(Files::of(&self.folder, self.id)).filter(Files::is_unmigrated).map(|files| files.store)
     }
 
     fn change<R>(&self, f: impl FnOnce(&mut Tables<'_>, &Tails) -> Stored<R>) -> Result<R, StorageError> {
         let path = self.store();
-        let changed = file::connect(&path).and_then(|connection| {
+        let changed = file::connect_to_write(&path).and_then(|connection| {
             let mut store = Tables::write(&connection)?;
             let tails = whole(store.tails())?;
             let answer = f(&mut store, &tails)?;

@@ -1,6 +1,6 @@
 //! The places for clients in each document, and the [`Claims`] of the documents that are in use.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crdt_core::ReplicaId;
@@ -85,11 +85,18 @@ impl Rooms {
     pub(super) fn save(&self, shelf: &Shelf, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);
         let all = lock(&self.rooms).clone();
-        let is_due = |document, room: &Mutex<Room>| {
-            let is_unsaved = lock(room).claims.is_unsaved;
-            is_unsaved && shelf.is_archived(document)
-        };
-        for (document, room) in all.into_iter().filter(|(document, room)| is_due(*document, room)) {
+        let mut never_stored = HashSet::new();
+        for (document, room) in all.into_iter().filter(|(_, room)| lock(room).claims.is_unsaved) {
+            let was_open = is_open(document);
+            match shelf.is_archived(document) {
+                Ok(true) => {}
+                Ok(false) => {
+                    never_stored.extend((!was_open).then_some(document));
+                    continue;
+                }
+                // They are kept until the store is back.
+                Err(_) => continue,
+            }
             lock(&room).claims.is_unsaved = false;
             let claims = lock(&room).claims.encode();
             // This keeps the room until its claims can be read from the store.
@@ -101,8 +108,11 @@ impl Rooms {
             };
             shelf.set_claims(document, claims, Box::new(done));
         }
-        lock(&self.rooms)
-            .retain(|document, room| Arc::strong_count(room) > 1 || is_open(*document) || is_due(*document, room));
+        lock(&self.rooms).retain(|document, room| {
+            Arc::strong_count(room) > 1
+                || is_open(*document)
+                || lock(room).claims.is_unsaved && !never_stored.contains(document)
+        });
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) struct Shelf {
     /// It is opened when it is needed, and again after it has failed.
     archive: Mutex<Option<Arc<dyn Archive>>>,
     is_closed: AtomicBool,
+    has_failed: AtomicBool,
     /// Each open document that is not stored yet holds a clone.
     promised: Mutex<Arc<()>>,
     /// Documents that have a file of an earlier release.
@@ -44,6 +45,7 @@ impl Shelf {
             documents_max,
             archive: Mutex::default(),
             is_closed: AtomicBool::new(false),
+            has_failed: AtomicBool::new(false),
             promised: Mutex::default(),
             migrating: Mutex::default(),
         })
@@ -62,6 +64,7 @@ impl Shelf {
         let mut archive = self.archive.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(failed) = archive.take_if(|archive| archive.has_failed()) {
             failed.close();
+            self.has_failed.store(true, Ordering::SeqCst);
         }
         match &*archive {
             Some(open) => Ok(Arc::clone(open)),
@@ -87,12 +90,17 @@ impl Shelf {
         }
     }
 
-    pub(super) fn is_archived(&self, document: ScopeId) -> bool {
-        self.ask(|archive| archive.has(document)).unwrap_or(false)
+    /// Whether the archive was found to have failed since the last call.
+    pub(super) fn take_failure(&self) -> bool {
+        self.has_failed.swap(false, Ordering::SeqCst)
     }
 
-    pub(super) fn has(&self, document: ScopeId) -> bool {
-        Files::of(&self.folder, document).store.exists() || self.is_archived(document)
+    pub(super) fn is_archived(&self, document: ScopeId) -> Result<bool, StorageError> {
+        self.ask(|archive| archive.has(document))
+    }
+
+    pub(super) fn has(&self, document: ScopeId) -> Result<bool, StorageError> {
+        Ok(Files::of(&self.folder, document).store.exists() || self.is_archived(document)?)
     }
 
     pub(super) fn count(&self) -> Result<usize, StorageError> {
@@ -106,9 +114,9 @@ impl Shelf {
     /// Moves the file of an earlier release into the archive, if the document has one.
     pub(super) fn migrate(&self, document: ScopeId) -> Result<(), StorageError> {
         let files = Files::of(&self.folder, document);
-        if self.unmigrated.read(|all| all.contains(&document)) || files.store.try_exists()? {
+        if self.unmigrated.read(|all| all.contains(&document)) || files.is_unmigrated() {
             let _alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
-            if files.store.try_exists()? {
+            if files.is_unmigrated() {
                 files.migrate(&*self.named(self.archive())?)?;
             }
             self.unmigrated.update(|all| all.remove(&document));
@@ -124,7 +132,11 @@ impl Shelf {
         if store.shelved.is_none() {
             // A marker without its store says that one is missing.
             let old = Files::of(&self.folder, document).store;
-            file::exists(&old).map_err(|fault| StorageError::from(fault).at(old))?;
+            if file::exists(&old).map_err(|fault| StorageError::from(fault).at(&old))? {
+                let why =
+                    "the document was migrated, but the store lacks it; restore it, or delete this file to start empty";
+                return Err(StorageError::from(StorageFault::Damaged(why.to_owned())).at(old));
+            }
             let promised = self.promised.lock().unwrap_or_else(PoisonError::into_inner);
             if Arc::strong_count(&promised) + self.count()? > self.documents_max {
                 return Ok(None);
@@ -266,7 +278,7 @@ mod tests {
         let vote = Some(vec![1, 2, 3]);
         let mut store = shelf.take(document).unwrap().unwrap();
         store.commit(&[Batch::default()]).unwrap();
-        assert!(!shelf.has(document), "whoever only looks leaves nothing behind");
+        assert!(!shelf.has(document).unwrap(), "whoever only looks leaves nothing behind");
         store.commit(&[Batch { slot: vote.clone(), ..Batch::default() }]).unwrap();
         drop(store);
         assert_eq!(shelf.take(document).unwrap().unwrap().load().unwrap().slot, vote);

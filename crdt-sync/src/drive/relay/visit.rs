@@ -158,8 +158,12 @@ impl Relay {
         if let Some(user) = &pass.user {
             Span::current().record("user", user.as_str());
         }
+        let shelf = Arc::clone(&self.shelf);
+        let is_new = !self.documents.has(document)
+            && matches!(self.reading.run(move || shelf.has(document)).await, Ok(Ok(false)));
         // Another relay comes for all of its clients, and has limited them itself.
-        let by_token = if pass.is_relay { None } else { self.count(document, &pass, token.as_ref(), seat, limits)? };
+        let by_token =
+            if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
         let (rooms, given, places) = (Arc::clone(&self.rooms), pass.clone(), settings.config.document_sockets_max);
         let shelf = Arc::clone(&self.shelf);
         let enter = move || rooms.enter(&shelf, document, name.iter().chain(&given.name), &given, places);
@@ -183,6 +187,7 @@ impl Relay {
     fn count(
         &self,
         document: ScopeId,
+        is_new: bool,
         pass: &Pass,
         token: Option<&String>,
         seat: &mut Seat,
@@ -194,7 +199,7 @@ impl Relay {
         if let Some(share) = &mut by_token {
             share.open(document, limits)?;
         }
-        if !self.documents.has(document) && !self.shelf.has(document) {
+        if is_new {
             seat.share.make(limits)?;
             by_token.as_ref().map_or(Ok(()), |share| share.make(limits))?;
         }

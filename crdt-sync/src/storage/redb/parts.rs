@@ -87,7 +87,6 @@ pub(crate) fn write_backup(mut batches: impl Iterator<Item = Batch>, to: &Path) 
 }
 
 /// What a restart of the computer does.
-#[cfg(test)]
 pub(crate) fn forget_memo(store: &Path) {
     Memo::of(store).iter().for_each(Memo::forget);
 }

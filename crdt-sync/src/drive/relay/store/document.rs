@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use crdt_core::DotSet;
 
@@ -171,6 +171,9 @@ impl Shelved {
         if self.outline.unfolded_bytes <= self.outline.folded_bytes.max(bytes_min) || self.settle().is_err() {
             return;
         }
+        // A fold holds the document two or three times, so large ones take turns.
+        static LARGE: Mutex<()> = Mutex::new(());
+        let _turn = (self.outline.unfolded_bytes > 4 * UNFOLDED_BYTES_MIN).then(|| LARGE.lock());
         match self.content() {
             Ok(content) => {
                 (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);

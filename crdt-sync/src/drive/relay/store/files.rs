@@ -1,8 +1,8 @@
 //! Earlier releases kept each document in a file of its own. This moves such files into the archive.
 //!
 //! A file goes to the folder `migrated` only after its copy is durable and was read back. Nobody opens the copy before that, so
-//! a migration that was cut short can be done again. The file's marker stays: it makes an earlier release refuse the document,
-//! which it would otherwise start empty.
+//! a migration that was cut short can be done again. A stub takes the file's place: it makes an earlier release refuse the
+//! document, which it would otherwise start empty.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -10,10 +10,12 @@ use std::{fs, io};
 use super::content::{Content, Replay};
 use super::{Archive, Trust, wait};
 use crate::storage::RedbStorage;
-use crate::storage::parts::{remove_if_there, sync_folder_of};
+use crate::storage::parts::{Unnamed, forget_memo, remove_if_there, sync_folder_of};
 use crate::terms::{ScopeId, StorageError};
 
 const MIGRATED: &str = "migrated";
+const STUB: &[u8] =
+    b"This document is in documents.sqlite now. This file keeps earlier releases from starting it empty.\n";
 
 /// Where the files of one document are, or were.
 pub(in crate::drive::relay) struct Files {
@@ -28,7 +30,7 @@ pub(in crate::drive::relay) fn list(folder: &Path) -> io::Result<Vec<ScopeId>> {
     let id = |name: &str| {
         let text = name.strip_suffix(".redb")?;
         Some(ScopeId::from_bytes(u128::from_str_radix(text, 16).ok()?.to_be_bytes()))
-            .filter(|id| id.to_string() == text)
+            .filter(|id| id.to_string() == text && Files::of(folder, *id).is_unmigrated())
     };
     fs::read_dir(folder)?.filter_map(|file| file.map(|file| id(file.file_name().to_str()?)).transpose()).collect()
 }
@@ -37,6 +39,11 @@ impl Files {
     pub(in crate::drive::relay) fn of(folder: &Path, id: ScopeId) -> Self {
         let (name, claims) = (format!("{id}.redb"), folder.join(format!("{id}.claims")));
         Self { id, store: folder.join(&name), claims, migrated: folder.join(MIGRATED).join(name) }
+    }
+
+    pub(in crate::drive::relay) fn is_unmigrated(&self) -> bool {
+        let is_stub = |length| length == STUB.len() as u64 && fs::read(&self.store).is_ok_and(|bytes| bytes == STUB);
+        fs::metadata(&self.store).is_ok_and(|about| !is_stub(about.len()))
     }
 
     pub(in crate::drive::relay) fn read_claims(&self) -> io::Result<Option<Vec<u8>>> {
@@ -75,15 +82,27 @@ impl Files {
             wait(|done| archive.set_claims(self.id, claims, done))?;
             remove_if_there(&self.claims)?;
         }
+        // Elsewhere, a file that is open can't be replaced.
+        let _old = cfg!(unix).then_some(old);
+        Ok(self.set_aside()?)
+    }
+
+    fn set_aside(&self) -> io::Result<()> {
+        // The file is an older copy from now on. If it is ever put back, nothing may vouch for it.
+        forget_memo(&self.store);
+        remove_if_there(&self.store.with_extension("redb.marker"))?;
         fs::create_dir_all(self.store.with_file_name(MIGRATED))?;
-        fs::rename(&self.store, &self.migrated)?;
-        Ok(sync_folder_of(&self.store)?)
+        remove_if_there(&self.migrated)?;
+        fs::hard_link(&self.store, &self.migrated).or_else(|_| fs::copy(&self.store, &self.migrated).map(drop))?;
+        let stub = Unnamed::beside(&self.store);
+        fs::write(stub.path(), STUB)?;
+        fs::File::options().write(true).open(stub.path())?.sync_all()?;
+        fs::rename(stub.path(), &self.store)?;
+        sync_folder_of(&self.store)
     }
 
     /// Deletes what a migration has left.
     pub(in crate::drive::relay) fn delete_remains(&self) -> io::Result<()> {
-        [&self.store.with_extension("redb.marker"), &self.claims, &self.migrated]
-            .into_iter()
-            .try_for_each(|path| remove_if_there(path))
+        [&self.store, &self.claims, &self.migrated].into_iter().try_for_each(|path| remove_if_there(path))
     }
 }

@@ -4,6 +4,7 @@
 //! the file meanwhile, and change documents that the relay does not hold.
 
 pub(in crate::drive::relay) mod file;
+pub(in crate::drive::relay) mod room;
 mod rows;
 pub(in crate::drive::relay) mod tables;
 mod writer;
@@ -12,8 +13,6 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
-
-use rusqlite::Connection;
 
 use self::tables::{Tables, Tails};
 use self::writer::{Change, Job, Queue, Writer};
@@ -26,7 +25,7 @@ pub(in crate::drive::relay) struct Sqlite {
     queue: Arc<Watch<Queue>>,
     tails: Arc<Watch<Tails>>,
     /// Connections that nobody reads with at the moment.
-    readers: Watch<Vec<Connection>>,
+    readers: Watch<Vec<file::Connected>>,
     thread: Watch<Option<JoinHandle<()>>>,
 }
 
@@ -101,7 +100,7 @@ impl Archive for Sqlite {
     }
 
     fn close(&self) {
-        // The last connection that closes moves the write-ahead log into the file.
+        // The writer can end the write-ahead log only as the last connection.
         self.readers.update(Vec::clear);
         self.queue.update(|queue| queue.is_closed = true);
         if let Some(writer) =

@@ -244,6 +244,13 @@ fn damage_to_one_document_stops_no_other_and_is_rescued_while_the_relay_runs() {
         assert!(try_open(&shelf, 1).is_err_and(|error| error.to_string().contains("documents rescue")), "{damage}");
         assert_eq!(open(&shelf, 0).1.rows.len(), 3);
         assert!(image.config().backup(image.0.path().join("backup")).is_err());
+        let shelf = if damage.contains("heads") {
+            assert!(image.config().kept().unwrap().iter().any(|kept| kept.rescue().is_err()), "the relay may hold it");
+            drop(shelf);
+            image.shelf()
+        } else {
+            shelf
+        };
         let rescued: Vec<_> = image.config().kept().unwrap().iter().filter_map(|kept| kept.rescue().unwrap()).collect();
         assert!(rescued.len() == 1 && rescued[0].entries >= 2, "{damage}: {rescued:?}");
         assert_eq!(content(open(&shelf, 1).1), Loaded::default(), "nothing counts as deleted");
@@ -259,7 +266,7 @@ fn a_lost_row_of_the_journal_stops_the_store_until_it_is_rebuilt() {
     image.sql("DELETE FROM journal WHERE place IN (3, 6)");
     assert!(try_open(&image.shelf(), 0).is_err_and(|error| error.to_string().contains("documents rebuild")));
     let rebuilt = image.config().rebuild().unwrap().unwrap();
-    assert_eq!((rebuilt.copied, rebuilt.damaged), (2, vec![id(1)]));
+    assert_eq!((rebuilt.copied, rebuilt.damaged, rebuilt.lost), (2, vec![id(1)], Some(0)));
     let shelf = image.shelf();
     assert_eq!([0, 1, 2].map(|number| open(&shelf, number).1.rows.len()), [3, 0, 2]);
     assert_eq!(trust(&open(&shelf, 2).1), Trust::COPIED);
@@ -330,16 +337,53 @@ fn a_file_is_migrated_with_all_its_fields_and_its_verdict_also_at_the_second_att
         assert_eq!((trust(&after), content(after)), (trust(&before), content(before)));
         assert_eq!(store.engine_cursor().unwrap().unwrap(), b"here");
         assert!(!files.claims.exists() && shelf.claims(id(number)).unwrap().name() == Some("board"));
-        assert!(number == 0 || RedbStorage::open(&files.store).is_err(), "an earlier release does not start it empty");
+        assert!(RedbStorage::open(&files.store).is_err(), "an earlier release does not start it empty");
         store.commit(&[edit(1, 9)]).unwrap();
         drop(store);
         fs::rename(&aside, &files.store).unwrap();
         assert!(try_open(&shelf, number).is_err_and(|error| error.to_string().contains("another version")));
+        assert_eq!(trust(&RedbStorage::look(&files.store).unwrap()), Trust::COPIED, "nothing vouches for the old file");
         fs::rename(&files.store, &aside).unwrap();
     }
     folder.config().kept().unwrap().into_iter().for_each(|kept| kept.delete().unwrap());
     assert_eq!(open(&folder.shelf(), 2).1, Loaded::default());
     assert!(super::files::list(&folder.0.path().join("migrated")).unwrap().is_empty());
+}
+
+#[test]
+fn a_log_of_another_copy_is_refused_and_a_damaged_one_is_reported_and_kept() {
+    let folder = Folder::new();
+    drop(three(&folder.shelf()));
+    let (saved, _open) = (fs::read(folder.file()).unwrap(), three(&folder.shelf()));
+    let mixed = folder.image();
+    fs::write(mixed.file(), saved).unwrap();
+    assert!(try_open(&mixed.shelf(), 0).is_err_and(|error| error.to_string().contains("another copy")));
+
+    let (image, mut log) = (folder.image(), fs::read(folder.log()).unwrap());
+    let [from, to] = [&folder, &image].map(|folder| folder.file().with_extension("sqlite.marker"));
+    fs::copy(from, to).unwrap();
+    log[100] ^= 1;
+    fs::write(image.log(), &log).unwrap();
+    assert!(image.config().check_store().unwrap_err().to_string().contains("commits are missing"));
+    assert!(image.config().backup(image.0.path().join("backup")).is_err());
+    assert!(matches!(trust(&open(&image.shelf(), 0).1), Trust::Copied { commits_missing: 1.. }));
+    assert!(fs::read_dir(&image.0).unwrap().any(|file| fs::read(file.unwrap().path()).unwrap() == log));
+}
+
+#[test]
+fn a_deleted_document_leaves_the_disk() {
+    let folder = Folder::new();
+    let shelf = folder.shelf();
+    let (mut store, _) = open(&shelf, 0);
+    [30, 30, 1_100_000].into_iter().for_each(|bytes| store.commit(&[edit(77, bytes)]).unwrap());
+    drop(store);
+    let (mut other, _) = open(&shelf, 1);
+    other.commit(&[edit(1, 9)]).unwrap();
+    assert!(folder.file().with_extension("sqlite.reserve").exists());
+    folder.config().kept().unwrap().into_iter().find(|kept| kept.id == id(0)).unwrap().delete().unwrap();
+    other.commit(&[edit(2, 9)]).unwrap();
+    let left = [folder.file(), folder.log()].map(|file| fs::read(file).unwrap()).concat();
+    assert!(left.len() < 100_000 && !left.windows(30).any(|bytes| bytes == [77; 30]), "{}", left.len());
 }
 
 #[test]

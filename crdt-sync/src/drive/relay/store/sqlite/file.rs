@@ -1,13 +1,17 @@
 //! The file of the store: making it, connecting to it, and the lock of the relay that runs on it.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
 use super::rows::State;
+use super::tables::Tables;
 use crate::drive::relay::store::Stored;
 use crate::storage::parts::{Unnamed, Witness, remove_if_there};
 use crate::terms::StorageFault;
@@ -18,6 +22,7 @@ const VERSION: i32 = 1;
 /// A flush writes some pages whole, however little has changed in them. So they are small.
 const SCHEMA: &str = "
     PRAGMA page_size = 2048;
+    PRAGMA auto_vacuum = INCREMENTAL;
     PRAGMA journal_mode = MEMORY;
     BEGIN;
     CREATE TABLE state (bytes BLOB);
@@ -58,9 +63,9 @@ pub(in crate::drive::relay) fn make<R, E: From<StorageFault>>(
 }
 
 /// Connects to the store of a data folder, which is made if there is none.
-pub(in crate::drive::relay) fn connect_or_make(path: &Path) -> Stored<Connection> {
+pub(in crate::drive::relay) fn connect_or_make(path: &Path) -> Stored<Connected> {
     if !exists(path)? {
-        if fs::metadata(log_of(path)).is_ok_and(|log| log.len() > 0) && !path.try_exists()? {
+        if has_log(path) && !path.try_exists()? {
             // SQLite would apply it to the new file.
             return Err(
                 io::Error::other(format!("the store is gone: move {} away, too", log_of(path).display())).into()
@@ -71,26 +76,24 @@ pub(in crate::drive::relay) fn connect_or_make(path: &Path) -> Stored<Connection
             _ => {}
         }
     }
-    let connection = connect(path)?;
-    let settings = "PRAGMA journal_mode = WAL; PRAGMA journal_size_limit = 4194304; PRAGMA cache_size = -4096;";
-    connection.execute_batch(settings).map_err(fault)?;
-    Ok(connection)
+    connect_to_write(path)
 }
 
-pub(in crate::drive::relay) fn connect(path: &Path) -> Stored<Connection> {
+pub(in crate::drive::relay) fn connect(path: &Path) -> Stored<Connected> {
     connect_with(path, "")
 }
 
 /// Also reads a file that was cut short.
-pub(in crate::drive::relay) fn connect_to_damaged(path: &Path) -> Stored<Connection> {
+pub(in crate::drive::relay) fn connect_to_damaged(path: &Path) -> Stored<Connected> {
     connect_with(path, "PRAGMA writable_schema = ON")
 }
 
-fn connect_with(path: &Path, first: &str) -> Stored<Connection> {
-    // The system's error says more than that of SQLite.
-    fs::metadata(path)?;
+fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
+    let _user = enter(path)?;
     let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX;
     let connection = Connection::open_with_flags(path, flags).map_err(fault)?;
+    // Whoever only looks must not dispose of a log that may be damaged.
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(fault)?;
     connection.busy_timeout(BUSY_MAX).and_then(|()| connection.execute_batch(first)).map_err(fault)?;
     let number = |name| connection.pragma_query_value(None, name, |row| row.get::<_, i32>(0)).map_err(fault);
     match (number("application_id")?, number("user_version")?) {
@@ -102,10 +105,11 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connection> {
         "PRAGMA synchronous = FULL; PRAGMA fullfsync = ON; PRAGMA cell_size_check = ON; PRAGMA cache_size = -128;";
     connection.execute_batch(settings).map_err(fault)?;
     connection.set_prepared_statement_cache_capacity(32);
-    Ok(connection)
+    connection.execute_batch("PRAGMA secure_delete = FAST").map_err(fault)?;
+    Ok(Connected { connection, _user })
 }
 
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+pub(super) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     name.into()
@@ -113,6 +117,82 @@ fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 
 fn log_of(path: &Path) -> PathBuf {
     with_suffix(path, "-wal")
+}
+
+fn has_log(path: &Path) -> bool {
+    fs::metadata(log_of(path)).is_ok_and(|log| log.len() > 0)
+}
+
+/// A connection that [`enter`] knows of.
+pub(in crate::drive::relay) struct Connected {
+    connection: Connection,
+    _user: Arc<()>,
+}
+
+impl std::ops::Deref for Connected {
+    type Target = Connection;
+
+    fn deref(&self) -> &Connection {
+        &self.connection
+    }
+}
+
+/// Refuses a file that was put back beside the log of a later one, which SQLite would apply to it.
+///
+/// Only the first connection of a process looks: closing any handle of the file would drop the locks of all others.
+fn enter(path: &Path) -> io::Result<Arc<()>> {
+    static USERS: Mutex<BTreeMap<PathBuf, Arc<()>>> = Mutex::new(BTreeMap::new());
+    let (name, mut users) = (path.canonicalize()?, USERS.lock().unwrap_or_else(PoisonError::into_inner));
+    users.retain(|_, user| Arc::strong_count(user) > 1);
+    let is_at_rest = || {
+        let mut header = [0; 19];
+        File::open(path).and_then(|mut file| io::Read::read_exact(&mut file, &mut header)).is_ok() && header[18] == 1
+    };
+    // Twice, as a relay may start or stop meanwhile.
+    if !users.contains_key(&name) && is_at_rest() && has_log(path) && is_at_rest() {
+        return Err(io::Error::other(format!(
+            "{} is of another copy of the store: move it away",
+            log_of(path).display()
+        )));
+    }
+    Ok(Arc::clone(users.entry(name).or_default()))
+}
+
+/// The store has a write-ahead log only while a relay runs on it.
+pub(super) fn start_log(connection: &Connection) -> Stored<()> {
+    connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, false).map_err(fault)?;
+    let settings = "PRAGMA journal_mode = WAL; PRAGMA journal_size_limit = 4194304; PRAGMA cache_size = -4096;";
+    connection.execute_batch(settings).map_err(fault)
+}
+
+/// Without a log, the store can be read from a read-only folder. The log stays if somebody else is connected.
+pub(super) fn end_log(connection: &Connection) {
+    let _ =
+        connection.busy_timeout(Duration::ZERO).and_then(|()| connection.execute_batch("PRAGMA journal_mode = DELETE"));
+}
+
+/// SQLite takes damage in its log for the log's end. Only the marker shows that flushes are missing.
+fn commits_missing(connection: &Connection, path: &Path) -> Stored<u64> {
+    // The marker first: it never leads.
+    let written = Witness::commits_of(path)?;
+    Ok(written.saturating_sub(Tables::read(connection)?.state.commits))
+}
+
+pub(in crate::drive::relay) fn check_newest(path: &Path) -> Stored<()> {
+    match commits_missing(&*connect(path)?, path)? {
+        0 => Ok(()),
+        missing => Err(broken(format_args!("its newest {missing} commits are missing"))),
+    }
+}
+
+/// Keeps a copy of a damaged log first, as the next write would overwrite its rest.
+pub(in crate::drive::relay) fn connect_to_write(path: &Path) -> Stored<Connected> {
+    let connection = connect(path)?;
+    let copy = with_suffix(path, &format!("-wal.damaged-{}", Witness::commits_of(path)?));
+    if commits_missing(&connection, path)? > 0 && has_log(path) && !copy.exists() {
+        fs::copy(log_of(path), copy)?;
+    }
+    Ok(connection)
 }
 
 /// Gives a store that nobody has open another name, and puts a new one in its place.

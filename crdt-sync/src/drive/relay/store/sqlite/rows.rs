@@ -10,6 +10,7 @@
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::drive::relay::store::Trust;
+use crate::drive::relay::store::content::PIECE_BYTES;
 use crate::terms::ScopeId;
 
 fn sum(key: &[u8], bytes: &[u8]) -> [u8; 8] {
@@ -48,11 +49,22 @@ pub(super) fn chunk(document: ScopeId, number: u64, entry: &[u8]) -> Vec<u8> {
 
 /// The intact entries of a chunk.
 pub(super) fn read_chunk(document: ScopeId, mut chunk: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
-    let sealed = std::iter::from_fn(move || {
-        let length = usize::try_from(take_number(&mut chunk)?.checked_add(8)?).ok()?;
-        Some((take_number(&mut chunk)?, chunk.split_off(..length)?))
-    });
-    sealed.filter_map(move |(number, sealed)| Some((number, unseal(&key(document, number), sealed)?)))
+    std::iter::from_fn(move || {
+        let intact = move |at: usize| first_entry(document, chunk.get(at..)?);
+        // After damage, the next entry is mostly where the length says. If that is what was hit, it has to be searched for.
+        let said = usize::try_from(take_number(&mut { chunk })?.saturating_add(24)).unwrap_or(usize::MAX);
+        let (number, entry, rest) =
+            [0, said].into_iter().chain(1..chunk.len().min(2 * PIECE_BYTES)).find_map(intact)?;
+        chunk = rest;
+        Some((number, entry))
+    })
+}
+
+/// Its number, its bytes, and what follows it.
+fn first_entry(document: ScopeId, mut chunk: &[u8]) -> Option<(u64, &[u8], &[u8])> {
+    let length = usize::try_from(take_number(&mut chunk)?.checked_add(8)?).ok()?;
+    let number = take_number(&mut chunk)?;
+    Some((number, unseal(&key(document, number), chunk.split_off(..length)?)?, chunk))
 }
 
 /// A row of integers, in this order.

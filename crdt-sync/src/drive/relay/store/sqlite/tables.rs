@@ -138,6 +138,21 @@ impl Tables<'_> {
         (all, heads.and(chunks))
     }
 
+    /// Every document that any readable row names. This reads the whole file.
+    pub(in crate::drive::relay) fn traces(&self, tails: &Tails) -> BTreeSet<ScopeId> {
+        let (mut all, _) = self.documents();
+        all.extend(tails.rows.keys());
+        for rows in
+            ["claims", "heads ORDER BY document DESC", "chunks NOT INDEXED", "chunks NOT INDEXED ORDER BY rowid DESC"]
+        {
+            let _ = self.query(&format!("SELECT document FROM {rows}"), &[], &mut |row| {
+                all.extend(blob(row, 0).try_into().map(ScopeId::from_bytes));
+                Ok(())
+            });
+        }
+        all
+    }
+
     /// The rows of the journal that can be found, and whether those are all. A lost one may be the newest of any document.
     pub(in crate::drive::relay) fn tails(&self) -> (Tails, Stored<()>) {
         let (mut tails, mut last) = (Tails::default(), self.state.swept);
@@ -356,7 +371,9 @@ impl Tables<'_> {
             Ok(None) => return Err(std::io::Error::from(std::io::ErrorKind::NotFound).into()),
             // A relay takes the lock inside a transaction, too, so this does not get in its way.
             Ok(Some(head)) if head.holder != 0 && head.holder == self.state.marker => drop(file::lock(path)?),
-            Ok(_) | Err(StorageFault::Damaged(_)) => {}
+            Ok(_) => {}
+            // Nobody can tell whether it is held.
+            Err(StorageFault::Damaged(_)) => drop(file::lock(path)?),
             Err(fault) => return Err(fault),
         }
         self.sweep()?;

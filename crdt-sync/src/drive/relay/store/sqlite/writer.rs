@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-
-use rusqlite::Connection;
 
 use super::file;
 use super::rows::Head;
@@ -57,7 +55,8 @@ impl Queue {
 type Answer = Stored<Option<Held>>;
 
 pub(super) struct Writer {
-    connection: Connection,
+    connection: file::Connected,
+    path: PathBuf,
     witness: Witness,
     marker: u64,
     queue: Arc<Watch<Queue>>,
@@ -68,6 +67,7 @@ pub(super) struct Writer {
 impl Writer {
     pub(super) fn open(path: &Path, queue: Arc<Watch<Queue>>, tails: Arc<Watch<Tails>>) -> Stored<Self> {
         let connection = file::connect_or_make(path)?;
+        file::start_log(&connection)?;
         let mut tables = Tables::write(&connection)?;
         let (_lock, mut witness, old) = (file::lock(path)?, Witness::of(path)?, tables.state);
         let trust = Trust::of(&witness.judge(old.marker, old.commits), Some(old.marker));
@@ -80,7 +80,7 @@ impl Writer {
         tables.commit()?;
         let marker = u64::from_le_bytes(random()).max(1);
         witness.will_be(marker, old.commits)?;
-        let mut writer = Self { connection, witness, marker, queue, tails, _lock };
+        let mut writer = Self { connection, path: path.to_owned(), witness, marker, queue, tails, _lock };
         writer.flush(&[]).map(|_| writer)
     }
 
@@ -106,6 +106,7 @@ impl Writer {
         }
         // It only saves the next opening some work.
         let _ = Tables::write(&self.connection).and_then(|mut tables| tables.sweep().and_then(|()| tables.commit()));
+        file::end_log(&self.connection);
     }
 
     fn fail(&self, mut jobs: Vec<Job>, error: &StorageFault) {
@@ -133,6 +134,7 @@ impl Writer {
         tables.commit()?;
         if is_full {
             self.tails.update(std::mem::take);
+            super::room::keep_reserve(&self.path);
         }
         self.witness.committed(self.marker, commits)?;
         metrics::counter!("crdt_relay_flushes").increment(1);
