@@ -32,6 +32,8 @@ const BATCH_EVERY: Duration = Duration::from_millis(50);
 const OPENING_MAX: usize = 8;
 /// So many are closed at once.
 const CLOSING_MAX: usize = 256;
+/// After this time, one that is being closed no longer holds up the others.
+const CLOSING_AWAITED: Duration = Duration::from_secs(5);
 
 #[derive(Clone)]
 pub(super) struct Documents(Arc<Table>);
@@ -270,7 +272,14 @@ impl Documents {
                 over.push(document);
             }
         }
-        stream::iter(over).for_each_concurrent(CLOSING_MAX, |document| self.0.close_unused(document)).await;
+        // Each in a task of its own, as it may be busy, or panic.
+        let close = |document| {
+            let table = Arc::clone(&self.0);
+            let closing =
+                tokio::spawn(crate::drive::core::aside::task(async move { table.close_unused(document).await }));
+            async move { drop(tokio::time::timeout(CLOSING_AWAITED, closing).await) }
+        };
+        stream::iter(over).for_each_concurrent(CLOSING_MAX, close).await;
         bytes
     }
 

@@ -1,9 +1,10 @@
 //! What the relay knows of an open document without waiting for it: the document may be busy for seconds.
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crdt_core::Document;
+use crdt_core::codec::DEPTH_MAX;
+use crdt_core::{Document, DotStore as _};
 
 use super::RelayNode;
 use crate::drive::core::any::AnyReplica;
@@ -16,6 +17,7 @@ use crate::terms::{NodeError, Steady};
 const EMPTY_BYTES: usize = 32 << 10;
 /// Weighing walks the whole state. The pause after it is so many times as long.
 const PAUSE_FACTOR: u32 = 200;
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Default)]
 pub(super) struct Vitals(Arc<Watch<Known>>);
@@ -56,8 +58,13 @@ impl Vitals {
     fn weigh(&self, replica: &Replica<Document>, changes: u64) {
         let (start, stats) = (Instant::now(), replica.stats());
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
-        let bytes = EMPTY_BYTES + replica.state().heap_bytes() + log + stats.parked_bytes;
-        let next = start + start.elapsed() * PAUSE_FACTOR;
+        let mut bytes = EMPTY_BYTES + replica.state().heap_bytes() + log + stats.parked_bytes;
+        // That leaves out what keys and values own, such as the letters of a string.
+        let data: &Document = replica.state();
+        data.visit(&mut |dots, place| {
+            bytes += Document::weigh(&data.entry(dots.first(), &place), DEPTH_MAX).unwrap_or(0)
+        });
+        let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
         self.0.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
     }
 }
