@@ -15,7 +15,6 @@ use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
 use crate::drive::core::refusal::Refusal;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
-use crate::terms::LinkKind;
 
 /// A listener or a connection that runs in the background until this is dropped.
 #[derive(Debug)]
