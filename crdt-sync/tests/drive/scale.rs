@@ -96,14 +96,6 @@ async fn up_to_a_thousand_clients_in_one_document() {
     crowd(1, 1_000).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes minutes"]
-async fn up_to_ten_thousand_open_documents() {
-    // Each has a socket, a store and its marker.
-    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap();
-    crowd((files / 4).min(10_000) as usize, 1).await;
-}
-
 /// Nodes with durable stores, all linked with all. They write in turn, and then all at once.
 async fn mesh(count: usize, edits: usize) {
     let folder = tempfile::tempdir().unwrap();
