@@ -477,3 +477,20 @@ fn each_seat_is_sold_once_though_messages_are_lost_and_offices_die() {
         assert_eq!((seats.value(), seats.holders().count()), (0, 0));
     }
 }
+
+/// Programs use `id` both to count their rights and to name their latest edit.
+#[test]
+fn after_a_reboot_one_id_holds_the_rights_and_names_the_edits() {
+    let mut net = Net::new(2);
+    net.link(0, 1);
+    mint(&mut net, 0, 5);
+    net.cut(0, 1);
+    net.reboot(0, net.replicas[0].1.clone(), 1 << 64 | 1);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_eq!(net.replicas[0].0.id(), id(0));
+    let before = net.replicas[0].0.received().last(id(0));
+    mint(&mut net, 0, 1);
+    assert_eq!((held(&net, 0), net.replicas[0].0.received().last(id(0))), (6, before + 1));
+    spend(&mut net, 0, 6);
+}
