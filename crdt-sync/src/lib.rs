@@ -92,7 +92,7 @@
 //!   and drops one only where its data type says so. A replica that returns after any time does not bring removed data back.
 //! * A replica refuses to open a damaged store, and never treats missing data as removed. `RedbStorage::rescue` starts an
 //!   empty store that peers fill.
-//! * A restored store takes a new id. The docs of `RedbStorage` name the restores that it cannot detect: those can lose edits.
+//! * A restored store takes a new id. `docs/restores.md` names the restores that it cannot detect: those can lose edits.
 //! * Input from peers uses bounded memory and never causes a panic. Members of a scope are trusted not to forge each
 //!   other's dots.
 #![forbid(unsafe_code)]

@@ -17,10 +17,8 @@ use xxhash_rust::xxh3::xxh3_64;
 /// Set the same voters at all replicas of the scope, including those that only ask. Open each voter once without them
 /// to learn its id. A voter that lost its store comes back under a fresh id and has no vote: it may have forgotten what
 /// it acknowledged. For the same reason, a voter whose computer was restarted can't vote until it has completed repairs
-/// with enough other voters. With three voters, it needs both others. With five voters, it needs three others. In a
-/// scope with five voters, two disks that are restored from old copies at the same time can still hide an edit that a
-/// majority had acknowledged. A sole voter can't vote until the application [vouches](crate::Replica::take_former_id)
-/// for its store.
+/// with enough other voters. `docs/restores.md` in the repository has the numbers, and the rules for restoring voters.
+/// A sole voter can't vote until the application [vouches](crate::Replica::take_former_id) for its store.
 ///
 /// A vote is counted by the id under which a peer introduces itself. If you can't trust every peer, authenticate links
 /// with certificates. Then let [`Config::authorise`](crate::Config::authorise) refuse any peer that claims another

@@ -2,7 +2,7 @@
 //! its ratios and stores it under `benches/results`. A run of all rows also
 //! brings the README's figures up to date; `--readme` does that alone.
 //!
-//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/consistency.md`.
+//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/performance.md`.
 //!
 //! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/scale.md`.
 //!

@@ -1,7 +1,7 @@
 //! What a new user meets: fresh crates outside the workspace, with nothing but
 //! a dependency on crdt-core or crdt-sync.
 //!
-//! * The READMEs: the first `toml` block that names such a crate gives the
+//! * The READMEs and their guides: the first `toml` block that names such a crate gives the
 //!   dependencies; each `rust` block that is not marked `ignore` becomes a
 //!   program, wrapped in a `main` that may use `?` where it has none of its own,
 //!   and must run to its end. The one in crdt-sync's that takes arguments is run
@@ -26,14 +26,14 @@ const PRODUCT_SURFACE: &str = "xtask/new_user/product_surface.rs";
 const MISUSE: &str = "xtask/new_user/misuse";
 
 pub(crate) fn readme() -> Result<Verdict, Failure> {
-    let page = Page::read("README.md")?;
+    let page = Page::read("README.md", &["crdt-core/README.md"])?;
     run_each("readme", &page.dependencies, &page.programs)?;
     Ok(Verdict::Passed)
 }
 
 /// The program with a `main` of its own is run as two processes that have to agree; the others to their end.
 pub(crate) fn sync_readme() -> Result<Verdict, Failure> {
-    let page = Page::read("crdt-sync/README.md")?;
+    let page = Page::read("crdt-sync/README.md", &["docs/consistency.md", "docs/sessions.md", "docs/restores.md"])?;
     let (talking, alone): (Vec<String>, Vec<String>) =
         page.programs.into_iter().partition(|program| program.contains("Node") && program.contains("std::env::args"));
     let [program] = talking.as_slice() else {
@@ -53,14 +53,17 @@ struct Page {
 }
 
 impl Page {
-    fn read(name: &str) -> Result<Self, Failure> {
-        let text = run::read(&run::root().join(name))?;
-        let blocks = code_blocks(&text);
-        let programs: Vec<String> =
-            blocks.iter().filter(|block| block.is_program()).map(|block| program(&block.text)).collect();
-        if programs.is_empty() {
-            return Err(Failure::new(format!("{name} shows no program")));
+    /// The programs of the guides are built with the dependencies that the page `name` gives.
+    fn read(name: &str, guides: &[&str]) -> Result<Self, Failure> {
+        let mut blocks = Vec::new();
+        for page in [name].iter().chain(guides) {
+            let own = code_blocks(&run::read(&run::root().join(page))?);
+            if !own.iter().any(|block| block.is_program()) {
+                return Err(Failure::new(format!("{page} shows no program")));
+            }
+            blocks.extend(own);
         }
+        let programs = blocks.iter().filter(|block| block.is_program()).map(|block| program(&block.text)).collect();
         let dependencies = blocks
             .iter()
             .filter(|block| block.language() == "toml")

@@ -222,10 +222,8 @@ impl<S: Data> Node<S> {
 
     /// Confirms that no older copy of the store was restored, so that the node can use its former id at once.
     ///
-    /// After the computer was restarted, the node can't know whether somebody restored an old disk or virtual machine
-    /// image. It therefore writes under a fresh id, until a repair with a peer that it knew before shows that no edits
-    /// are missing. Then it returns to its former id by itself. A [voter](crate::Voters) has its vote again at that moment,
-    /// and needs repairs with several other voters first.
+    /// After a restart of the computer, the node writes under a fresh id until peers confirm that no edits are missing;
+    /// see `docs/restores.md` in the repository.
     ///
     /// Call this if there is no such peer and you need to spend from bounded counters, or a vote: both belong to the former
     /// id. If the store is an older copy after all, edits may be lost, also acknowledged ones.

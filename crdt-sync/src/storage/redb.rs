@@ -55,27 +55,9 @@ use super::{Batch, Loaded, LogRecord, Snapshot, Storage, StorageError, StorageFa
 /// kill or a full disk leaves the store whole, in one format or the other. The earlier release can't open it afterwards.
 /// A store of a newer version is refused with [`StorageFault::Foreign`], and is never rescued.
 ///
-/// **Copied and restored files.** A second file, `NAME.marker`, reveals whether the store was copied or replaced by an
-/// older one. The replica then takes a fresh id, so that it never reuses the identifiers of edits that peers already
-/// have. [`Event::RolledBack`](crate::Event::RolledBack) reports missing commits.
-///
-/// **Snapshots of volumes and machines** bring both files back together. So the store also notes each commit in the
-/// computer's memory: on Linux in `/dev/shm`, or in the folder that the variable `CRDT_SYNC_MEMOS` names, which must
-/// not be put back with the store. The store then detects a volume that was restored in place, just as it detects a
-/// restored file. That memo is missing after a restart of the computer, in a new container, on another device, and on
-/// other systems. Then, and after a jump of the wall clock, the replica writes under a fresh id until peers have
-/// confirmed that no edit is missing; see [`Replica::take_former_id`](crate::Replica::take_former_id).
-///
-/// **Restores that can't be detected in time.** A replica reuses the identifiers of edits that a snapshot lacks
-///
-/// - if the peers that confirm have not heard of these edits either;
-/// - if a virtual machine is put back with its memory, and the store was open or the wall clock is still behind;
-/// - if another computer made these edits, and the volume is put back to the very state in which this computer left it.
-///
-/// If the first peer shows that, the replica [issues its edits again](crate::Event::Reissued). Otherwise one or both of
-/// two edits with the same identifier can be lost. [`Event::Contested`](crate::Event::Contested),
-/// [`Event::IdentityLost`](crate::Event::IdentityLost) or [`Event::Equivocation`](crate::Event::Equivocation) reports that
-/// where a replica can know it. To rule it out, delete the marker file before you open a store that you have put back.
+/// **Copied and restored files.** A second file, `NAME.marker`, reveals most copies and restores, and the replica then
+/// takes a fresh id. An undetected restore can lose edits, so delete the marker before you open a store that you have put
+/// back. `docs/restores.md` in the repository explains restores, and what happens after a restart of the computer.
 ///
 /// To delete a store, call [`delete`](Self::delete), or remove both files.
 pub struct RedbStorage {

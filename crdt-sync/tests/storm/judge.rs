@@ -1,4 +1,4 @@
-//! The judge holds a history against the promises of `docs/consistency.md`. No verdict on an answer depends on how long
+//! The judge holds a history against the manual's promises of consistency. No verdict on an answer depends on how long
 //! anything took.
 
 mod commits;

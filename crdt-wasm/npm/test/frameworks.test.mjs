@@ -1,18 +1,17 @@
-// What the README shows for Svelte, Vue and Solid: the blocks as they stand there, bundled with the framework as for a page.
+// What the manual shows for Svelte, Vue and Solid: the blocks as they stand there, bundled with the framework as for a page.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
 
 import { build } from "esbuild";
 
 import { make } from "./help.mjs";
+import { guide } from "./manual.mjs";
 
 const here = new URL("..", import.meta.url).pathname;
-const README = readFileSync(`${here}README.md`, "utf8");
 
 /** The block that begins with this comment, and what a page would take of the framework beside it. */
 async function page(framework, beside) {
-  const [, block] = README.match(new RegExp(`\`\`\`javascript\\n(// ${framework}[\\s\\S]*?)\`\`\``)) ?? assert.fail(`no block for ${framework}`);
+  const [, block] = guide("frameworks.md").match(new RegExp(`\`\`\`javascript\\n(// ${framework}[\\s\\S]*?)\`\`\``)) ?? assert.fail(`no block for ${framework}`);
   const { outputFiles } = await build({
     stdin: { contents: block + beside, resolveDir: here },
     bundle: true,

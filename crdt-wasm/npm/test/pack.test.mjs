@@ -1,4 +1,4 @@
-// The package as users get it: its files, and the README's code in an empty project that has nothing but the tarball.
+// The package as users get it: its files, and the manual's code in an empty project that has nothing but the tarball.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,14 +7,15 @@ import { after, test } from "node:test";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
 
+import { programs } from "./manual.mjs";
 import { newProject } from "./packed.mjs";
 
 const here = new URL("..", import.meta.url).pathname;
 const { packed, read, root, run, stop, write } = newProject("pack");
 after(stop);
 
-test("the tarball holds the files of the list, and no others", () => {
-  const files = packed.files.map(({ path }) => path).sort();
+test("the tarball holds the manual and the files of the list, and no others", () => {
+  const files = packed.files.map(({ path }) => path).filter((path) => !/^dist\/manual\/.*\.md$/.test(path)).sort();
   assert.deepEqual(files, readFileSync(new URL("files.txt", import.meta.url), "utf8").trim().split("\n"));
   assert.equal(files.filter((path) => path.endsWith(".wasm")).length, 1);
 });
@@ -43,11 +44,17 @@ test("its types are found by every way to look for them, and say what is there",
   assert.match(said, /"crdt-wasm\/react"/);
 });
 
-const blocks = [...readFileSync(join(here, "README.md"), "utf8").matchAll(/```(\w+)\n([\s\S]*?)```/g)];
-const programs = blocks.filter(([, language]) => language === "js").map(([, , code]) => code);
+test("the installed package has the index that its README names, and each page that it links to", () => {
+  const readme = read("node_modules/crdt-wasm/README.md");
+  const [index] = readme.match(/dist\/manual\/\S+\.md/);
+  assert.match(read(join("node_modules/crdt-wasm", index)), /\(web\/stores\.md\)/);
+  const links = [...readme.matchAll(/\]\((\.\.\/[^)#]+)/g)];
+  assert.ok(links.length > 0);
+  for (const [, link] of links) assert.match(read(join("node_modules/crdt-wasm/dist/manual/crdt-wasm/npm", link)), /^# /);
+});
 
-test("the README's programs run there as they are", () => {
-  assert.equal(programs.length, 8);
+test("the manual's programs run there as they are", () => {
+  assert.ok(programs.length >= 8);
   programs.forEach((code, at) => {
     write(`readme${at}.mjs`, code);
     run(process.execPath, `readme${at}.mjs`);

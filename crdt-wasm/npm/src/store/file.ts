@@ -25,14 +25,8 @@ const stores = new Map<string, Store>();
  * another machine or container. If a process is suspended for longer than that, another one may take over its document. Then its
  * next write fails, and none of that write was confirmed.
  *
- * You can copy the folder, and put it back from a backup. When the copy is opened, it takes a new replica id, and other replicas send
- * it what they have. So no edit is lost that another replica has. The same holds for an image of the volume: the machine
- * remembers in its memory how far each document was written. After a restart of the machine, or in a new container, that memory is gone,
- * and the document takes a new id to be safe.
- *
- * That new id keeps the rights in bounded counters. A voter keeps its id over a restart, because its vote belongs to it. If you put
- * back an image of a voter, delete the files named `id` before you open it. Do the same for all documents after you put back a
- * virtual machine with its memory.
+ * If you put back a backup or an image, delete the files named `id` before you open it. The document then takes a new replica id,
+ * and other replicas send it what they have. `docs/restores.md` in the manual explains restores and restarts.
  *
  * A folder of an earlier release is upgraded when it is opened. Stop the programs of that release first.
  */

@@ -1,6 +1,6 @@
 // One order for pages and Node programs, decided by native relays that know no types.
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -10,6 +10,7 @@ import { messagePort, webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
 
 import { until } from "../help.mjs";
+import { guide } from "../manual.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 import { LONG, useVoters } from "./voters.mjs";
 
@@ -64,8 +65,8 @@ test("two tabs and a Node program claim one name at once, and it has one owner",
   assert.deepEqual(browser.errors, []);
 });
 
-test("the function of the README gives a name once", async () => {
-  const [code] = readFileSync(new URL("../../README.md", import.meta.url), "utf8").match(/async function claim[\s\S]*?\n}\n/);
+test("the function of the guide gives a name once", async () => {
+  const [code] = guide("commits.md").match(/async function claim[\s\S]*?\n}\n/);
   const claimAt = new Function("doc", "CrdtError", `return ${code.replace("2_000", LONG.within)}`);
   const answers = await Promise.all(three("readme").map((doc, user) => claimAt(doc, CrdtError)("ada", user)));
   assert.deepEqual(answers.sort(), ["taken", "taken", "yours"]);

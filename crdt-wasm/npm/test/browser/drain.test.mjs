@@ -1,15 +1,14 @@
 // A page is closed while it is offline; a service worker sends what it left, when the browser says that it is online again.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 
 import { startRelay } from "./relay.mjs";
 import { until } from "../help.mjs";
+import { guide } from "../manual.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 
-const readme = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
-// As it stands there; only the names of packages are paths here, and the address is that of the test's relay.
-const [, program] = readme.match(/```javascript\n(\/\/ sw\.js[\s\S]*?)```/) ?? [];
+// As it stands in the guide; only the names of packages are paths here, and the address is that of the test's relay.
+const [, program] = guide("stores.md").match(/```javascript\n(\/\/ sw\.js[\s\S]*?)```/) ?? [];
 
 let site;
 let browser;
@@ -39,7 +38,7 @@ async function sync(page) {
 }
 
 test("what a closed page left reaches the relay, and is on its disk", async () => {
-  assert.ok(program, "the README shows the worker");
+  assert.ok(program, "the guide shows the worker");
   const page = await browser.tab(site.url);
   await page.evaluate(async () => {
     await navigator.serviceWorker.register("/sw.js", { type: "module" });

@@ -1,4 +1,4 @@
-// What the READMEs show for a browser, as a reader would do it: the tarball in a new Vite project, the blocks copied into files,
+// What the READMEs and guides show for a browser, as a reader would do it: the tarball in a new Vite project, the blocks copied into files,
 // compiled by TypeScript, built, and opened in two browsers that have nothing in common but the relay.
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
@@ -20,6 +20,7 @@ const one = (file, language, word) => {
   return found[0];
 };
 const README = join(here, "README.md");
+const GUIDES = join(here, "../../docs/web");
 const ROOT = join(here, "../../README.md");
 
 let project;
@@ -41,8 +42,8 @@ before(async () => {
   const address = "wss://example.org/crdt";
   assert.ok(data.includes(address));
   write("src/doc.ts", data.replace(address, relay.url));
-  write("src/Stock.tsx", one(README, "tsx", "useField"));
-  write("src/indicator.ts", one(README, "ts", "indicator"));
+  write("src/Stock.tsx", one(join(GUIDES, "frameworks.md"), "tsx", "useField"));
+  write("src/indicator.ts", one(join(GUIDES, "stores.md"), "ts", "indicator"));
   write("src/root.js", one(ROOT, "js", "createDoc("));
   write("src/main.tsx", `import { createElement } from "react";
     // @ts-ignore its types are no part of the package

@@ -1,14 +1,15 @@
-// The package in other engines than Node and browsers: Bun and Deno run the README's programs as they are; workerd, which
+// The package in other engines than Node and browsers: Bun and Deno run the manual's programs as they are; workerd, which
 // refuses to make wasm from bytes, runs the entry that is made for it. The engines are large, so `cargo xtask soak` runs this:
 // `node test/run.mjs hosts`.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, readdirSync, readFileSync } from "node:fs";
+import { copyFileSync, existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 
 import { build } from "esbuild";
 
+import { programs } from "../manual.mjs";
 import { newProject } from "../packed.mjs";
 
 /** The program of an engine, which lies in a package for this kind of machine. */
@@ -25,11 +26,8 @@ before(() => {
 });
 after(() => project?.stop());
 
-const readme = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
-const programs = [...readme.matchAll(/```js\n([\s\S]*?)```/g)].map(([, code]) => code);
-
 for (const [name, place, words] of [["Bun", ["@oven", "bin/bun"], ["run"]], ["Deno", ["@deno", "deno"], ["run", "--allow-all", "--no-remote"]]]) {
-  test(`${name} runs the README's programs`, () => {
+  test(`${name} runs the manual's programs`, () => {
     assert.ok(programs.length > 0);
     programs.forEach((code, at) => {
       project.write(`readme${at}.mjs`, code);
