@@ -16,6 +16,7 @@ mod engine;
 mod figures;
 mod fuzz;
 mod history;
+mod manual;
 mod mutants;
 mod new_user;
 mod oxlint;

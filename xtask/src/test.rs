@@ -5,7 +5,7 @@ use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, select};
 use crate::watchdog::watch;
-use crate::{ahead, builds, dist, engine, figures, new_user, oxlint, page, passes, release, web};
+use crate::{ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, web};
 use std::process::Command;
 
 /// How many cases the suites try here.
@@ -54,6 +54,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 fn steps(programs: Programs) -> Vec<Step> {
     vec![
         Step::new("format", format),
+        Step::new("manual", manual::check),
         Step::new("packages", dist::packages),
         Step::new("readme: figures", figures::compare),
         Step::new("tests: build", || built(&[]).map(|_| Verdict::Passed)),

@@ -100,6 +100,7 @@ pub(crate) fn build(fast: bool) -> Outcome {
         std::fs::remove_dir_all(&folder).map_err(|error| Failure::file(&folder, &error))?;
     }
     std::fs::create_dir_all(&folder).map_err(|error| Failure::file(&folder, &error))?;
+    crate::manual::copy_to(&folder.join("manual"))?;
     let optimised = folder.join("crdt.wasm");
     if fast {
         copy(&bytes, &optimised)?;
