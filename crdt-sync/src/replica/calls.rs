@@ -240,7 +240,7 @@ impl Calls {
         let call = self.next_call();
         let refusal = if cx.view.has_failed {
             Some(Outcome::Closed)
-        } else if self.waiting.len() >= cx.view.config.limits.calls_max || self.is_too_long(cx.view, &need, &aim) {
+        } else if self.waiting.len() >= cx.view.config.limits.calls_max || Self::is_too_long(cx.view, &need, &aim) {
             Some(Outcome::Busy)
         } else {
             None
@@ -258,14 +258,14 @@ impl Calls {
     }
 
     /// Whether others would refuse the question, and in the end the link.
-    fn is_too_long(&self, view: &View<'_>, need: &DotSet, aim: &Aim) -> bool {
+    fn is_too_long(view: &View<'_>, need: &DotSet, aim: &Aim) -> bool {
         matches!(aim, Aim::Acked { .. }) && need.run_count() > view.config.limits.ask_dots_max
     }
 
     fn end_call(&mut self, cx: &mut Context<'_>, call: Call, aim: &Aim, outcome: Outcome) {
         match aim {
             Aim::Fresh { .. } => {}
-            Aim::PassedOn(passed) => self.end_passing(cx, passed, &outcome),
+            Aim::PassedOn(passed) => Self::end_passing(cx, passed, &outcome),
             _ if self.window.takes(call, &outcome) => {}
             _ => cx.events.push_back(Event::Answered { call, outcome }),
         }

@@ -106,7 +106,7 @@ impl Identity {
         config.voters.as_ref().is_some_and(|voters| voters.ids().iter().any(|voter| self.is_own(*voter)))
     }
 
-    /// Goes on under another id.
+    /// Goes on under another id. Commit what is open before, and tell the rescue part afterwards.
     pub(super) fn switch_to(&mut self, received: &DotSet, writer: Writer) {
         let before = core::mem::replace(&mut self.writer, writer).id();
         self.former = None;

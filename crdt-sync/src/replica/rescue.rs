@@ -122,11 +122,15 @@ impl<S: DotStore> Rescue<S> {
         self.unshown.is_pending()
     }
 
-    pub(super) fn guard(&mut self) -> &mut Guard {
+    pub(super) fn guard(&self) -> &Guard {
+        &self.guard
+    }
+
+    pub(super) fn guard_mut(&mut self) -> &mut Guard {
         &mut self.guard
     }
 
-    pub(super) fn watch(&mut self) -> &mut Watch<S> {
+    pub(super) fn watch_mut(&mut self) -> &mut Watch<S> {
         &mut self.watch
     }
 

@@ -304,7 +304,7 @@ impl<S: DotStore> Rights<S> {
         let holders: Vec<(ReplicaId, u64)> = holders.into_vec();
         let (of, _) = holders.iter().copied().min_by_key(rank)?;
         let granted = counter.granted_by(of, to);
-        let link = self.way_to(cx, of, None)?;
+        let link = Self::way_to(cx, of, None)?;
         let ask = AskRights { of, to, hops: 0, granted, amount, entry: wanted.entry.clone() };
         cx.actions.push((link, ask));
         wanted.asked.insert(of, granted);
@@ -316,7 +316,7 @@ impl<S: DotStore> Rights<S> {
     }
 
     /// The link by which a replica can be reached: its own, its heir's, the one by which its edits come, or any.
-    fn way_to(&mut self, cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
+    fn way_to(cx: &mut Context<'_, S>, replica: ReplicaId, but: Option<PeerId>) -> Option<PeerId> {
         let links = cx.view.partners(|link, peer| Some(link) != but && peer.takes_part() && peer.member().is_some());
         let is_there = |link: &&PeerId| cx.view.peers.get(link).is_some_and(|peer| peer.is(replica));
         let is_way = |link: &&PeerId| cx.ways.get(replica) == Some(**link);
@@ -332,7 +332,7 @@ impl<S: DotStore> Rights<S> {
     /// Passes on a question that is meant for another replica.
     pub(super) fn forward(&mut self, cx: &mut Context<'_, S>, from: PeerId, ask: AskRights<S>) {
         if ask.hops < HOPS_MAX
-            && let Some(link) = self.way_to(cx, ask.of, Some(from))
+            && let Some(link) = Self::way_to(cx, ask.of, Some(from))
             && cx.view.has_room(link)
         {
             cx.actions.push((link, AskRights { hops: ask.hops + 1, ..ask }));

@@ -421,7 +421,7 @@ impl Default for Limits {
 /// The method by which the sender of a summary will say what the receiver lacks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Plan {
-    /// Not decided yet: the summary belongs to a [`Hello`].
+    /// Not decided yet: the summary belongs to a [`Hello`](crate::Hello).
     Ask,
     /// The missing records, from the log.
     Log,

@@ -41,7 +41,7 @@ impl Open {
     /// on its disk, so a push from it does not prove that it has them.
     pub const LEASES: u64 = 1;
 
-    /// The feature bit of a replica that answers [questions](Ask).
+    /// The feature bit of a replica that answers [questions](crate::Ask).
     pub const ASKS: u64 = 2;
 
     /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.

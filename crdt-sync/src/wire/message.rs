@@ -167,6 +167,13 @@ pub struct Answer {
     pub frontier: DotSet,
 }
 
+impl Answer {
+    /// An own answer that names no edits.
+    pub(crate) fn bare(call: u64, verdict: Verdict) -> Self {
+        Self { call, of: None, verdict, frontier: DotSet::new() }
+    }
+}
+
 /// What a replica answers to an [`Ask`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]

@@ -63,7 +63,7 @@ impl<S: Data> Node<S> {
     /// them. Only an edit that spends without asking first can use them up, so check the result of `spend`.
     ///
     /// **Cost.** Nothing if the rights are here. Else one round trip to a replica that has some. It need not be linked: others
-    /// pass the question on, [`crdt-relay`](super) too.
+    /// pass the question on, [`crdt-relay`](crate::drive) too.
     ///
     /// ```
     /// use std::time::Duration;

@@ -42,7 +42,7 @@ impl Calls {
     }
 
     /// Whether all of these are here.
-    fn has(&self, view: &View<'_>, need: &DotSet) -> bool {
+    fn has(view: &View<'_>, need: &DotSet) -> bool {
         if faulty!(view.config, StrictTest) {
             return need.runs().all(|(replica, _, last)| last < view.received.last(replica));
         }
@@ -55,7 +55,7 @@ impl Calls {
             Aim::Read { level, token, heard } => {
                 let is_young = || level.age().is_none_or(|most| self.age(view, now).is_some_and(|age| age <= most));
                 let is_heard = !level.asks_quorum() || view.voting.is_quorum(heard.len());
-                let met = is_heard && self.has(view, &waiting.need) && is_young();
+                let met = is_heard && Self::has(view, &waiting.need) && is_young();
                 met.then(|| {
                     let quorum = if level.asks_quorum() { heard.clone() } else { Vec::new() };
                     let linearizable = level.is_linearizable();
@@ -96,7 +96,7 @@ impl Calls {
                 if level.asks_quorum() && !view.voting.is_quorum(heard.len()) {
                     return Outcome::NoMajority { heard: heard.clone(), of: view.majority(), best };
                 }
-                if !self.has(view, &waiting.need) {
+                if !Self::has(view, &waiting.need) {
                     let missing = waiting.need.difference(view.received);
                     let ended = |replica, last| view.roster.retired().get(&replica).is_some_and(|end| last > *end);
                     let retired = missing.runs().any(|(replica, _, last)| ended(replica, last));

@@ -22,7 +22,7 @@ pub(super) struct Asked {
 }
 
 impl Calls {
-    pub(crate) fn has_on_disk(&self, view: &View<'_>, need: &DotSet) -> bool {
+    pub(crate) fn has_on_disk(view: &View<'_>, need: &DotSet) -> bool {
         let here = if faulty!(view.config, AnsweredBeforeDisk) { view.received } else { view.on_disk };
         need.is_subset(here)
     }
@@ -33,10 +33,7 @@ impl Calls {
         let is_full = all.len() >= cx.view.calls_max_for(from)
             || all.iter().filter(|(key, _)| of_link(key)).count() >= ASKED_PER_LINK_MAX;
         if is_full && !all.contains_key(&(from, ask.call)) {
-            return cx.actions.push(Action::Answer(
-                from,
-                Answer { call: ask.call, of: None, verdict: Verdict::Busy, frontier: DotSet::new() },
-            ));
+            return cx.actions.push(Action::Answer(from, Answer::bare(ask.call, Verdict::Busy)));
         }
         let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());
         self.wake_at(by);
@@ -45,7 +42,7 @@ impl Calls {
 
     /// The questions whose edits are on disk by now.
     pub(crate) fn take_answerable(&mut self, view: &View<'_>) -> Vec<(PeerId, Ask)> {
-        let ready = self.asked.iter().filter(|(_, asked)| self.has_on_disk(view, &asked.ask.need));
+        let ready = self.asked.iter().filter(|(_, asked)| Self::has_on_disk(view, &asked.ask.need));
         let ready = ready.map(|(key, _)| *key).into_vec();
         ready.iter().filter_map(|key| Some((key.0, self.asked.remove(key)?.ask))).into_vec()
     }
@@ -73,8 +70,7 @@ impl Calls {
         let late: Vec<(PeerId, u64)> = late.map(|(key, _)| *key).into_vec();
         for (from, call) in late {
             self.asked.remove(&(from, call));
-            cx.actions
-                .push(Action::Answer(from, Answer { call, of: None, verdict: Verdict::Late, frontier: DotSet::new() }));
+            cx.actions.push(Action::Answer(from, Answer::bare(call, Verdict::Late)));
         }
     }
 }

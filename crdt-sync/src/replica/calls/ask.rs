@@ -70,12 +70,7 @@ impl Calls {
             let pass_to = if is_home { far.clone() } else { Vec::new() };
             cx.actions.push(Action::Ask(link, Ask { pass_to, ..ask.clone() }));
             if faulty!(cx.view.config, AckIsSent) && is_acked {
-                self.count_answer(
-                    cx,
-                    link,
-                    &Answer { call: call.0, of: None, verdict: Verdict::Yes, frontier: DotSet::new() },
-                    now,
-                );
+                self.count_answer(cx, link, &Answer::bare(call.0, Verdict::Yes), now);
             }
         }
     }

@@ -59,7 +59,7 @@ impl Calls {
         let passed = PassedOn { from, to: ask.pass_to.clone(), ask: Ask { pass_to: Vec::new(), ..ask.clone() } };
         let is_full = self.waiting.len() >= cx.view.calls_max_for(from);
         if is_full || others.len() - usize::from(same.is_some()) >= ASKED_PER_LINK_MAX {
-            return self.end_passing(cx, &passed, &Outcome::Busy);
+            return Self::end_passing(cx, &passed, &Outcome::Busy);
         }
         let by = now.steady + Duration::from_millis(ask.within_ms.min(WITHIN_MS_MAX).into());
         let call = self.call(cx, DotSet::new(), Aim::PassedOn(passed), by, now);
@@ -81,9 +81,9 @@ impl Calls {
     }
 
     /// Not all have answered: whoever asks may ask again, if it still has time.
-    pub(super) fn end_passing(&mut self, cx: &mut Context<'_>, passed: &PassedOn, outcome: &Outcome) {
+    pub(super) fn end_passing(cx: &mut Context<'_>, passed: &PassedOn, outcome: &Outcome) {
         if *outcome == Outcome::Busy {
-            let busy = Answer { call: passed.ask.call, of: None, verdict: Verdict::Busy, frontier: DotSet::new() };
+            let busy = Answer::bare(passed.ask.call, Verdict::Busy);
             cx.actions.push(Action::Answer(passed.from, busy));
         }
     }

@@ -3,6 +3,7 @@
 use crdt_core::{Delta, Dot, DotSet, DotStore};
 
 use crate::replica::Replica;
+use crate::replica::calls::Calls;
 use crate::terms::{
     Achieved, Ack, Call, DECIDES, EditError, FrameError, Guarantees, Level, LevelError, Mode, Now, PeerId, Steady,
     Ticket, Token, TokenError,
@@ -155,14 +156,14 @@ impl<S: DotStore> Replica<S> {
         if let Some(verdict) = refusal {
             // Those to whom it is passed on may say yes.
             if ask.pass_to.is_empty() {
-                self.send(from, Message::Answer(Answer { call: ask.call, of: None, verdict, frontier: DotSet::new() }));
+                self.send(from, Message::Answer(Answer::bare(ask.call, verdict)));
             }
             return Ok(());
         }
         let mut asked = ask.clone();
         // Nobody can send that yet, so it is no gap.
         asked.need.extend(self.order.open_slot(&self.view()).filter(|_| ask.slot));
-        if self.calls.has_on_disk(&self.view(), &asked.need) {
+        if Calls::has_on_disk(&self.view(), &asked.need) {
             self.answer_peer(from, &asked, now);
             return Ok(());
         }

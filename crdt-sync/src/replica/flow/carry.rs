@@ -32,7 +32,7 @@ impl<S: DotStore> Replica<S> {
         self.close_for_parcel(now)?;
         // The peer may have other edits under dots that can still be issued again. Its answer should bring them.
         let doubted = self.rescue.reissuable(&self.state);
-        let summary = self.with_view(None, now, |_, view| ask(&doubted, view));
+        let summary = self.with_repairs(None, now, |_, view| ask(&doubted, view));
         let messages = core::iter::once(summary);
         let messages =
             messages.chain(self.rescue.openings_for_parcel(&self.view(), &[]).into_iter().map(Message::Heard));
@@ -56,7 +56,7 @@ impl<S: DotStore> Replica<S> {
         let (Some((Message::Summary(summary), _)), None) = (messages.next::<S>()?, messages.next::<S>()?) else {
             return Err(ParcelError::Contradictory);
         };
-        let asked = self.with_view(None, now, |_, view| Asked::read(*summary, view));
+        let asked = self.with_repairs(None, now, |_, view| Asked::read(*summary, view));
         let asked = asked.map_err(|reason| ParcelError::of(reason, &self.config))?;
         // A replica that was put back hears of its own dots here.
         self.screen_carried(&Shown { openings: &messages.openings, ..Shown::of(asked.received()) }, now);
@@ -103,7 +103,7 @@ impl<S: DotStore> Replica<S> {
     pub fn import(&mut self, parcel: &[u8], now: Now) -> Result<(DotSet, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
         let mut unpacked = self.unpack(Kind::Answer, parcel)?;
-        let carried = self.with_view(None, now, |_, view| read(&mut unpacked.messages, view))?;
+        let carried = self.with_repairs(None, now, |_, view| read(&mut unpacked.messages, view))?;
         if self.screen_parcel(&carried, &unpacked.messages.openings, now) {
             // It was read against the old dots.
             return self.import(parcel, now);
@@ -203,7 +203,7 @@ impl<S: DotStore> Replica<S> {
         let lacking = self.journal.received().difference(asked.received());
         let records = self.in_causal_order(&lacking, asked.received()).map(|records| self.in_frames(records, frame));
         let is_proof = wants_records && records.is_some();
-        let told = self.with_view(None, now, |_, view| {
+        let told = self.with_repairs(None, now, |_, view| {
             let view = crate::repair::View { frame_bytes_max: frame, ..*view };
             tell(asked, |_| records, is_proof, bytes_max, &view)
         });

@@ -145,7 +145,9 @@ impl<S: DotStore> Replica<S> {
             return Err(EditError::InUse);
         }
         let ticket = self.write_retirement(replica, now);
-        self.identity.set_frozen(replica == self.id());
+        if replica == self.id() {
+            self.identity.set_frozen(true);
+        }
         Ok(ticket)
     }
 

@@ -24,7 +24,7 @@ impl<S: DotStore> Replica<S> {
         // A repair speaks of closed records alone.
         self.commit(now);
         let mut actions = Vec::new();
-        self.with_view(Some(peer), now, |repairs, view| repairs.open(peer, view, &mut actions));
+        self.with_repairs(Some(peer), now, |repairs, view| repairs.open(peer, view, &mut actions));
         self.tell_repair(peer);
         self.carry_out(actions, now);
     }
@@ -33,11 +33,9 @@ impl<S: DotStore> Replica<S> {
         self.links.count_repair_bytes(from, frame_bytes);
         self.learn_from_repair(from, &message, now);
         self.commit(now);
-        let mut actions = Vec::new();
-        self.with_view(Some(from), now, |repairs, view| {
-            repairs.handle(from, message, frame_bytes, view, &mut actions);
+        self.step_repair(Some(from), now, |repairs, view, actions| {
+            repairs.handle(from, message, frame_bytes, view, actions)
         });
-        self.carry_out(actions, now);
         self.tell_repair(from);
     }
 
@@ -68,32 +66,35 @@ impl<S: DotStore> Replica<S> {
     }
 
     pub(super) fn repair_peer_down(&mut self, peer: PeerId, now: Now) {
-        let mut actions = Vec::new();
-        self.with_view(Some(peer), now, |repairs, view| repairs.peer_down(peer, view, &mut actions));
-        self.carry_out(actions, now);
+        self.step_repair(Some(peer), now, |repairs, view, actions| repairs.peer_down(peer, view, actions));
     }
 
     /// Gives up a repair on a link that stays.
     pub(super) fn drop_repair(&mut self, peer: PeerId, now: Now) {
-        let mut actions = Vec::new();
-        self.with_view(Some(peer), now, |repairs, view| repairs.drop_open(peer, view, &mut actions));
-        self.carry_out(actions, now);
+        self.step_repair(Some(peer), now, |repairs, view, actions| repairs.drop_open(peer, view, actions));
     }
 
     /// Records that a repair needs cannot be sent: the other end is told, and the next repair does without the log.
     pub(super) fn give_up_repair(&mut self, peer: PeerId, now: Now) {
-        let mut actions = Vec::new();
-        self.with_view(Some(peer), now, |repairs, view| repairs.log_failed(peer, view, &mut actions));
-        self.carry_out(actions, now);
+        self.step_repair(Some(peer), now, |repairs, view, actions| repairs.log_failed(peer, view, actions));
     }
 
     pub(super) fn repairs_timeout(&mut self, now: Now) {
+        self.step_repair(None, now, |repairs, view, actions| repairs.timeout(view, actions));
+    }
+
+    fn step_repair(
+        &mut self,
+        peer: Option<PeerId>,
+        now: Now,
+        f: impl FnOnce(&mut Repairs<S>, &View<'_, S>, &mut Vec<RepairAction<S>>),
+    ) {
         let mut actions = Vec::new();
-        self.with_view(None, now, |repairs, view| repairs.timeout(view, &mut actions));
+        self.with_repairs(peer, now, |repairs, view| f(repairs, view, &mut actions));
         self.carry_out(actions, now);
     }
 
-    pub(super) fn with_view<R>(
+    pub(super) fn with_repairs<R>(
         &mut self,
         peer: Option<PeerId>,
         now: Now,
@@ -170,7 +171,7 @@ impl<S: DotStore> Replica<S> {
             return;
         }
         let mut actions = Vec::new();
-        let next = self.with_view(None, now, |repairs, view| repairs.next_in_turn(view, &mut actions));
+        let next = self.with_repairs(None, now, |repairs, view| repairs.next_in_turn(view, &mut actions));
         if let Some(next) = next {
             self.repair_with(next, now);
         }
@@ -289,9 +290,7 @@ impl<S: DotStore> Replica<S> {
     /// Commits of repairs that are on disk now: the other side may know.
     pub(super) fn repairs_durable(&mut self, ticket: Ticket, now: Now) {
         while let Some((peer, repair)) = self.delivery.rounds.take_durable(ticket) {
-            let mut actions = Vec::new();
-            self.with_view(Some(peer), now, |repairs, view| repairs.committed(peer, repair, view, &mut actions));
-            self.carry_out(actions, now);
+            self.step_repair(Some(peer), now, |repairs, view, actions| repairs.committed(peer, repair, view, actions));
         }
     }
 
@@ -304,7 +303,7 @@ impl<S: DotStore> Replica<S> {
             return;
         };
         self.stats.repaired(tier);
-        self.rescue.watch().repaired(peer);
+        self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
         let Some(link) = self.links.get(peer) else { return };
         if let Some(member) = link.member() {

@@ -31,7 +31,7 @@ impl<S: DotStore> Replica<S> {
     /// - the store [may be an older copy](Loaded::is_newest), as after a restart of the machine. The replica takes its
     ///   former id back once its peers show that no edit is missing; see [`take_former_id`](Self::take_former_id);
     /// - it is a [tab](Role::Tab);
-    /// - the store was not closed cleanly, in [lease](Durability::Lease) mode;
+    /// - the store was not closed cleanly, in [lease](crate::Durability::Lease) mode;
     /// - a peer shows later that the store was put back; see [`Event::Reissued`].
     ///
     /// `seed` determines random waiting times and the random choice of peers.
@@ -141,7 +141,14 @@ impl<S: DotStore> Replica<S> {
 
     pub(super) fn meta(&self) -> Meta {
         let (acked, stable) = self.roster.to_store(&self.written());
+        let (last, time_hi, clean, marker) = self.journal.to_store(self.identity.writer());
         Meta {
+            scope: self.config.scope,
+            replica: self.id(),
+            last,
+            time_hi,
+            clean,
+            marker,
             acked,
             stable,
             former: self.identity.former().cloned(),
@@ -149,7 +156,6 @@ impl<S: DotStore> Replica<S> {
             unshown: self.rescue.first_unshown(&self.view()),
             openings: self.rescue.own_openings().to_vec(),
             heard: self.rescue.heard_openings(&self.view()),
-            ..self.journal.meta_of(&self.config, self.identity.writer())
         }
     }
 }

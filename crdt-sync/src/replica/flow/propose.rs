@@ -33,11 +33,11 @@ impl<S: DotStore> Replica<S> {
     ///
     /// [`Event::Answered`](crate::Event::Answered) tells by `by`, at the latest, what became of it:
     ///
-    /// * [`Committed`](Outcome::Committed): it has taken effect here, and a majority of the voters has it;
-    /// * [`Passed`](Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
+    /// * [`Committed`](crate::Outcome::Committed): it has taken effect here, and a majority of the voters has it;
+    /// * [`Passed`](crate::Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
     ///   Nothing of it ever takes effect. Propose again: the closure then sees the new state;
-    /// * [`Undecided`](Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
-    /// * [`NoMajority`](Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
+    /// * [`Undecided`](crate::Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
+    /// * [`NoMajority`](crate::Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
     ///
     /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
     /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
@@ -136,7 +136,7 @@ impl<S: DotStore> Replica<S> {
         Ok(Some(call))
     }
 
-    /// Waits again for a commit that was [`Undecided`](Outcome::Undecided), by the call that [`propose`](Self::propose) gave
+    /// Waits again for a commit that was [`Undecided`](crate::Outcome::Undecided), by the call that [`propose`](Self::propose) gave
     /// it. This call has an answer of its own, by `by`. If it is undecided again though voters are linked, nobody remembers
     /// what became of the commit: look into the data.
     ///
@@ -288,7 +288,7 @@ impl<S: DotStore> Replica<S> {
         Ok(())
     }
 
-    /// The present voters, as far as this replica knows. `None` if it was opened without [voters](Config::voters).
+    /// The present voters, as far as this replica knows. `None` if it was opened without [voters](crate::Config::voters).
     #[must_use]
     pub fn electorate(&self) -> Option<&Electorate> {
         self.voting.electorate()

@@ -97,7 +97,7 @@ impl<S: DotStore> Replica<S> {
         if !self.screen(from, &message, now) {
             return Ok(());
         }
-        self.rescue.watch().hear(from, &message, &mut self.events);
+        self.rescue.watch_mut().hear(from, &message, &mut self.events);
         match message {
             Message::Open(open) => self.opened(from, open, now),
             Message::Refuse(refuse) => self.refused(from, &refuse, now),
@@ -267,7 +267,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
         let equivocated = self.state.equivocations(&delta);
-        self.rescue.watch().merged(&moves.removed, &equivocated, &mut self.events);
+        self.rescue.watch_mut().merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
         if self.journal.has_disk() {
             self.journal.note_seen(delta.own());
@@ -393,7 +393,7 @@ impl<S: DotStore> Replica<S> {
         if let Some(replica) = member {
             self.roster.heard(replica, dots, now.steady, limits);
             if self.rescue.tries_left(from) == 0 {
-                self.rescue.watch().forget(dots);
+                self.rescue.watch_mut().forget(dots);
             }
         }
     }

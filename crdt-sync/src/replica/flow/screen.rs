@@ -33,7 +33,7 @@ impl<S: DotStore> Replica<S> {
             if self.links.get(from).is_none_or(|peer| peer.kind != LinkKind::Hint) {
                 return false;
             }
-            self.rescue.guard().stop_asking();
+            self.rescue.guard_mut().stop_asking();
         }
         if let Some(other_run) = self.rescue.take_missed().filter(|dot| dot.replica() == self.id()) {
             self.identity_lost(Some(other_run), now);
@@ -52,7 +52,7 @@ impl<S: DotStore> Replica<S> {
             Finding::Open(_) => self.go_by_signs(now),
         };
         let is_reissued = is_reissued && self.reissued().is_some();
-        self.rescue.guard().stop_asking();
+        self.rescue.guard_mut().stop_asking();
         if is_reissued {
             self.repair_anew(now);
         }
@@ -108,7 +108,7 @@ impl<S: DotStore> Replica<S> {
             Finding::Open(first) => {
                 self.ask_for_proof(from, first, is_repair, now)
                     || self.go_by_signs(now)
-                    || self.rescue.guard().ask(None)
+                    || self.rescue.guard_mut().ask(None)
             }
         }
     }
@@ -225,7 +225,7 @@ impl<S: DotStore> Replica<S> {
             first.counter(),
             self.journal.received().last(first.replica()).max(first.counter()),
         );
-        let Message::Summary(mut summary) = self.with_view(Some(link), now, |_, view| ask(&doubted, view)) else {
+        let Message::Summary(mut summary) = self.with_repairs(Some(link), now, |_, view| ask(&doubted, view)) else {
             return false;
         };
         let repair = self.rescue.begin_peek(&mut self.draw, link, first, may_move);
@@ -242,7 +242,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn peek_for_watch(&mut self, link: PeerId, now: Now) {
         if self.rescue.peeks_at() != Some(link)
             && !self.delivery.repairs.is_open(link)
-            && let Some(first) = self.rescue.watch().take_unproven(link)
+            && let Some(first) = self.rescue.watch_mut().take_unproven(link)
         {
             self.peek(link, first, now);
         }
@@ -272,7 +272,7 @@ impl<S: DotStore> Replica<S> {
     ///
     /// They get no record. A repair or a parcel brings them to the peers, together with everything that they were made on.
     fn reissue(&mut self, first: Dot, now: Now) -> bool {
-        self.rescue.guard().ask(Some(first)) || self.reissue_now(first, now)
+        self.rescue.guard_mut().ask(Some(first)) || self.reissue_now(first, now)
     }
 
     fn reissue_now(&mut self, first: Dot, now: Now) -> bool {
@@ -355,7 +355,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Says that a permanent replica has the [watched](Self::watch_edits) edits of an id up to this one, as another tab has heard.
     pub fn confirm_edits(&mut self, last: Dot) {
-        self.rescue.watch().forget(&Own { replica: last.replica(), first: 1, last: last.counter() }.to_dot_set());
+        self.rescue.watch_mut().forget(&Own { replica: last.replica(), first: 1, last: last.counter() }.to_dot_set());
     }
 
     /// Where the [guarded](Self::guard_edits) edits begin that can still move, oldest first.
@@ -376,13 +376,13 @@ impl<S: DotStore> Replica<S> {
     /// Whether the replica waits for [`tell_readers`](Self::tell_readers). It does not sync until then.
     #[must_use]
     pub fn asks_for_readers(&self) -> bool {
-        self.rescue.asks_for_readers()
+        self.rescue.guard().is_asking()
     }
 
     /// Says whether another replica has read the [`unsent`](Self::unsent) edits from the shared store.
     pub fn tell_readers(&mut self, were_read: bool, now: Now) {
         self.commit(now);
-        if let Some(Question { clash }) = self.rescue.guard().take_question() {
+        if let Some(Question { clash }) = self.rescue.guard_mut().take_question() {
             if were_read && clash.is_none() {
                 // The reader has sent them, most likely.
                 self.rescue.acquit();

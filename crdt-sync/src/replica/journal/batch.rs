@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crdt_core::{Causal, DotSet, DotStore, ReplicaId, Timestamp, Writer};
 
-use super::{Journal, Pending};
+use super::{Disk, Journal, Pending};
 use crate::storage::{Meta, Persist, Stage};
 use crate::terms::{Config, Durability, Now, Ticket};
 use crate::wire::{Message, Record};
@@ -111,25 +111,12 @@ impl<S: DotStore> Journal<S> {
         self.pending.batch.retired.push((replica, last));
     }
 
-    /// What the store keeps of the journal, for this writer. The rest is left empty.
-    pub(crate) fn meta_of(&self, config: &Config, writer: &Writer) -> Meta {
+    /// What [`Meta`] keeps of the journal, for this writer: `last`, `time_hi`, `clean` and `marker`.
+    pub(crate) fn to_store(&self, writer: &Writer) -> (u64, u64, bool, u64) {
+        let Disk { lease: (leased, _), time_hi, clean, marker, .. } = self.disk;
         // After a clean stop no counter is skipped: everybody would wait for the records of the gap.
-        let is_leased = self.durability == Durability::Lease && !self.disk.clean;
-        Meta {
-            scope: config.scope,
-            replica: writer.id(),
-            last: if is_leased { self.disk.lease.0 } else { writer.last() },
-            time_hi: self.disk.time_hi,
-            clean: self.disk.clean,
-            marker: self.disk.marker,
-            acked: Vec::new(),
-            stable: DotSet::new(),
-            former: None,
-            lent: Vec::new(),
-            unshown: DotSet::new(),
-            openings: Vec::new(),
-            heard: Vec::new(),
-        }
+        let is_leased = self.durability == Durability::Lease && !clean;
+        (if is_leased { leased } else { writer.last() }, time_hi, clean, marker)
     }
 
     /// Returns whether there is anything to write.

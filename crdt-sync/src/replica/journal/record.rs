@@ -20,8 +20,8 @@ impl<S: DotStore> Journal<S> {
         self.open.as_ref().map(|open| open.due)
     }
 
-    /// Takes an edit in where there is no disk and never was a peer: nobody is to be told of it, now or later, but by a
-    /// repair, which asks the state. None if there is one.
+    /// Takes an edit in without a record, for a replica that never had a peer. Only a repair will tell of it, and that asks the
+    /// state. None if there is a disk, or a repair has begun.
     pub(crate) fn take_in_alone(&mut self, own: Own) -> Option<Ticket> {
         if self.has_disk() || !self.sketch.is_asleep() {
             return None;

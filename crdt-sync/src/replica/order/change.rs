@@ -80,11 +80,11 @@ impl<S: DotStore> Order<S> {
             return None;
         }
         let attempt = attempt.filter(|attempt| attempt.revision == sealed.revision && now.steady < attempt.ends_at);
-        self.change.attempt = Some(attempt.unwrap_or_else(|| self.attempt(cx, sealed.revision, is_proposer, now)));
+        self.change.attempt = Some(attempt.unwrap_or_else(|| Self::attempt(cx, sealed.revision, is_proposer, now)));
         Some(sealed.clone())
     }
 
-    fn attempt(&mut self, cx: &mut Context<'_, S>, revision: u32, is_proposer: bool, now: Now) -> Attempt {
+    fn attempt(cx: &mut Context<'_, S>, revision: u32, is_proposer: bool, now: Now) -> Attempt {
         let beat = cx.view.config.timing.ask_again;
         let asks_at = if is_proposer { now.steady } else { now.steady + beat * DEFERS };
         Attempt {

@@ -53,7 +53,7 @@ impl<S: DotStore> Order<S> {
         self.overdue.is_some_and(|(_, at)| at <= now.steady)
     }
 
-    /// Starts an attempt to lead where there is a reason. Returns whether one is under way.
+    /// Starts an attempt to lead where there is a reason. Returns whether a record may be offered now.
     pub(crate) fn campaign(&mut self, cx: &mut Context<'_, S>, now: Now) -> bool {
         let here = cx.view.here();
         if self.seat.vote.open(here.at).is_none() {
@@ -65,7 +65,7 @@ impl<S: DotStore> Order<S> {
         }
         // The voter that is ahead may fall silent before it sends the record, and its link may stay up for long. Each majority
         // has a voter that has accepted the record, and that one has it chosen once more.
-        let awaits_record = || self.is_behind(cx.view) && !self.is_overdue(now);
+        let awaits_record = || Self::is_behind(cx.view) && !self.is_overdue(now);
         // What nobody was offered can still be taken back.
         if !self.has_to_lead(cx.view, now) || awaits_record() || !self.reaches_majority(cx.view) {
             return false;
@@ -97,7 +97,7 @@ impl<S: DotStore> Order<S> {
 
     /// Whether a voter has a later slot open. The one that is open here is decided then: to lead would only depose whoever
     /// does, and the missing record is asked for like any other.
-    fn is_behind(&self, view: &View<'_>) -> bool {
+    fn is_behind(view: &View<'_>) -> bool {
         let (group, slot) = (view.voting.group(), view.slot());
         let is_ahead = |peer: &Peer| peer.acked.last(group) > slot && peer.is_open() && view.is_voter(peer);
         view.peers.values().any(is_ahead) && !faulty!(view.config, AheadCounted)

@@ -87,10 +87,6 @@ impl Guard {
 }
 
 impl<S: DotStore> Rescue<S> {
-    pub(crate) fn asks_for_readers(&self) -> bool {
-        self.guard.is_asking()
-    }
-
     pub(crate) fn guard_edits(&mut self, cx: &mut Context<'_, S>, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.unshown.is_on = true;
         self.guard = Guard { is_on: true, is_shared, kept_id: Some(cx.view.id()), ..Guard::default() };

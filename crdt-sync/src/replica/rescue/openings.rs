@@ -231,7 +231,7 @@ impl<S: DotStore> Rescue<S> {
     /// A peer that may write says how far an opening of somebody else has got.
     pub(crate) fn hear_opening(&mut self, view: &View<'_>, heard: Opening, is_from_writer: bool) {
         if view.has_rows && heard.replica != view.id() && !view.roster.retired().contains_key(&heard.replica) {
-            self.openings.is_unsaved |= self.openings.heard.add(self.as_far_as_received(view, heard), is_from_writer);
+            self.openings.is_unsaved |= self.openings.heard.add(Self::as_far_as_received(view, heard), is_from_writer);
         }
     }
 
@@ -242,7 +242,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// An edit that never arrived here can't be lost here.
-    fn as_far_as_received(&self, view: &View<'_>, heard: Opening) -> Opening {
+    fn as_far_as_received(view: &View<'_>, heard: Opening) -> Opening {
         Opening { last: heard.last.min(view.received.last(heard.replica)), ..heard }
     }
 }
@@ -256,7 +256,7 @@ impl<S: DotStore> Rescue<S> {
             .0
             .iter()
             .rev()
-            .map(|heard| self.as_far_as_received(view, *heard))
+            .map(|heard| Self::as_far_as_received(view, *heard))
             .filter(|heard| heard.last > 0)
     }
 
@@ -303,16 +303,16 @@ impl<S: DotStore> Rescue<S> {
         let absent: Vec<Opening> =
             self.openings_to_tell(cx.view).filter(|heard| !linked.contains(&heard.replica)).collect();
         let peers = cx.view.partners(|link, peer| is_writer(peer) && cx.view.has_room(link));
-        for to in self.some_of(cx, &peers, FAN_OUT) {
+        for to in Self::some_of(cx, &peers, FAN_OUT) {
             self.tell_opening(cx, to);
-            self.some_of(cx, &absent, PASSED_ON_MAX)
+            Self::some_of(cx, &absent, PASSED_ON_MAX)
                 .into_iter()
                 .for_each(|heard| cx.actions.push(Action::Send(to, Message::Heard(heard))));
         }
     }
 
     /// At most `count` neighbours, from a random place on.
-    fn some_of<T: Copy>(&mut self, cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
+    fn some_of<T: Copy>(cx: &mut Context<'_, S>, all: &[T], count: usize) -> Vec<T> {
         let start = if all.len() > count { cx.draw.below(all.len()) } else { 0 };
         all.iter().cycle().skip(start).take(count.min(all.len())).copied().collect()
     }

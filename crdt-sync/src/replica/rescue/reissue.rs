@@ -102,7 +102,8 @@ impl<S: DotStore> Rescue<S> {
         let is_resumed = view.id() != fresh;
         if is_resumed || !checkpoints.is_empty() {
             checkpoints.begin(state, view.identity.writer());
-            self.reissue = Reissue::Possible(checkpoints, if is_resumed { fresh } else { self.id_beside(view, fresh) });
+            self.reissue =
+                Reissue::Possible(checkpoints, if is_resumed { fresh } else { Self::id_beside(view, fresh) });
         }
     }
 
@@ -111,7 +112,7 @@ impl<S: DotStore> Rescue<S> {
         self.keep_dots(cx);
         if matches!(self.reissue, Reissue::Never) && self.unshown.is_on && cx.view.has_disk() {
             self.suspicion = Default::default();
-            self.set_checkpoint(cx.view, cx.state, Checkpoints::none(), self.id_beside(cx.view, temporary));
+            self.set_checkpoint(cx.view, cx.state, Checkpoints::none(), Self::id_beside(cx.view, temporary));
         }
         self.unshown.resume(cx.view.identity.writer());
         self.openings.begin(Opening {
@@ -122,7 +123,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// Another unused id, for a replica that has used the fresh one which it was given.
-    fn id_beside(&self, view: &View<'_>, used: ReplicaId) -> ReplicaId {
+    fn id_beside(view: &View<'_>, used: ReplicaId) -> ReplicaId {
         ReplicaId::from_u128(u128::from_be_bytes(used.to_bytes()) ^ u128::from(view.identity.instance() | 1))
     }
 

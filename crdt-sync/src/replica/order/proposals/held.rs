@@ -29,7 +29,9 @@ impl<S: DotStore> Order<S> {
 
     /// A proposal leaves. It could never take effect if one of its causes were withdrawn.
     pub(super) fn keep_causes_of(&mut self, cx: &mut Context<'_, S>, record: &Record<S>) {
-        if (cx.reissuable)().runs().any(|(id, first, _)| record.after.last(id) >= first) {
+        let are_kept = || cx.actions.iter().any(|action| matches!(action, Action::KeepDots));
+        if (cx.reissuable)().runs().any(|(id, first, _)| record.after.last(id) >= first) && !are_kept() {
+            // At once, so that the others leave together with this one.
             self.release_proposals();
             cx.actions.push(Action::KeepDots);
         }
