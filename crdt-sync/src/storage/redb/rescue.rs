@@ -15,10 +15,10 @@ use super::fault::in_store;
 use super::intact::Intact;
 use super::marker::Marker;
 use super::tables::Tables;
-use crate::repair::join_frontiers;
 use crate::storage::rows::Rows;
 use crate::storage::{Batch, Loaded, Storage as _, StorageFault};
 use crate::terms::{ScopeId, StorageError};
+use crate::wire::join_frontiers;
 
 /// The result of [`RedbStorage::rescue`].
 #[derive(Clone, PartialEq, Eq, Debug)]
