@@ -3,23 +3,26 @@
 //! ```text
 //! record.rs    notes what an edit does
 //! invert.rs    makes the opposite edit
+//! copies.rs    which new dots stand for old ones
 //! undoing.rs   what both ask the data types
 //! ```
 
 use core::fmt;
 
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::indexed::Indexed;
 use crate::{DotSet, DotStore, Edit};
 
+mod copies;
 mod invert;
 mod record;
 #[cfg(test)]
 mod tests;
 mod undoing;
 
-use invert::Copies;
+use copies::Copies;
 use record::{Record, Recorder};
 pub use undoing::Undoing;
 pub(crate) use undoing::{Moves, Task};
@@ -66,11 +69,12 @@ pub(crate) use undoing::{Moves, Task};
 ///   removed key look the same.
 /// - The history of another writer does not know the copy, so it cannot undo its own write of the original any more.
 ///
-/// **Cost.** The history holds what its steps removed, in memory only. An undo takes time in the size of its step, and in the
-/// number of edits in the history.
+/// **Cost.** The history holds what its steps removed, in memory only. An undo takes time in the size of its step, amortised.
 pub struct History<S: DotStore> {
     /// The steps to undo and those to redo, the next one last.
-    stacks: [Vec<Step>; 2],
+    stacks: [VecDeque<Step>; 2],
+    /// For each stack, the copies that its steps do not know of yet.
+    copies: [Copies; 2],
     /// What all steps removed. It is one store, so that removed passages know where they stand to each other.
     removed: Indexed<S>,
     steps_max: usize,
@@ -88,7 +92,13 @@ impl<S: DotStore> History<S> {
     /// Makes a history that holds up to `steps_max` steps. It forgets the oldest ones first.
     #[must_use]
     pub fn new(steps_max: usize) -> Self {
-        Self { stacks: [Vec::new(), Vec::new()], removed: Indexed::with_seed(0), steps_max, is_open: false }
+        Self {
+            stacks: Default::default(),
+            copies: Default::default(),
+            removed: Indexed::with_seed(0),
+            steps_max,
+            is_open: false,
+        }
     }
 
     /// Returns whether there is a step to undo. Others may have left nothing of it.
@@ -146,7 +156,7 @@ impl<S: DotStore> History<S> {
         while left > 0 && recorder.step.is_empty() {
             left -= 1;
             for record in self.stacks[stack][left].iter().rev() {
-                recorder.invert(record, &self.removed, &mut copies);
+                recorder.invert(record, &self.removed, &self.copies[stack], &mut copies);
             }
         }
         let news =
@@ -164,29 +174,40 @@ impl<S: DotStore> History<S> {
         self.is_open &= joins && undone.is_none();
         if let Some(Undone { stack, left, copies }) = undone {
             self.truncate(stack, left);
-            for step in &mut self.stacks[stack] {
-                step.iter_mut().for_each(|record| copies.follow_in(record));
-            }
+            self.note_copies(stack, &copies);
             if !step.is_empty() {
-                self.stacks[1 - stack].push(step);
+                self.stacks[1 - stack].push_back(step);
             }
         } else if let Some(record) = step.pop() {
             self.truncate(REDO, 0);
             let steps = &mut self.stacks[UNDO];
-            if let Some(latest) = steps.last_mut().filter(|_| self.is_open) {
+            if let Some(latest) = steps.back_mut().filter(|_| self.is_open) {
                 record.join(latest, &mut self.removed);
             } else {
-                steps.push(Vec::from([record]));
+                steps.push_back(Vec::from([record]));
             }
             self.is_open = true;
             if steps.len() > self.steps_max {
-                steps.remove(0).iter().for_each(|record| forget(&mut self.removed, &record.removed));
+                steps.pop_front().iter().flatten().for_each(|record| forget(&mut self.removed, &record.removed));
             }
         }
     }
 
+    /// To tell all steps of a stack takes a pass over it. So that waits until there were as many undos as it has steps.
+    fn note_copies(&mut self, stack: usize, copies: &Copies) {
+        if copies.is_empty() {
+            return;
+        }
+        let (steps, untold) = (&mut self.stacks[stack], &mut self.copies[stack]);
+        if untold.appended > steps.len() || !untold.can_append(copies) {
+            let told = core::mem::take(untold);
+            steps.iter_mut().flatten().for_each(|record| told.follow_in(record));
+        }
+        untold.append(copies);
+    }
+
     fn truncate(&mut self, stack: usize, len: usize) {
-        for step in &self.stacks[stack][len..] {
+        for step in self.stacks[stack].range(len..) {
             step.iter().for_each(|record| forget(&mut self.removed, &record.removed));
         }
         self.stacks[stack].truncate(len);

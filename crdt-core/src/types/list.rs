@@ -12,6 +12,7 @@
 use crate::types::sequence::Name;
 use crate::{Edit, OrMap, Removable};
 
+mod aside;
 mod bytes;
 mod edit;
 mod entry;

@@ -1,54 +1,15 @@
 //! Makes the opposite of an edit.
 
 use super::Task;
+use super::copies::Copies;
 use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of};
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
-use crate::{Counter, Dot, DotRun, DotSet, DotStore, EditError, ReplicaId};
-
-/// Which dots one undo has written copies of. Older steps mean the copies from then on.
-#[derive(Default)]
-pub(super) struct Copies {
-    originals: DotSet,
-    /// For each original, how far the counter of its copy lies ahead. A counter is a map from dots to numbers that keeps runs
-    /// as one, and a page has its code already.
-    distances: Counter,
-    writer: Option<ReplicaId>,
-}
-
-impl Copies {
-    fn note(&mut self, originals: DotRun, copy: Dot) {
-        let distance = copy.counter() as i64 - originals.first().counter() as i64;
-        self.originals.insert_dots(originals);
-        originals.iter().for_each(|dot| self.distances.graft(dot, distance));
-        self.writer = Some(copy.replica());
-    }
-
-    /// Replaces originals by their copies.
-    fn follow(&self, dots: &mut DotSet) {
-        let Some(writer) = self.writer else { return };
-        let originals = dots.intersection(&self.originals);
-        dots.subtract(&originals);
-        for dot in originals.iter() {
-            dots.insert(Dot::known(writer, dot.counter().wrapping_add_signed(self.distances.entry(dot, &()))));
-        }
-    }
-
-    fn followed(&self, dots: &DotSet) -> DotSet {
-        let mut dots = dots.clone();
-        self.follow(&mut dots);
-        dots
-    }
-
-    pub(super) fn follow_in(&self, record: &mut Record) {
-        self.follow(&mut record.added);
-        record.guards.iter_mut().for_each(|(_, rivals)| self.follow(rivals));
-    }
-}
+use crate::{Dot, DotRun, DotSet, DotStore, EditError};
 
 impl<S: DotStore> Recorder<'_, S> {
-    /// Undoes an edit, and ends the record of that.
-    pub(super) fn invert(&mut self, record: &Record, removed: &Indexed<S>, copies: &mut Copies) {
+    /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
+    pub(super) fn invert(&mut self, record: &Record, removed: &Indexed<S>, earlier: &Copies, copies: &mut Copies) {
         let mut outdated = DotSet::new();
         let look = |dots| self.ask(Task::Look, &mut first_entry(removed, dots), None);
         for (dots, left) in &record.homes {
@@ -58,7 +19,7 @@ impl<S: DotStore> Recorder<'_, S> {
             }
         }
         for (dots, left) in &record.guards {
-            if look(*dots).rivals != Some(copies.followed(left)) {
+            if look(*dots).rivals != Some(copies.followed(&earlier.followed(left))) {
                 outdated.insert_dots(*dots);
             }
         }
@@ -68,7 +29,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 return self.refuse(error);
             }
         }
-        self.retire_set(&copies.followed(&record.added));
+        self.retire_set(&copies.followed(&earlier.followed(&record.added)));
         self.end_record();
     }
 

@@ -47,7 +47,7 @@ use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 /// ```
 ///
 /// **Cost.** That of a [`GCounter`](crate::GCounter), and 24 bytes for each pair of replicas between which rights were
-/// granted. An edit or a call of [`available`](Self::available) looks at every replica's totals.
+/// granted. An edit sends all grants of its replica again, and [`available`](Self::available) looks at them.
 ///
 /// **Limits.** The rights of a lost replica are stuck until the replicas agree to [`reclaim`](Edit::reclaim) them. A replica
 /// that has only changed its id can [`inherit`](Edit::inherit) them.
@@ -112,7 +112,34 @@ impl Rights {
     }
 }
 
+/// All rows together.
+#[derive(Clone, Default)]
+pub(super) struct Books {
+    /// What was minted and not spent.
+    balance: i128,
+    /// For each replica, what it was granted minus what was reclaimed from it, unless that is 0.
+    received: BTreeMap<ReplicaId, i128>,
+    /// How many rows have reclaimed something.
+    reclaims: i64,
+}
+
 impl Total for Rights {
+    /// Boxed, as the largest data type decides the size of each node of a document.
+    type Sum = Option<Box<Books>>;
+
+    fn add_to(&self, books: &mut Self::Sum, sign: i128) {
+        let books = books.get_or_insert_default();
+        books.balance += sign * (i128::from(self.minted) - i128::from(self.spent));
+        books.reclaims += sign as i64 * i64::from(self.reclaimed.is_some());
+        self.each_transfer(&mut |replica, amount| {
+            let received = books.received.entry(replica).or_default();
+            *received += sign * amount;
+            if *received == 0 {
+                books.received.remove(&replica);
+            }
+        });
+    }
+
     fn join(&mut self, other: &Self) -> bool {
         let mut grew = self.minted.join(&other.minted) | self.spent.join(&other.spent);
         other.each_transfer(&mut |replica, amount| {
@@ -202,7 +229,7 @@ impl BoundedCounter {
     }
 
     fn balance(&self) -> i128 {
-        self.totals.each().map(|(_, rights)| i128::from(rights.minted) - i128::from(rights.spent)).sum()
+        self.totals.sum().as_deref().map_or(0, |books| books.balance)
     }
 
     /// Returns how much a replica may spend.
@@ -217,19 +244,11 @@ impl BoundedCounter {
 
     /// What a replica got minus what it gave, and whether any rights were reclaimed.
     fn rights_of(&self, replica: ReplicaId) -> (i128, bool) {
-        let (mut rights, mut may_exist_twice) = (0i128, false);
-        for (owner, row) in self.totals.each() {
-            rights += i128::from(row.granted_to(replica));
-            if let Some(reclaimed) = &row.reclaimed {
-                rights -= i128::from(amount_of(reclaimed, replica));
-                may_exist_twice = true;
-            }
-            if owner == replica {
-                rights += i128::from(row.minted) - i128::from(row.spent);
-                row.each_transfer(&mut |_, amount| rights -= amount);
-            }
-        }
-        (rights, may_exist_twice)
+        let (sum, row) = (self.totals.sum(), self.totals.of(replica));
+        let Some(books) = sum.as_deref() else { return (0, false) };
+        let mut rights = books.received.get(&replica).unwrap_or(&0) + i128::from(row.minted) - i128::from(row.spent);
+        row.each_transfer(&mut |_, amount| rights -= amount);
+        (rights, books.reclaims > 0)
     }
 
     /// Returns the replicas that may spend something, each with how much, ordered by id. After a
@@ -317,7 +336,7 @@ impl BoundedCounter {
         if row == self.totals.of(me) {
             return Self::new();
         }
-        self.totals.alone_mut(me).clone_from(&row);
+        self.totals.change_alone(me, |total| total.clone_from(&row));
         Self { totals: Totals::single(me, row) }
     }
 

@@ -48,7 +48,7 @@ impl GCounter {
     /// Returns the sum of all replicas' totals.
     #[must_use]
     pub fn value(&self) -> u128 {
-        self.totals.each().map(|(_, total)| u128::from(total)).sum()
+        self.totals.sum().unsigned_abs()
     }
 
     /// Returns how much one replica has added.
@@ -67,9 +67,8 @@ impl GCounter {
         if amount == 0 {
             return Ok(Self::new());
         }
-        let total = self.totals.alone_mut(replica);
-        *total = total.checked_add(amount).ok_or(EditError::Overflow)?;
-        Ok(Self { totals: Totals::single(replica, *total) })
+        let total = self.totals.change_alone(replica, |total| total.checked_add(amount).inspect(|sum| *total = *sum));
+        Ok(Self { totals: Totals::single(replica, total.ok_or(EditError::Overflow)?) })
     }
 }
 

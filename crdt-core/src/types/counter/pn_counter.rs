@@ -28,7 +28,7 @@ use crate::{Edit, EditError, ReplicaId, Undoing};
 /// # Ok::<(), crdt_core::EditError>(())
 /// ```
 ///
-/// **Cost.** Reading takes O(replicas). Stored: 40 bytes for each replica that ever changed it. Sent: for an edit, the
+/// **Cost.** Reading takes O(1). Stored: 40 bytes for each replica that ever changed it. Sent: for an edit, the
 /// replica's id and its two totals.
 ///
 /// **Source.** Shapiro et al. 2011, section 3.1.3.
@@ -57,6 +57,13 @@ impl UpDown {
 }
 
 impl Total for UpDown {
+    type Sum = i128;
+
+    #[inline]
+    fn add_to(&self, sum: &mut i128, sign: i128) {
+        *sum += sign * (i128::from(self.up) - i128::from(self.down));
+    }
+
     fn join(&mut self, other: &Self) -> bool {
         self.up.join(&other.up) | self.down.join(&other.down)
     }
@@ -87,7 +94,7 @@ impl PnCounter {
     /// Returns the sum of all increments minus the sum of all decrements.
     #[must_use]
     pub fn value(&self) -> i128 {
-        self.totals.each().map(|(_, total)| i128::from(total.up) - i128::from(total.down)).sum()
+        *self.totals.sum()
     }
 
     /// Adds `amount` on behalf of a replica, on a counter outside a [`Causal`](crate::Causal). Returns the delta to
@@ -115,9 +122,8 @@ impl PnCounter {
         if (up, down) == (0, 0) {
             return Ok(Self::new());
         }
-        let total = self.totals.alone_mut(replica);
-        *total = total.checked_add(up, down)?;
-        Ok(Self { totals: Totals::single(replica, *total) })
+        let total = self.totals.change_alone(replica, |total| total.checked_add(up, down).inspect(|sum| *total = *sum));
+        Ok(Self { totals: Totals::single(replica, total?) })
     }
 }
 

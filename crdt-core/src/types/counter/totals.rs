@@ -1,5 +1,6 @@
 //! Running totals per replica: what counters that only grow are made of.
 
+use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
 use crate::codec::{
@@ -13,6 +14,12 @@ use crate::{Dot, DotRun, ReplicaId, Undoing};
 
 /// What one replica has counted so far. Written by that replica alone, and only ever growing, part by part.
 pub(super) trait Total: Clone + PartialEq + Default {
+    /// What readers ask about all totals together.
+    type Sum: Clone + Default;
+
+    /// Adds it to a sum, or with a `sign` of -1 takes it out.
+    fn add_to(&self, sum: &mut Self::Sum, sign: i128);
+
     /// Keeps the greater of each part; true iff `self` grew.
     fn join(&mut self, other: &Self) -> bool;
 
@@ -30,6 +37,13 @@ pub(super) trait Total: Clone + PartialEq + Default {
 }
 
 impl Total for u64 {
+    type Sum = i128;
+
+    #[inline]
+    fn add_to(&self, sum: &mut i128, sign: i128) {
+        *sum += sign * i128::from(*self);
+    }
+
     fn join(&mut self, other: &Self) -> bool {
         let grew = *other > *self;
         *self = (*self).max(*other);
@@ -56,8 +70,12 @@ impl Total for u64 {
 /// only grow. Alone this is a plain lattice, and rows have no dot. A counter that was copied out of a causal store becomes
 /// such a one with the first call for counters that stand alone.
 #[derive(Clone)]
-pub(super) struct Totals<T> {
+pub(super) struct Totals<T: Total> {
     rows: Ordered<Row<T>>,
+    /// Of all rows, also of those that do not count.
+    sum: T::Sum,
+    /// How many more rows there are than replicas.
+    surplus: usize,
 }
 
 #[derive(Clone)]
@@ -75,10 +93,19 @@ impl<T> Row<T> {
     }
 }
 
-impl<T> Default for Totals<T> {
+impl<T: Total> Default for Totals<T> {
     fn default() -> Self {
-        Self { rows: Ordered::default() }
+        Self { rows: Ordered::default(), sum: T::Sum::default(), surplus: 0 }
     }
+}
+
+/// Changes a total, and the sum that includes it.
+#[inline]
+fn change<T: Total, R>(total: &mut T, sum: &mut T::Sum, f: impl FnOnce(&mut T) -> R) -> R {
+    total.add_to(sum, -1);
+    let result = f(total);
+    total.add_to(sum, 1);
+    result
 }
 
 impl<T: Total> Totals<T> {
@@ -91,39 +118,62 @@ impl<T: Total> Totals<T> {
         self.rows.iter_from(self.position(replica, 0)).take_while(move |row| row.replica == replica)
     }
 
+    fn has(&self, replica: ReplicaId) -> bool {
+        self.rows_of(replica).next().is_some()
+    }
+
     /// Where a row is, or would go.
     fn position(&self, replica: ReplicaId, counter: u64) -> At {
         self.rows.find(|row| row.key() < (replica, counter))
     }
 
-    /// A replica's total that stands alone, to be changed.
-    #[inline]
-    pub(super) fn alone_mut(&mut self, replica: ReplicaId) -> &mut T {
-        // A counter that one replica counts for takes no search: 3 ns instead of 10.
-        if self.rows.last().is_some_and(|last| last.key() == (replica, 0)) {
-            return &mut self.rows.last_mut().expect("it was just read").total;
+    /// The sum over what each replica has counted. It takes a pass over the rows only while a delta is overtaken.
+    pub(super) fn sum(&self) -> Cow<'_, T::Sum> {
+        if self.surplus == 0 {
+            return Cow::Borrowed(&self.sum);
         }
-        self.find_alone(replica)
+        let mut sum = T::Sum::default();
+        self.each().for_each(|(_, total)| total.add_to(&mut sum, 1));
+        Cow::Owned(sum)
+    }
+
+    /// Changes a replica's total that stands alone.
+    #[inline]
+    pub(super) fn change_alone<R>(&mut self, replica: ReplicaId, f: impl FnOnce(&mut T) -> R) -> R {
+        // A counter that one replica counts for takes no search: 3 ns instead of 10.
+        if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (replica, 0)) {
+            return change(&mut last.total, &mut self.sum, f);
+        }
+        let at = self.find_alone(replica);
+        change(&mut self.rows.get_mut(at).expect("the row is there now").total, &mut self.sum, f)
     }
 
     #[cold]
     #[inline(never)]
-    fn find_alone(&mut self, replica: ReplicaId) -> &mut T {
+    fn find_alone(&mut self, replica: ReplicaId) -> At {
         let mut at = self.position(replica, 0);
         // A row without a dot is the only one of its replica.
         if self.rows.get(at).is_none_or(|row| row.key() != (replica, 0)) {
             let total = self.of(replica);
             self.dots_of(replica).into_iter().for_each(|dot| self.prune(dot));
-            self.rows.insert(self.position(replica, 0), Row { replica, counter: 0, total });
+            self.insert(Row { replica, counter: 0, total });
             at = self.position(replica, 0);
         }
-        &mut self.rows.get_mut(at).expect("the row is there now").total
+        at
+    }
+
+    fn insert(&mut self, row: Row<T>) {
+        self.surplus += usize::from(self.has(row.replica));
+        row.total.add_to(&mut self.sum, 1);
+        self.rows.insert(self.position(row.replica, row.counter), row);
     }
 
     /// The total of one replica alone: what to send after changing it.
     #[inline]
     pub(super) fn single(replica: ReplicaId, total: T) -> Self {
-        Self { rows: Ordered::of(Row { replica, counter: 0, total }) }
+        let mut sum = T::Sum::default();
+        total.add_to(&mut sum, 1);
+        Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, surplus: 0 }
     }
 
     /// What a replica has counted.
@@ -170,6 +220,9 @@ impl<T: Total> Totals<T> {
 
     /// Merges where both stand alone.
     pub(super) fn merge(&mut self, other: &Self) -> bool {
+        if let Some(delta) = other.rows.only() {
+            return self.join_alone(delta);
+        }
         let mut grew = false;
         // Rows that are new here, and rows of a counter that was copied out of a causal store.
         let mut unmatched = Vec::new();
@@ -189,7 +242,7 @@ impl<T: Total> Totals<T> {
                     if mine.key() != (theirs.replica, 0) {
                         break;
                     }
-                    grew |= mine.total.join(&theirs.total);
+                    grew |= change(&mut mine.total, &mut self.sum, |total| total.join(&theirs.total));
                     matched += 1;
                 }
                 if matched == 0 {
@@ -199,16 +252,20 @@ impl<T: Total> Totals<T> {
             }
         }
         drop(chunks);
-        unmatched.into_iter().fold(grew, |grew, row| self.find_alone(row.replica).join(&row.total) | grew)
+        unmatched.into_iter().fold(grew, |grew, row| self.join_alone(row) | grew)
+    }
+
+    fn join_alone(&mut self, row: &Row<T>) -> bool {
+        self.change_alone(row.replica, |total| total.join(&row.total))
     }
 
     pub(super) fn graft(&mut self, dot: Dot, total: T) {
-        let (replica, counter) = (dot.replica(), dot.counter());
-        self.rows.insert(self.position(replica, counter), Row { replica, counter, total });
+        self.insert(Row { replica: dot.replica(), counter: dot.counter(), total });
     }
 
     pub(super) fn prune(&mut self, dot: Dot) {
-        self.rows.remove(self.position(dot.replica(), dot.counter()));
+        self.rows.remove(self.position(dot.replica(), dot.counter())).total.add_to(&mut self.sum, -1);
+        self.surplus -= usize::from(self.has(dot.replica()));
     }
 
     pub(super) fn entry(&self, dot: Dot) -> T {
@@ -275,6 +332,7 @@ impl<T: Total> Totals<T> {
                 if total == T::default() {
                     return Err(from.error(DecodeErrorKind::NotCanonical));
                 }
+                total.add_to(&mut totals.sum, 1);
                 totals.rows.push(Row { replica: *replica, counter: 0, total });
             }
             if !ids.is_sorted() {

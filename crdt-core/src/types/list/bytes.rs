@@ -118,7 +118,8 @@ impl<M: Removable> Items<M> {
             let kept = if flags & KEPT != 0 { Some(Box::new(kept.next().filter(EwFlag::is_set)?)) } else { None };
             let mut content = 0u64;
             data.visit(&mut |dots, place| content = content.saturating_add(content_of(dots, &place)));
-            let item = Item { is_inserted: flags & INSERTED != 0, kept, data, content, place: Some(*place) };
+            let item =
+                Item { is_inserted: flags & INSERTED != 0, kept, data, content, place: Some(*place), is_aside: false };
             let slot = list.take_in(*place, item);
             if content == 0 {
                 list.settle(slot, false);
@@ -135,6 +136,7 @@ impl<M: Removable> Items<M> {
             let order = list.sequence.as_mut()?;
             let dot = order.dot(*place);
             order.hold(place.branch);
+            list.aside.insert(*place, order);
             if is_free {
                 order.hide(*place, false);
             }

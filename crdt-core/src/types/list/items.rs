@@ -5,6 +5,7 @@ use core::mem;
 
 use alloc::boxed::Box;
 
+use super::aside::Aside;
 use super::moves::Moves;
 use crate::keyed::Keyed;
 use crate::small::BTreeSet;
@@ -23,6 +24,7 @@ pub struct Items<M: Removable> {
     /// By where they were inserted.
     pub(super) items: Keyed<Point, Item<M>>,
     pub(super) moves: Moves,
+    pub(super) aside: Aside,
     /// The id and the slot of each item.
     pub(super) by_id: BTreeSet<(Dot, u32)>,
     /// The slots of the items that are gone, but for moves.
@@ -40,12 +42,14 @@ pub(super) struct Item<M> {
     pub(super) content: u64,
     /// Where it stands. None if it is gone, and there are only moves, of it or in it, that the removal had not seen.
     pub(super) place: Option<Point>,
+    /// Whether its name is among the places [aside](Aside).
+    pub(super) is_aside: bool,
 }
 
 impl<M: Removable> Item<M> {
     /// One without entries.
     pub(super) fn with_seed(seed: u64) -> Self {
-        Self { is_inserted: false, kept: None, data: M::with_seed(seed), content: 0, place: None }
+        Self { is_inserted: false, kept: None, data: M::with_seed(seed), content: 0, place: None, is_aside: false }
     }
 }
 
@@ -168,7 +172,7 @@ impl<M: Removable> Items<M> {
     /// Puts an item where it belongs by now. If no entry is left of it, it is forgotten. If `remember` is set, the place that
     /// it leaves is remembered for a while.
     pub(super) fn settle(&mut self, slot: u32, remember: bool) {
-        let Self { sequence: Some(sequence), items, moves, by_id, lone } = self else { return };
+        let Self { sequence: Some(sequence), items, moves, aside, by_id, lone } = self else { return };
         let name = *items.at(slot).0;
         let item = items.at_mut(slot);
         let is_there = item.is_inserted || item.kept.is_some() || item.content > 0;
@@ -178,7 +182,14 @@ impl<M: Removable> Items<M> {
             before.into_iter().for_each(|before| sequence.hide(before, remember));
             place.into_iter().for_each(|place| sequence.show(place));
         }
-        if !is_there && (!item.data.is_bottom() || moves.of(slot).next().is_some()) {
+        let is_lone = !is_there && (!item.data.is_bottom() || moves.of(slot).next().is_some());
+        let is_aside = place.map_or(is_lone, |place| place != name);
+        match (mem::replace(&mut item.is_aside, is_aside), is_aside) {
+            (false, true) => aside.insert(name, sequence),
+            (true, false) => aside.remove(name, sequence),
+            _ => {}
+        }
+        if is_lone {
             lone.insert(slot);
             return;
         }

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::aside::Aside;
 use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::{Items, content_of};
 use super::moves::Moves;
@@ -50,8 +51,10 @@ impl<M: Removable> Items<M> {
             }
             ItemPlace::Moved(branch) => {
                 for dot in dots.iter() {
-                    let index = self.order().branch(*branch).index_of(dot).unwrap_or(0);
-                    self.moves.remove(Point { branch: *branch, index }, dot);
+                    let order = self.sequence.as_ref().expect("a list with entries has an order");
+                    let place = Point { branch: *branch, index: order.branch(*branch).index_of(dot).unwrap_or(0) };
+                    self.moves.remove(place, dot);
+                    self.aside.remove(place, order);
                 }
             }
         }
@@ -75,6 +78,7 @@ impl<M: Removable> DotStore for Items<M> {
             sequence: None,
             items: Keyed::with_seed(seed),
             moves: Moves::default(),
+            aside: Aside::default(),
             by_id: BTreeSet::new(),
             lone: BTreeSet::new(),
         }
@@ -107,6 +111,7 @@ impl<M: Removable> DotStore for Items<M> {
                 let sequence = self.sequence.as_mut().expect("an item was entered");
                 let place = Point { branch: sequence.enter(&branch), index };
                 sequence.hold(place.branch);
+                self.aside.insert(place, sequence);
                 self.moves.insert(slot, place, dot, self.items.slot(&place).is_none());
                 ItemPlace::Moved(place.branch)
             }
@@ -234,8 +239,7 @@ impl<M: Removable> DotStore for Items<M> {
             (What::Inserted | What::Kept, _) => *what = What::Kept,
             (What::Moved(branch), Task::Copy { dots, next, .. }) => {
                 let place = Name::new(branch, dots.first());
-                let follows =
-                    |list: Option<&Self>| list.filter(|list| !list.is_bottom())?.all_places().next_after(&place);
+                let follows = |list: Option<&Self>| list?.aside.next_after(&place, list?.sequence.as_ref()?);
                 *branch = place.branch_of_copy(next, &|| [follows(now), follows(removed)]);
             }
             (What::Moved(_), _) => undoing.rivals(|rivals| {
@@ -263,7 +267,7 @@ impl<M: Removable> DotStore for Items<M> {
         let order = self.sequence.as_ref().map_or(0, |sequence| size_of::<Sequence>() + sequence.heap_bytes());
         // Ids mostly ascend, which leaves the nodes of their tree half full.
         let ids = 2 * self.items.len() * size_of::<(Dot, u32)>();
-        self.items.heap_bytes() + ids + self.moves.heap_bytes() + data + order
+        self.items.heap_bytes() + ids + self.moves.heap_bytes() + self.aside.heap_bytes() + data + order
     }
 }
 

@@ -52,7 +52,14 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing}
 pub struct LwwMap<K: Element, T: Element> {
     /// Those that no later write has seen, by dot.
     writes: Keyed<K, Ordered<Write<T>>>,
+    /// How many keys have so many concurrent writes that their winner is not looked for at each further one.
+    crowded: u32,
+    /// How many of the other keys have a value.
+    present: u32,
 }
+
+/// A key with more concurrent writes is crowded.
+const COUNTED_WRITES_MAX: usize = 32;
 
 /// A write under its dot; of absence, if there is no value.
 #[derive(Clone)]
@@ -82,8 +89,20 @@ impl<K: Element, T: Element> LwwMap<K, T> {
     }
 
     fn put_write(&mut self, slot: u32, write: Write<T>) {
+        self.count(slot, -1);
         let writes = self.writes.at_mut(slot);
         writes.insert(writes.find(|other| other.dot < write.dot), write);
+        self.count(slot, 1);
+    }
+
+    /// Adds a key to the counts, or with a `sign` of -1 takes it out.
+    fn count(&mut self, slot: u32, sign: i32) {
+        let (_, writes) = self.writes.at(slot);
+        if writes.iter().nth(COUNTED_WRITES_MAX).is_some() {
+            self.crowded = self.crowded.wrapping_add_signed(sign);
+        } else if value(writes).is_some() {
+            self.present = self.present.wrapping_add_signed(sign);
+        }
     }
 
     /// Returns whether there is a value under the key.
@@ -96,13 +115,16 @@ impl<K: Element, T: Element> LwwMap<K, T> {
         self.get(key).is_some()
     }
 
-    /// Returns the number of keys that have a value. Costs a pass over the map.
+    /// Returns the number of keys that have a value. Takes O(1), unless a key has more than 32 concurrent writes.
     #[must_use]
     pub fn len(&self) -> usize {
+        if self.crowded == 0 {
+            return self.present as usize;
+        }
         self.writes.slots().filter(|(_, (_, writes))| value(writes).is_some()).count()
     }
 
-    /// Returns whether no key has a value. Costs a pass over the map.
+    /// Returns whether no key has a value.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -150,7 +172,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     const KIND: Kind = Kind::LwwMap;
 
     fn with_seed(seed: u64) -> Self {
-        Self { writes: Keyed::with_seed(seed) }
+        Self { writes: Keyed::with_seed(seed), crowded: 0, present: 0 }
     }
 
     fn is_bottom(&self) -> bool {
@@ -171,10 +193,13 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     }
 
     fn prune(&mut self, dot: Dot, slot: &u32) {
+        self.count(*slot, -1);
         let writes = self.writes.at_mut(*slot);
         writes.remove(writes.find(|write| write.dot < dot));
         if writes.is_empty() {
             self.writes.remove_slot(*slot);
+        } else {
+            self.count(*slot, 1);
         }
     }
 

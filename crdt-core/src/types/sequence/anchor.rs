@@ -65,18 +65,24 @@ impl Sequence {
 
     /// How many elements stand before an anchor.
     pub(crate) fn resolve(&self, anchor: &Anchor) -> usize {
-        let Some(Name { branch, index }) = &anchor.beside else { return anchor.end(self.len().len) };
-        match self.order.reach(branch) {
-            Ok(branch) => {
-                let place = Point { branch, index: *index };
-                let last = if anchor.side == Side::Before { Ordering::Equal } else { Ordering::Less };
-                self.rope.count(|element| self.order.compare(element, place) <= last)
-            }
+        let Some(beside) = &anchor.beside else { return anchor.end(self.len().len) };
+        let compare = self.compare_with(beside);
+        let last = if anchor.side == Side::Before { Ordering::Equal } else { Ordering::Less };
+        self.rope.count(|element| compare(element) <= last)
+    }
+
+    /// Returns a function that says how an element stands to this name, which may be unknown here.
+    pub(crate) fn compare_with(&self, name: &Name) -> impl Fn(Point) -> Ordering {
+        let reached = self.order.reach(&name.branch);
+        move |element| match reached {
+            Ok(branch) => self.compare(element, Point { branch, index: name.index }),
             // All that hangs on an unknown branch stands where that would.
-            Err((above, branch)) => self.rope.count(|element| {
-                self.order.compare_new(above, branch.hook(), branch.head(), element) == Ordering::Greater
-            }),
+            Err((above, branch)) => self.order.compare_new(above, branch.hook(), branch.head(), element).reverse(),
         }
+    }
+
+    pub(crate) fn compare(&self, one: Point, other: Point) -> Ordering {
+        self.order.compare(one, other)
     }
 }
 

@@ -16,10 +16,8 @@ const RANK: i64 = -(1 << 22) * STEP;
 
 impl Sequence {
     /// The first element behind a place.
-    pub(crate) fn next_after(&self, place: &Name) -> Option<Name> {
-        self.points_from(Some(self.resolve(&Anchor::behind(place))).filter(|index| *index < self.len().len)?)
-            .next()
-            .map(|next| self.name(next))
+    pub(crate) fn next_after(&self, place: &Name) -> Option<Point> {
+        self.points_from(Some(self.resolve(&Anchor::behind(place))).filter(|index| *index < self.len().len)?).next()
     }
 }
 

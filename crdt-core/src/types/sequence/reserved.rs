@@ -22,6 +22,9 @@ const STEP_MIN: u64 = 4;
 /// No step divides the room that is left by more, unless more elements come at once.
 const PARTS_MAX: u64 = 256;
 
+/// A [`margin`] gets no smaller once about so many fit its gap.
+const MARGINS_MAX: u64 = 4_096;
+
 impl Hook {
     pub(super) fn is_reserved(&self) -> bool {
         RESERVED.contains(&self.rank.saturating_mul(-direction(self.side)))
@@ -30,6 +33,15 @@ impl Hook {
 
 fn direction(side: Side) -> i64 {
     if side == Side::Left { -1 } else { 1 }
+}
+
+/// How far from the older one an element goes that is inserted between the last two. `ranks` has the bits of both.
+///
+/// Who always inserts into the middle goes on between it and the newer one, so most of the gap is left there. The longer that has
+/// gone on, the lower the last bit of the ranks, and the smaller the margin.
+fn margin(gap: u64, ranks: i64) -> u64 {
+    let last_margin = 1_u64 << ranks.trailing_zeros();
+    1 << (last_margin / 2).clamp(gap / MARGINS_MAX, gap / 4).max(STEP_MIN).ilog2()
 }
 
 /// The end of a passage at which it grows.
@@ -55,9 +67,13 @@ impl Edge {
             let is_own = own.replica() == limit.head().replica();
             let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
             let parts = if branches > 1 { u64::from(branches) + 1 } else { (so_far + 1).clamp(2, PARTS_MAX) };
-            let room = Some(hook.rank.abs_diff(limit.hook().rank) / parts).filter(|room| *room >= STEP_MIN)?;
+            let gap = hook.rank.abs_diff(limit.hook().rank);
+            let room = Some(gap / parts).filter(|room| *room >= STEP_MIN)?;
             // A power of two takes few bytes.
             step = step.min(1 << room.ilog2());
+            if so_far == 1 && branches == 1 && limit.hook().is_reserved() {
+                step = (gap - margin(gap, hook.rank | limit.hook().rank)) as i64;
+            }
         }
         let steps = if self.side == Side::Left { -i64::from(branches) } else { 1 };
         Some((above, Hook { rank: hook.rank + steps * step, ..*hook })).filter(|(_, hook)| hook.is_reserved())

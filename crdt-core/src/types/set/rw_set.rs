@@ -49,6 +49,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Undoing};
 pub struct RwSet<T: Element> {
     /// The calls that no later call for the same element has seen, by dot: true for an insert.
     calls: Keyed<T, Ordered<(Dot, bool)>>,
+    len: usize,
 }
 
 impl<T: Element> RwSet<T> {
@@ -62,13 +63,13 @@ impl<T: Element> RwSet<T> {
         self.calls.get(element).is_some_and(is_in)
     }
 
-    /// Returns the number of elements. Costs a pass over the set.
+    /// Returns the number of elements.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.calls.slots().filter(|(_, (_, calls))| is_in(calls)).count()
+        self.len
     }
 
-    /// Returns whether the set is empty. Costs a pass over the set.
+    /// Returns whether the set is empty.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -81,7 +82,9 @@ impl<T: Element> RwSet<T> {
 
     fn add_call(&mut self, slot: u32, call: (Dot, bool)) -> u32 {
         let calls = self.calls.at_mut(slot);
+        self.len -= usize::from(is_in(calls));
         calls.insert(position(calls, call), call);
+        self.len += usize::from(is_in(calls));
         slot
     }
 
@@ -145,7 +148,7 @@ impl<T: Element> DotStore for RwSet<T> {
     const KIND: Kind = Kind::RwSet;
 
     fn with_seed(seed: u64) -> Self {
-        Self { calls: Keyed::with_seed(seed) }
+        Self { calls: Keyed::with_seed(seed), len: 0 }
     }
 
     fn is_bottom(&self) -> bool {
@@ -164,7 +167,9 @@ impl<T: Element> DotStore for RwSet<T> {
 
     fn prune(&mut self, dot: Dot, slot: &u32) {
         let calls = self.calls.at_mut(*slot);
+        self.len -= usize::from(is_in(calls));
         calls.remove(position(calls, (dot, inserts(calls, dot))));
+        self.len += usize::from(is_in(calls));
         if calls.is_empty() {
             self.calls.remove_slot(*slot);
         }
