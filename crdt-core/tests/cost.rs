@@ -3,6 +3,9 @@
 //! has to take about twice the time.
 
 mod growth;
+#[path = "growth/instructions.rs"]
+mod instructions;
+mod operations;
 mod replica;
 
 use std::cell::Cell;
@@ -572,4 +575,30 @@ fn s38_concurrent_moves_of_one_item_are_read_and_merged_at_their_cost() {
         assert_eq!(base.state.len(), 3);
         took
     });
+}
+
+#[test]
+fn the_lengths_that_are_kept_are_those_that_a_reader_counts() {
+    let (mut all, mut deltas) = (Causal::<Document>::new(), Vec::new());
+    for n in 0..100_u64 {
+        // All are concurrent, and most have one key.
+        let (key, stamp) = (if n % 4 == 0 { n % 5 } else { 0 }, Timestamp::new(n, 0));
+        let write = |root: &mut Edit<'_, Document>| {
+            if n % 3 == 2 {
+                root.lww_map("map").remove(stamp, key);
+                root.rw_set("set").remove(key);
+            } else {
+                root.lww_map("map").insert(stamp, key, n);
+                root.rw_set("set").insert(key);
+            }
+        };
+        deltas.push(Causal::<Document>::new().edit(&mut Writer::new(ReplicaId::from_u128(n.into())), write).0);
+    }
+    let removals: Vec<_> =
+        deltas[1..].iter().map(|delta| Delta::retiring(DotSet::new(), delta.own().clone())).collect();
+    for delta in deltas.iter().chain(removals.iter().rev()) {
+        all.merge(delta);
+        let (map, set) = (all.lww_map("map").unwrap(), all.rw_set("set").unwrap());
+        assert_eq!((map.len(), set.len()), (map.iter().count(), set.iter().count()));
+    }
 }

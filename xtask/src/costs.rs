@@ -7,7 +7,7 @@ use std::process::Command;
 
 /// Package, test program, and which of its tests.
 const TESTS: [(&str, &str, &[&str]); 2] = [
-    ("crdt-core", "cost", &["--skip", "l16_", "--skip", "constant_memory"]),
+    ("crdt-core", "cost", &["--skip", "l16_", "--skip", "constant_memory", "--skip", "operations::"]),
     ("crdt-sync", "situations", &["costs::"]),
 ];
 

@@ -1,0 +1,336 @@
+//! Every type of field, with every operation on it.
+
+use std::hint::black_box;
+use std::path::Path;
+
+use crdt_core::{Causal, Document, Edit, Kind, Merge, Siblings, Side, Timestamp, Value};
+
+use super::field::id;
+use super::typed;
+
+pub(super) type Change = fn(&mut Edit<'_, Document>, u64);
+pub(super) type Call = Box<dyn FnMut(u64)>;
+
+pub(super) struct Type {
+    pub(super) kind: Kind,
+    /// Where its methods are, under `src/types`.
+    pub(super) modules: &'static [&'static str],
+    /// Makes it larger, if it can grow.
+    pub(super) fill: Change,
+    /// Makes its history longer.
+    pub(super) churn: Change,
+    pub(super) operations: Vec<Operation>,
+}
+
+pub(super) struct Operation {
+    /// The first word is the name of the method.
+    pub(super) name: &'static str,
+    pub(super) work: Work,
+}
+
+pub(super) enum Work {
+    Read(fn(&Causal<Document>, u64)),
+    /// It is also undone, redone, and merged elsewhere.
+    Edit(Change),
+    /// An edit that is rolled back.
+    Refused(Change),
+    /// A new writer makes this edit, and its whole state is merged.
+    Visit(Change),
+    /// A call on a copy of the field, outside of its document.
+    Alone(fn(&Document) -> Call),
+    /// Calls on a typed container of this size.
+    Typed(fn(u64) -> Call),
+    /// These concern the whole field, and may cost in proportion to it. Such an edit is the last operation of its type.
+    ReadAll(fn(&Causal<Document>, u64)),
+    EditAll(Change),
+}
+
+/// Constructors, and what the macros for structs use.
+pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
+    ["new", "kind", "add_columns", "read_field"].contains(&name)
+        || ["record/access", "record/columns", "record/fields"].iter().any(|other| module == Path::new(other))
+}
+
+/// What can be done with every type.
+pub(super) fn common(of: &Type) -> [Operation; 2] {
+    [
+        Operation { name: "try_edit", work: Work::Refused(of.churn) },
+        Operation { name: "merge", work: Work::Visit(of.fill) },
+    ]
+}
+
+/// A closure in which `$f` is the field, or its cursor, and `$n` the number of the call.
+macro_rules! call {
+    (ReadAll $($rest:tt)*) => { call!(Read $($rest)*) };
+    (EditAll $($rest:tt)*) => { call!(Edit $($rest)*) };
+    (Typed $get:ident $f:ident $n:ident $body:expr) => { $body };
+    (Read $get:ident $f:ident $n:ident $body:expr) => {
+        |root, $n| {
+            let ($f, _) = (root.$get("field").unwrap(), $n);
+            let _ = black_box($body);
+        }
+    };
+    (Edit $get:ident $f:ident $n:ident $body:expr) => {
+        |root, $n| {
+            let (mut $f, _) = (root.$get("field"), $n);
+            let _ = $body;
+        }
+    };
+    (Alone $get:ident $f:ident $n:ident $body:expr) => {
+        |root| {
+            let mut $f = root.$get("field").unwrap().clone();
+            let mut other = $f.clone();
+            Box::new(move |$n| _ = other.merge($body))
+        }
+    };
+}
+
+macro_rules! table {
+    (|$f:ident, $n:ident| $($kind:ident, $get:ident, $modules:tt {
+        fill: $fill:expr, churn: $churn:expr, $($work:ident $name:literal: $body:expr,)+
+    })+) => {
+        vec![$(Type {
+            kind: Kind::$kind,
+            modules: &$modules,
+            fill: call!(Edit $get $f $n $fill),
+            churn: call!(Edit $get $f $n $churn),
+            operations: vec![$(Operation { name: $name, work: Work::$work(call!($work $get $f $n $body)) }),+],
+        }),+]
+    };
+}
+
+/// Added to a number, it makes an element or key that is not there.
+const NEW: u64 = 1 << 32;
+
+fn time(n: u64) -> Timestamp {
+    Timestamp::new(n, 0)
+}
+
+/// Some index below a length.
+fn any(n: u64, len: usize) -> usize {
+    (n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33) as usize % len.max(1)
+}
+
+fn first(siblings: &Siblings<Value>) -> Value {
+    siblings.values[0].clone()
+}
+
+pub(super) fn types() -> Vec<Type> {
+    table! { |f, n|
+        GCounter, g_counter, ["counter/g_counter"] {
+            fill: f.increment(1).unwrap(),
+            churn: f.increment(1).unwrap(),
+            Read "value": f.value(),
+            Read "of": f.of(id(n)),
+            Edit "increment": f.increment(1).unwrap(),
+            Alone "increment alone": f.increment(id(0), n + 1).unwrap(),
+        }
+        PnCounter, pn_counter, ["counter/pn_counter"] {
+            fill: f.increment(1).unwrap(),
+            churn: f.decrement(1).unwrap(),
+            Read "value": f.value(),
+            Edit "increment": f.increment(1).unwrap(),
+            Edit "decrement": f.decrement(1).unwrap(),
+            Alone "increment alone": f.increment(id(0), n + 1).unwrap(),
+            Alone "decrement alone": f.decrement(id(0), n + 1).unwrap(),
+        }
+        BoundedCounter, bounded_counter, ["counter/bounded_counter"] {
+            fill: f.mint(20).and(f.grant(id(0), 1)).unwrap(),
+            churn: f.spend(1).unwrap(),
+            Read "value": f.value(),
+            Read "available": f.available(id(n)),
+            Read "granted_by": f.granted_by(id(n), id(0)),
+            Read "is_overdrawn": f.is_overdrawn(),
+            Read "owed_by": f.owed_by(id(n)),
+            Edit "mint": f.mint(1).unwrap(),
+            Edit "grant": f.grant(id(1), 1).unwrap(),
+            Edit "spend": f.spend(1).unwrap(),
+            Edit "reclaim": f.reclaim(id(n), id(1)).unwrap(),
+            Alone "mint alone": f.mint(id(0), n + 1).unwrap(),
+            Alone "grant alone": f.grant(id(0), id(1), n + 1).unwrap(),
+            Alone "spend alone": f.spend(id(0), n + 1).unwrap(),
+            ReadAll "holders": f.holders().count(),
+            // These have to ask their closure about each id.
+            ReadAll "available_to_all": f.available_to_all(&|other| other == id(2)),
+            EditAll "inherit": f.inherit(&|other| other == id(2)).unwrap(),
+        }
+        Counter, counter, ["counter/exact"] {
+            fill: f.add(20 + n as i64 % 2),
+            churn: f.sub(1),
+            Read "value": f.value(),
+            Edit "add": f.add(1),
+            Edit "sub": f.sub(1),
+            Edit "checked_sub": f.checked_sub(1).unwrap(),
+            EditAll "clear": f.clear(),
+        }
+        LwwRegister, lww, ["register/lww_register"] {
+            fill: f.write(time(n), n),
+            churn: f.write(time(n), n),
+            Read "get": f.get(),
+            Read "stamp": f.stamp(),
+            Read "siblings": f.siblings(),
+            Alone "write_alone": f.write_alone(time(NEW + n), id(0), n),
+            Edit "write": f.write(time(n), n),
+            Edit "clear": f.clear(),
+        }
+        MvRegister, register, ["register/mv_register", "register/resolver"] {
+            fill: f.write(n),
+            churn: f.write(n),
+            Read "values": f.values(),
+            Read "is_empty": f.is_empty(),
+            Read "is_conflict": f.is_conflict(),
+            Read "siblings": f.siblings(),
+            Read "resolved": f.resolved(&first),
+            Edit "settle": f.settle(&first),
+            Edit "write": f.write(n),
+            Edit "write_over": f.write_over(&f.view().unwrap().siblings().dots, n),
+            Edit "clear": f.clear(),
+        }
+        EwFlag, flag, ["flag/ew_flag"] {
+            fill: f.enable(),
+            churn: f.enable(),
+            Read "is_set": f.is_set(),
+            Edit "enable": f.enable(),
+            Edit "disable": f.disable(),
+        }
+        DwFlag, dw_flag, ["flag/dw_flag"] {
+            fill: f.enable(),
+            churn: f.disable(),
+            Read "is_set": f.is_set(),
+            Edit "enable": f.enable(),
+            Edit "disable": f.disable(),
+        }
+        GSet, g_set, ["set/g_set"] {
+            fill: f.insert(n),
+            churn: f.insert(n),
+            Read "contains": f.contains(&Value::from(n)),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Edit "insert": f.insert(NEW + n),
+            Alone "insert alone": f.insert(2 * NEW + n),
+            ReadAll "iter": f.iter().count(),
+        }
+        OrSet, set, ["set/or_set"] {
+            fill: f.insert(n),
+            churn: f.insert(n % 100),
+            Read "contains": f.contains(&Value::from(n)),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Edit "insert": f.insert(NEW + n),
+            Edit "remove": assert_eq!(f.remove(&Value::from(n)), 1),
+            ReadAll "iter": f.iter().count(),
+            EditAll "clear": f.clear(),
+        }
+        RwSet, rw_set, ["set/rw_set"] {
+            fill: f.insert(n),
+            churn: f.remove(2 * NEW + n),
+            Read "contains": f.contains(&Value::from(n)),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Edit "insert": f.insert(NEW + n),
+            Edit "remove": f.remove(n),
+            ReadAll "iter": f.iter().count(),
+        }
+        OrMap, map, ["map/or_map"] {
+            fill: f.register(n).write(n),
+            churn: f.register(n % 100).write(n),
+            Read "get": f.register(n),
+            Read "contains_key": f.register(NEW).is_some(),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Typed "typed": typed::or_map,
+            Edit "entry": f.register(NEW + n).write(n),
+            Edit "remove": assert_eq!(f.remove(n), 1),
+            ReadAll "iter": f.iter().count(),
+            ReadAll "keys": f.iter().last(),
+            EditAll "clear": f.retire_all(),
+        }
+        LwwMap, lww_map, ["map/lww_map"] {
+            fill: f.insert(time(n), n, n),
+            churn: f.remove(time(n), 2 * NEW + n),
+            Read "get": f.get(&Value::from(n)),
+            Read "contains_key": f.contains_key(&Value::from(n)),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Edit "insert": f.insert(time(n), NEW + n, n),
+            Edit "remove": f.remove(time(n), n),
+            ReadAll "iter": f.iter().count(),
+        }
+        Record, record, ["record/document"] {
+            fill: f.register(n.to_string()).write(n),
+            churn: f.register("0").write(n),
+            Read "get": f.get(n.to_string(), Kind::MvRegister),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Edit "register": f.register(n.to_string()).write(n),
+            Edit "remove": assert_eq!(f.remove(n.to_string()), 1),
+            ReadAll "iter": f.iter().count(),
+        }
+        GMap, grow_map, ["map/grow_map"] {
+            fill: f.pn_counter(n).increment(1).unwrap(),
+            churn: f.pn_counter(n % 100).decrement(1).unwrap(),
+            Read "get": f.pn_counter(n),
+            Read "contains_key": f.pn_counter(NEW).is_some(),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Typed "typed": typed::grow_map,
+            Edit "at": f.pn_counter(NEW + n).increment(1).unwrap(),
+            ReadAll "iter": f.iter().count(),
+            ReadAll "keys": f.iter().last(),
+        }
+        Text, text, ["text"] {
+            fill: f.insert(any(n, f.len()), "a🙂c"),
+            churn: f.splice(any(n, f.len())..=any(n, f.len()), "x"),
+            Read "len": f.len(),
+            Read "len_utf16": f.len_utf16(),
+            Read "is_empty": f.is_empty(),
+            Read "slice": f.slice(any(n, f.len())..any(n, f.len()) + 5),
+            Read "utf16_at": f.utf16_at(any(n, f.len())),
+            Read "index_at_utf16": f.index_at_utf16(any(n, f.len())),
+            Read "anchor": f.anchor(any(n, f.len()), Side::Before),
+            Read "resolve": f.resolve(&f.anchor(any(n, f.len()), Side::After)),
+            Edit "insert": f.insert(any(NEW + n, f.len()), "y"),
+            Edit "push": f.push("word"),
+            Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
+            Edit "splice": f.splice(any(n, f.len())..=any(n, f.len()), "word"),
+            ReadAll "chunks": f.chunks().count(),
+            ReadAll "chars": f.chars().count(),
+            EditAll "clear": f.clear(),
+        }
+        List, list, ["list", "record/list"] {
+            fill: f.insert(any(n, f.len())).register(()).write(n),
+            churn: f.move_to(any(n, f.len()), any(NEW + n, f.len())),
+            Read "len": f.len(),
+            Read "is_empty": f.is_empty(),
+            Read "id": f.id(any(n, f.len())),
+            Read "position": f.position(f.id(any(n, f.len())).unwrap()),
+            Read "data_at": f.data_at(any(n, f.len())),
+            Read "get": f.data_at(any(n, f.len())).unwrap().register(()),
+            Read "anchor": f.anchor(any(n, f.len()), Side::Before),
+            Read "resolve": f.resolve(&f.anchor(any(n, f.len()), Side::After)),
+            Edit "insert": f.insert(any(n, f.len())).register(()).write(n),
+            Edit "push": f.push().register(()).write(n),
+            Edit "at": f.at(any(n, f.len())).register(()).write(n),
+            Edit "move_to": f.move_to(any(n, f.len()), any(NEW + n, f.len())),
+            Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
+            Typed "typed": typed::list,
+            ReadAll "ids": f.ids().count(),
+            ReadAll "data": f.data().count(),
+            ReadAll "iter": f.data().filter_map(|item| item.register(())).count(),
+            EditAll "clear": f.clear(),
+        }
+
+        // Each insert goes between the last two, which makes the longest names.
+        Text, text, [] {
+            fill: f.push("a"),
+            churn: f.insert(f.len() / 2, "x"),
+            Edit "insert into the middle": f.insert(f.len() / 2, "y"),
+        }
+        List, list, [] {
+            fill: f.push(),
+            churn: f.insert(f.len() / 2),
+            Edit "insert into the middle": f.insert(f.len() / 2),
+            Edit "move_to in the middle": f.move_to(f.len() / 2 + n as usize % 2, f.len() / 2 + 1 - n as usize % 2),
+        }
+    }
+}
