@@ -58,6 +58,11 @@ impl Report {
         match row.target {
             Target::Open => None,
             Target::AtMost(bound) => Some(bound),
+            Target::BestPeer => {
+                let peers = Who::ALL.into_iter().filter(|who| !matches!(who, Who::Ours | Who::Hashbrown));
+                peers.filter_map(|peer| self.value(row.name, peer)).reduce(f64::min)
+            }
+            Target::TimesPeerIn(factor, peer, other) => self.value(other, peer).map(|figure| factor * figure),
             Target::TimesLimit(factor) => self.value(row.name, Who::Hashbrown).map(|limit| factor * limit),
             Target::TimesPeer(factor, peer) => self.value(row.name, peer).map(|figure| factor * figure),
             Target::TimesRow(factor, other) => self.value(other, Who::Ours).map(|figure| factor * figure),
@@ -155,6 +160,8 @@ fn target(row: &Row) -> String {
     match row.target {
         Target::Open => String::new(),
         Target::AtMost(bound) => format!("≤ {}", amount(row.unit, bound)),
+        Target::BestPeer => "≤ each peer".to_owned(),
+        Target::TimesPeerIn(factor, peer, other) => format!("≤ {factor} × {} in `{other}`", peer.name()),
         Target::TimesLimit(factor) => format!("≤ {factor} × the table"),
         Target::TimesPeer(factor, peer) => format!("≤ {factor} × {}", peer.name()),
         Target::TimesRow(factor, other) => format!("≤ {factor} × `{other}`"),

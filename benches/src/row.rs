@@ -24,17 +24,21 @@ pub enum Unit {
     Count,
 }
 
-/// What crdt-core's figure should be.
+/// What crdt-core's figure should be. Times and sizes are held only against other figures of the same run.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub enum Target {
     /// Measured to be seen; nothing is demanded.
     Open,
-    /// No more than this, in the row's unit.
+    /// No more than this, in a row that is a ratio already, or that counts rounds of messages.
     AtMost(f64),
+    /// No more than any peer needs. The bare table is no peer.
+    BestPeer,
     /// No more than so many times what the bare table needs.
     TimesLimit(f64),
     /// No more than so many times what a peer needs.
     TimesPeer(f64, crate::Who),
+    /// The same, with the peer's figure in another row.
+    TimesPeerIn(f64, crate::Who, &'static str),
     /// No more than so many times crdt-core's own figure in another row: what
     /// is called flat or constant.
     TimesRow(f64, &'static str),
@@ -42,6 +46,7 @@ pub enum Target {
 
 impl Row {
     pub const fn time(name: &'static str, work: &'static str, target: Target) -> Self {
+        assert!(!matches!(target, Target::AtMost(_)), "the target of a time is a ratio");
         Self { name, work, unit: Unit::Time, target }
     }
 
@@ -54,10 +59,7 @@ impl Row {
     }
 
     pub const fn bytes(name: &'static str, work: &'static str, target: Target) -> Self {
+        assert!(!matches!(target, Target::AtMost(_)), "the target of a size is a ratio");
         Self { name, work, unit: Unit::Bytes, target }
     }
 }
-
-/// Nanoseconds in a microsecond and a millisecond, to write targets readably.
-pub const MICROSECOND: f64 = 1e3;
-pub const MILLISECOND: f64 = 1e6;

@@ -1,58 +1,67 @@
-//! Measures every row whose name contains one of the words given (all, if none is),
-//! prints the table and stores it.
+//! Measures and prints the tables `native`, `text` and `flood`: those that are named, or all. Any other word keeps the jobs whose
+//! names contain it. A table that was measured whole replaces its files in `results/`.
 //!
 //! ```text
-//! cargo run --release --manifest-path benches/Cargo.toml --bin table -- [filter]…
+//! cargo run --release --manifest-path benches/Cargo.toml --bin table -- [table or filter]…
 //! ```
 
 use crdt_benches::report::{Figure, Report, amount};
-use crdt_benches::{Who, machine::Machine, work};
+use crdt_benches::{Job, Who, machine::Machine, work};
 use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs, io};
 
+const TABLES: [&str; 3] = ["native", "text", "flood"];
+
 fn main() -> ExitCode {
     let filters: Vec<String> = env::args().skip(1).collect();
-    let mut jobs = work::jobs();
-    jobs.retain(|job| filters.is_empty() || filters.iter().any(|filter| job.name().contains(filter)));
-    if jobs.is_empty() {
+    let is_wanted = |job: &Job| {
+        filters.is_empty() || filters.iter().any(|filter| filter == table_of(job) || job.name().contains(filter))
+    };
+    let (wanted, others): (Vec<Job>, Vec<Job>) = work::jobs().into_iter().partition(is_wanted);
+    if wanted.is_empty() {
         eprintln!("no row matches {}", filters.join(" "));
         return ExitCode::FAILURE;
     }
-    let mut report = Report { machine: Machine::here(Who::ALL.map(Who::name)), figures: Vec::new() };
-    let count = jobs.len();
-    for (number, job) in (1..).zip(jobs) {
-        let value = job.figure();
-        eprintln!("{number:3}/{count} {:44} {}", job.name(), amount(job.row.unit, value));
-        report.figures.push(Figure { row: job.row, who: job.who, value, reduced_to: job.reduced_to });
-    }
-    let markdown = report.markdown();
-    println!("{markdown}");
-    for row in report.missed() {
-        println!("missed: {} ({})", row.name, row.work);
-    }
-    match store(&report, &markdown, &filters) {
-        Ok(path) => {
-            eprintln!("stored as {path}.md and {path}.json");
-            ExitCode::SUCCESS
+    for table in TABLES {
+        let jobs: Vec<&Job> = wanted.iter().filter(|job| table_of(job) == table).collect();
+        if jobs.is_empty() {
+            continue;
         }
-        Err(error) => {
+        let report = measure(&jobs);
+        println!("{}", report.markdown());
+        for row in report.missed() {
+            println!("missed: {} ({})", row.name, row.work);
+        }
+        if others.iter().all(|job| table_of(job) != table)
+            && let Err(error) = store(&report, table)
+        {
             eprintln!("the table could not be stored: {error}");
-            ExitCode::FAILURE
+            return ExitCode::FAILURE;
         }
     }
+    ExitCode::SUCCESS
 }
 
-/// Writes both files. A filtered run has files of its own and leaves the whole table alone.
-fn store(report: &Report, markdown: &str, filters: &[String]) -> io::Result<String> {
-    let mut name = report.machine.date.clone();
-    for filter in filters {
-        name.push('-');
-        name.extend(filter.chars().filter(|letter| letter.is_alphanumeric()));
+fn table_of(job: &Job) -> &'static str {
+    TABLES.into_iter().find(|table| job.row.name.starts_with(table)).unwrap_or(TABLES[0])
+}
+
+fn measure(jobs: &[&Job]) -> Report {
+    let mut report = Report { machine: Machine::here(Who::ALL.map(Who::name)), figures: Vec::new() };
+    for (number, job) in (1..).zip(jobs) {
+        let value = job.figure();
+        eprintln!("{number:3}/{} {:44} {}", jobs.len(), job.name(), amount(job.row.unit, value));
+        report.figures.push(Figure { row: job.row, who: job.who, value, reduced_to: job.reduced_to });
     }
+    report
+}
+
+fn store(report: &Report, table: &str) -> io::Result<()> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("results");
     fs::create_dir_all(&folder)?;
-    fs::write(folder.join(format!("{name}.md")), markdown)?;
-    fs::write(folder.join(format!("{name}.json")), format!("{:#}\n", report.json()))?;
-    Ok(format!("benches/results/{name}"))
+    fs::write(folder.join(format!("{table}.md")), report.markdown())?;
+    fs::write(folder.join(format!("{table}.json")), format!("{:#}\n", report.json()))?;
+    eprintln!("stored as benches/results/{table}.md and .json");
+    Ok(())
 }

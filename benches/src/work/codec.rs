@@ -9,7 +9,7 @@
 
 use super::SIZE;
 use crate::contestant::{crdt_kit as kit, crdts as peer, dson as dots, ours};
-use crate::row::{MILLISECOND, Row, Target};
+use crate::row::{Row, Target};
 use crate::workload::{numbers, shuffled};
 use crate::{Job, Who};
 use crdt_core::{Causal, Delta, Merge, OrSet};
@@ -17,15 +17,14 @@ use crdt_kit::{DeltaCrdt, ORSet};
 use hashbrown::HashSet;
 use serde::Serialize;
 
-static BYTES: Row = Row::bytes("codec/bytes", "encoded set of 10⁶ `u64`, per element", Target::AtMost(9.0));
+static BYTES: Row = Row::bytes("codec/bytes", "encoded set of 10⁶ `u64`, per element", Target::TimesLimit(1.125));
 static BYTES_HALF: Row =
-    Row::bytes("codec/bytes_half", "the same after removing half, per element left", Target::AtMost(9.0));
-static ENCODE: Row = Row::time("codec/encode", "encode 10⁶", Target::AtMost(20.0 * MILLISECOND));
-static DECODE: Row = Row::time("codec/decode", "decode 10⁶", Target::AtMost(70.0 * MILLISECOND));
+    Row::bytes("codec/bytes_half", "the same after removing half, per element left", Target::TimesLimit(1.125));
+static ENCODE: Row = Row::time("codec/encode", "encode 10⁶", Target::BestPeer);
+static DECODE: Row = Row::time("codec/decode", "decode 10⁶", Target::BestPeer);
 static DELTA: Row =
-    Row::bytes("codec/delta", "delta of one insert into 10⁶, with its frame", Target::AtMost(8.0 + 24.0));
-static DELTA_BATCH: Row =
-    Row::bytes("codec/delta_batch", "the same in a batch of 100, per insert", Target::AtMost(8.0 + 8.0));
+    Row::bytes("codec/delta", "delta of one insert into 10⁶, with its frame", Target::TimesPeer(2.0, Who::CrdtKit));
+static DELTA_BATCH: Row = Row::bytes("codec/delta_batch", "the same in a batch of 100, per insert", Target::BestPeer);
 
 const BATCH: usize = 100;
 

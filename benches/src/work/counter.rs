@@ -15,10 +15,10 @@ use crdts::{CmRDT, CvRDT};
 use hashbrown::HashMap;
 use std::hint::black_box;
 
-static INCREMENT: Row = Row::time("counter/increment", "grow-only counter: increment, delta used", Target::AtMost(2.8));
+static INCREMENT: Row = Row::time("counter/increment", "grow-only counter: increment, delta used", Target::BestPeer);
 static MERGE_1000: Row =
-    Row::time("counter/merge_1000", "merge the totals of 1 000 replicas, per entry", Target::AtMost(6.5));
-static MERGE_100000: Row = Row::time("counter/merge_100000", "the same, 100 000 replicas", Target::AtMost(6.5));
+    Row::time("counter/merge_1000", "merge the totals of 1 000 replicas, per entry", Target::TimesLimit(1.0));
+static MERGE_100000: Row = Row::time("counter/merge_100000", "the same, 100 000 replicas", Target::TimesLimit(1.0));
 
 const INCREMENTS: usize = 1_000_000;
 

@@ -15,9 +15,9 @@ use crdt_kit::ORSet;
 use hashbrown::HashSet;
 use std::hint::black_box;
 
-static INSERT: Row = Row::time("edit/insert", "insert 10⁶ one by one, delta produced", Target::AtMost(130.0));
-static REMOVE: Row = Row::time("edit/remove", "remove 10⁶ one by one, delta produced", Target::AtMost(160.0));
-static CONTAINS: Row = Row::time("edit/contains", "contains, half of them absent", Target::TimesLimit(1.6));
+static INSERT: Row = Row::time("edit/insert", "insert 10⁶ one by one, delta produced", Target::BestPeer);
+static REMOVE: Row = Row::time("edit/remove", "remove 10⁶ one by one, delta produced", Target::BestPeer);
+static CONTAINS: Row = Row::time("edit/contains", "contains, half of them absent", Target::BestPeer);
 
 /// Edits in one run of a contestant that walks the whole state for each.
 const SLOW_EDITS: usize = 16;

@@ -1,6 +1,6 @@
 //! Frames that a rude peer sends to keep a relay busy. As in `flood.rs`, a frame among many is compared with one among few.
 
-use crate::row::{MILLISECOND, Row, Target};
+use crate::row::{Row, Target};
 use crate::{Job, Who};
 use crdt_core::{Causal, Counter, Dot, DotSet, DotStore, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::{
@@ -18,7 +18,7 @@ static MANY: Row = Row::time("flood/frames", "the same, 40 000 frames", Target::
 static INCREMENTS: Row = Row::time(
     "flood/increments",
     "a replica with a store takes in 400 kB of equal increments, 6.4 million of them",
-    Target::AtMost(500.0 * MILLISECOND),
+    Target::Open,
 );
 
 type Set = OrSet<u64>;

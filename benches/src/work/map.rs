@@ -10,7 +10,7 @@
 //! to time and value; its bytes are key and value.
 
 use crate::contestant::{automerge as am, crdt_kit as kit, crdts as peer, dson as dots, loro, ours, yrs};
-use crate::row::{MILLISECOND, Row, Target};
+use crate::row::{Row, Target};
 use crate::work::codec::postcard_length;
 use crate::workload::{keys, numbers, shuffled, wall_ms};
 use crate::{Job, Who};
@@ -25,7 +25,7 @@ static OVERWRITE: Row =
 static MERGE: Row = Row::time(
     "map/merge_overwritten",
     "overwrite all ten times, then merge into a replica that has the first round",
-    Target::AtMost(1.0 * MILLISECOND),
+    Target::BestPeer,
 );
 static BYTES_ONCE: Row = Row::bytes("map/bytes_once", "encoded map, each key written once, per key", Target::Open);
 static BYTES_OVERWRITTEN: Row = Row::bytes(
@@ -36,7 +36,7 @@ static BYTES_OVERWRITTEN: Row = Row::bytes(
 static BYTES_RANDOM: Row = Row::bytes(
     "map/bytes_random",
     "encoded map after ten overwrites per key in random order, per key",
-    Target::AtMost(23.0),
+    Target::TimesLimit(1.35),
 );
 
 const KEYS: usize = 10_000;

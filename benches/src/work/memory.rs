@@ -20,7 +20,7 @@ use crdt_kit::ORSet;
 use hashbrown::HashMap;
 use std::hint::black_box;
 
-static ELEMENT: Row = Row::bytes("memory/element", "memory per element of 10⁶ `u64`", Target::AtMost(70.0));
+static ELEMENT: Row = Row::bytes("memory/element", "memory per element of 10⁶ `u64`", Target::TimesLimit(1.35));
 static FRESH: Row = Row::bytes("memory/fresh", "memory per element of 10⁴, nothing removed yet", Target::Open);
 static CHURN: Row = Row::bytes(
     "memory/churn",

@@ -10,7 +10,7 @@
 
 use super::{REDUCED, SIZE};
 use crate::contestant::{crdt_kit as kit, crdts as peer, dson as dots, ours};
-use crate::row::{MICROSECOND, MILLISECOND, Row, Target};
+use crate::row::{Row, Target};
 use crate::workload::{Pair, numbers, pair, shuffled};
 use crate::{Job, Who};
 use crdt_core::{Causal, Delta, Merge, OrSet};
@@ -19,22 +19,17 @@ use crdts::{CmRDT, CvRDT};
 use hashbrown::HashSet;
 
 static IDENTICAL: Row =
-    Row::time("merge/identical", "merge two whole sets of 10⁶ `u64`, identical", Target::AtMost(0.1 * MILLISECOND));
-static ONE_PERCENT: Row = Row::time(
-    "merge/one_percent",
-    "the same, 1 % different (10⁴ added on each side)",
-    Target::AtMost(5.0 * MILLISECOND),
-);
+    Row::time("merge/identical", "merge two whole sets of 10⁶ `u64`, identical", Target::TimesLimit(0.1));
+static ONE_PERCENT: Row =
+    Row::time("merge/one_percent", "the same, 1 % different (10⁴ added on each side)", Target::TimesLimit(1.0));
 static ONE_PERCENT_REMOVED: Row = Row::time(
     "merge/one_percent_removed",
     "the same, 1 % different (10⁴ removed on each side)",
-    Target::AtMost(5.0 * MILLISECOND),
+    Target::TimesPeer(0.01, Who::Crdts),
 );
-static DISJOINT: Row = Row::time("merge/disjoint", "the same, disjoint", Target::AtMost(150.0 * MILLISECOND));
-static INSERT_DELTA: Row =
-    Row::time("merge/insert_delta", "merge a delta of one insert into 10⁶", Target::AtMost(MICROSECOND));
-static REMOVE_DELTA: Row =
-    Row::time("merge/remove_delta", "merge a delta of one remove into 10⁶", Target::AtMost(MICROSECOND));
+static DISJOINT: Row = Row::time("merge/disjoint", "the same, disjoint", Target::BestPeer);
+static INSERT_DELTA: Row = Row::time("merge/insert_delta", "merge a delta of one insert into 10⁶", Target::BestPeer);
+static REMOVE_DELTA: Row = Row::time("merge/remove_delta", "merge a delta of one remove into 10⁶", Target::BestPeer);
 
 /// Elements that each side has alone.
 const ALONE: usize = SIZE / 100;

@@ -6,7 +6,7 @@
 
 use super::SIZE;
 use crate::contestant::{crdts as peer, ours};
-use crate::row::{MICROSECOND, MILLISECOND, Row, Target};
+use crate::row::{Row, Target};
 use crate::work::merge::DELTAS;
 use crate::workload::{Random, keys, numbers};
 use crate::{Job, Who};
@@ -17,12 +17,12 @@ use hashbrown::{HashMap, HashSet};
 static ONE_EDIT: Row = Row::time(
     "nested/one_edit_delta",
     "`OrMap<String, OrSet<u64>>`, 10⁶ dots under 10⁴ keys: merge a delta of one edit",
-    Target::AtMost(2.0 * MICROSECOND),
+    Target::BestPeer,
 );
 static ONE_PERCENT: Row = Row::time(
     "nested/one_percent",
     "the same: merge whole states 1 % apart (10⁴ added on each side)",
-    Target::AtMost(10.0 * MILLISECOND),
+    Target::TimesLimit(1.0),
 );
 
 const KEYS: usize = 10_000;

@@ -14,10 +14,9 @@ use crdts::{CmRDT, CvRDT, MVReg};
 use dson::{CausalDotStore, Identifier, MvReg};
 use hashbrown::HashMap;
 
-static TWO: Row =
-    Row::time("register/2", "multi-value register, 2 concurrent writers, per writer", Target::AtMost(147.0));
-static HUNDRED: Row = Row::time("register/100", "the same, 100 writers", Target::AtMost(150.0));
-static THOUSAND: Row = Row::time("register/1000", "the same, 1 000 writers", Target::AtMost(150.0));
+static TWO: Row = Row::time("register/2", "multi-value register, 2 concurrent writers, per writer", Target::BestPeer);
+static HUNDRED: Row = Row::time("register/100", "the same, 100 writers", Target::BestPeer);
+static THOUSAND: Row = Row::time("register/1000", "the same, 1 000 writers", Target::BestPeer);
 
 pub fn jobs() -> Vec<Job> {
     [(&TWO, 2), (&HUNDRED, 100), (&THOUSAND, 1_000)]

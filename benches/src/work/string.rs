@@ -14,10 +14,10 @@ use crate::{Job, Who};
 use hashbrown::HashMap;
 
 static BYTES: Row =
-    Row::bytes("string/bytes", "encoded set of 10⁶ strings of 16 bytes, per element", Target::AtMost(17.5));
+    Row::bytes("string/bytes", "encoded set of 10⁶ strings of 16 bytes, per element", Target::TimesLimit(1.1));
 static BYTES_HALF: Row =
-    Row::bytes("string/bytes_half", "the same after removing half, per element left", Target::AtMost(17.5));
-static MEMORY: Row = Row::bytes("string/memory", "memory per string of 16 bytes", Target::AtMost(120.0));
+    Row::bytes("string/bytes_half", "the same after removing half, per element left", Target::TimesLimit(1.1));
+static MEMORY: Row = Row::bytes("string/memory", "memory per string of 16 bytes", Target::TimesLimit(1.2));
 
 /// Strings in the documents.
 const FEWER: usize = 100_000;

@@ -6,8 +6,8 @@
 
 use crate::allocation::bytes_kept;
 use crate::contestant::text::{Automerge, ColaEdit, Diamond, Editor, Loro, Ours, Yrs, linked};
-use crate::row::Target::{self, AtMost, Open, TimesPeer, TimesRow};
-use crate::row::{MILLISECOND, Unit};
+use crate::row::Target::{self, AtMost, BestPeer, Open, TimesPeer, TimesPeerIn, TimesRow};
+use crate::row::Unit;
 use crate::trace::{self, Patch, Trace};
 use crate::work::{REDUCED, SIZE};
 use crate::{Job, Row, Who};
@@ -18,12 +18,14 @@ use std::env;
 use std::hint::black_box;
 use std::io::Read as _;
 
-static PASTE: Row = Row::time("text/paste", "paste 10⁶ characters", AtMost(15.0 * MILLISECOND));
+static PASTE: Row = Row::time("text/paste", "paste 10⁶ characters", TimesPeer(2.0, Who::DiamondTypes));
 static PASTE_SENT: Row = Row::ratio("text/paste-sent", "its frames, over the text", AtMost(1.01));
-static STATES: Row =
-    Row::time("text/merge-states", "merge the texts of the two longest traces, as states", AtMost(20.0 * MILLISECOND));
-static DELTAS: Row =
-    Row::time("text/merge-deltas", "the same by the deltas of the shorter", AtMost(40.0 * MILLISECOND));
+static STATES: Row = Row::time(
+    "text/merge-states",
+    "merge the texts of the two longest traces, as states",
+    TimesRow(0.5, "text/merge-deltas"),
+);
+static DELTAS: Row = Row::time("text/merge-deltas", "the same by the deltas of the shorter", Open);
 
 /// The edits of one writer, and their rows. Jobs share them until the program ends.
 struct Session {
@@ -58,10 +60,11 @@ impl Session {
     fn of(trace: &'static Trace) -> &'static Self {
         let row = |name, work, unit, target| row(trace, name, work, unit, target);
         let len = trace.end.chars().count();
-        // Most libraries publish their figures for this trace, and it has higher bars.
-        let (time, size) = if trace.name == "automerge-paper" { (1.5, 1.25) } else { (2.0, 1.55) };
-        let deflated = if trace.name == "automerge-paper" { AtMost(50_000.0) } else { Open };
-        let edit = row("edit", "one edit", Unit::Time, TimesPeer(time, Who::DiamondTypes));
+        // Most libraries publish their figures for this trace, and it has a higher bar.
+        let size = if trace.name == "automerge-paper" { 1.25 } else { 1.55 };
+        let edit = row("edit", "one edit", Unit::Time, TimesPeer(2.0, Who::DiamondTypes));
+        let sent = row("sent", "bytes of a typed letter alone", Unit::Bytes, TimesPeer(1.0, Who::Loro));
+        let logged = row("repair-logged", "repair of 10³ removed characters", Unit::Bytes, Open);
         keep(Self {
             patches: trace.patches().cloned().collect(),
             end: &trace.end,
@@ -69,16 +72,31 @@ impl Session {
             merge: row("merge", "merge its delta", Unit::Time, TimesRow(2.0, edit.name)),
             edit,
             receive: row("receive", "merge it from bytes, first 10³ edits", Unit::Time, Open),
-            sent: row("sent", "bytes of a typed letter alone", Unit::Bytes, AtMost(88.0)),
-            frame: row("frame", "its whole frame on a stream", Unit::Bytes, AtMost(20.0)),
-            typed_on: row("frame-typed-on", "the same, right behind the letter before", Unit::Bytes, AtMost(20.0)),
-            logged: row("repair-logged", "repair of 10³ removed characters", Unit::Bytes, AtMost(300.0)),
-            repair: row("repair", "the same without a log", Unit::Bytes, AtMost(300.0)),
+            frame: row("frame", "its whole frame on a stream", Unit::Bytes, TimesPeerIn(1.35, Who::Yrs, sent.name)),
+            typed_on: row(
+                "frame-typed-on",
+                "the same, right behind the letter before",
+                Unit::Bytes,
+                TimesPeerIn(1.35, Who::Yrs, sent.name),
+            ),
+            sent,
+            repair: row("repair", "the same without a log", Unit::Bytes, TimesRow(2.0, logged.name)),
+            logged,
             saved: row("saved", "saved bytes, over the text", Unit::Ratio, AtMost(size)),
-            deflated: row("deflated", "saved bytes after deflate", Unit::Bytes, deflated),
-            load: row("load", "load, and edit once", Unit::Time, AtMost(len as f64 / 1e5 * MILLISECOND)),
-            loaded: row("memory-loaded", "memory per character after that", Unit::Bytes, AtMost(8.0)),
-            typed: row("memory-typed", "memory per character after typing", Unit::Bytes, AtMost(18.0)),
+            deflated: row("deflated", "saved bytes after deflate", Unit::Bytes, BestPeer),
+            load: row("load", "load, and edit once", Unit::Time, TimesPeer(1.0, Who::DiamondTypes)),
+            loaded: row(
+                "memory-loaded",
+                "memory per character after that",
+                Unit::Bytes,
+                TimesPeer(0.5, Who::DiamondTypes),
+            ),
+            typed: row(
+                "memory-typed",
+                "memory per character after typing",
+                Unit::Bytes,
+                TimesPeer(1.0, Who::DiamondTypes),
+            ),
         })
     }
 
