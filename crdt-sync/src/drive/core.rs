@@ -1,38 +1,63 @@
 //! The replica behind a lock, and what comes out of it handed on: batches to the disk, frames to links, events to
 //! whoever waits.
 
+pub(super) mod any;
+#[cfg(feature = "relay")]
+pub(super) mod aside;
+pub(super) mod calls;
 mod clock;
+pub(super) mod disk;
 mod events;
+pub(super) mod have;
+pub(super) mod later;
+pub(super) mod link;
 mod links;
 mod lock;
-mod presence;
+#[cfg(feature = "metrics")]
+mod meter;
+pub(super) mod observer;
+pub(super) mod random;
+pub(super) mod refusal;
 mod store;
+#[cfg(feature = "tracing")]
+mod tell;
 #[cfg(test)]
 mod tests;
+mod typed;
+pub(super) mod wall;
+pub(super) mod watch;
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Instant;
 
-use crdt_core::{ReplicaId, Timestamp};
+use crdt_core::{DotStore, ReplicaId};
 
+use self::any::AnyReplica;
+use self::calls::{Answering, Calls};
 use self::clock::Clock;
 pub(super) use self::clock::now_since;
+use self::disk::{Disk, Task};
 pub(super) use self::events::Events;
+use self::have::Have;
+use self::link::Outgoing;
+use self::observer::Observer;
 pub(super) use self::store::Durable;
-use super::calls::Calls;
-use super::disk::{Disk, Task};
-use super::link::Outgoing;
-use super::spread::Have;
-use super::watch::Watch;
-use super::{Data, NodeError};
-use crate::{Durability, EditError, Event, Limits, Now, ParcelError, PeerId, Replica, Steady, Ticket};
+use self::watch::Watch;
+use crate::replica::Replica;
+use crate::terms::NodeError;
+use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 
-pub(super) struct Core<S: Data> {
-    machine: Mutex<Machine<S>>,
+/// Data that a [`Node`](crate::drive::Node) can share between threads. All data types of `crdt-core` implement it.
+pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static {}
+
+impl<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static> Data for S {}
+
+/// A driver that knows the type of its data. A pointer to it coerces to a pointer to a plain [`Driver`].
+pub(super) type Core<S> = Driver<Replica<S>>;
+
+pub(super) struct Driver<R: ?Sized = dyn AnyReplica> {
     /// The thread that holds the lock, as `lock.rs` names it; 0 for none.
     holder: AtomicUsize,
     started: Instant,
@@ -42,28 +67,19 @@ pub(super) struct Core<S: Data> {
     pub(super) have: Arc<Watch<Have>>,
     /// How often the data has changed.
     pub(super) changes: Watch<u64>,
-    /// Who commits, and who waits for that.
-    pub(super) turns: Watch<super::commit::Turns>,
-    /// Who holds leases, as far as somebody here waits for them.
-    pub(super) holders: Watch<super::lease::Seen>,
-    /// What callers want from the sequencer, if there is one.
-    pub(super) wishes: Watch<super::sequencer::Wishes>,
     /// When the machine wants to be called next.
     clock: Arc<Watch<Clock>>,
-    #[cfg(feature = "metrics")]
-    pub(super) reads: super::meter::Reads,
+    machine: Mutex<Machine<R>>,
 }
 
-struct Machine<S: Data> {
-    replica: Replica<S>,
+struct Machine<R: ?Sized = dyn AnyReplica> {
     links: BTreeMap<PeerId, Outgoing>,
     /// Who said last that it is there.
     ends: BTreeMap<PeerId, ReplicaId>,
     next_peer: u64,
     subscribers: Vec<Weak<Watch<Events>>>,
     calls: Calls,
-    /// The application's presence, while it is open.
-    room: Option<Arc<super::presence::Shared>>,
+    observers: Vec<Box<dyn Observer>>,
     /// Signs of a restored store, kept for the first subscriber.
     opening: Vec<Event>,
     /// The newest batch that the disk was given.
@@ -75,17 +91,12 @@ struct Machine<S: Data> {
     closed: bool,
     /// The batch that closes the store. Links can still cause later ones, which a stopped disk never writes.
     last_batch: Option<Ticket>,
-    /// Where the membership hears of links.
-    #[cfg(feature = "foca")]
-    members: Option<tokio::sync::mpsc::Sender<super::tcp::Note>>,
-    /// What a relay passes on between the links of a document.
-    #[cfg(feature = "relay")]
-    presence: Option<super::relay::Presence>,
     #[cfg(feature = "metrics")]
-    meter: super::meter::Meter,
+    meter: meter::Meter,
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
-    told: crate::Stats,
+    told: crate::wire::Stats,
+    replica: R,
 }
 
 impl<S: Data> Core<S> {
@@ -103,48 +114,46 @@ impl<S: Data> Core<S> {
                 next_peer: 0,
                 subscribers: Vec::new(),
                 calls: Calls::default(),
-                room: None,
+                observers: Vec::new(),
                 opening: Vec::new(),
                 given: Ticket(0),
                 stalls_at: None,
                 urged: false,
                 closed: false,
                 last_batch: None,
-                #[cfg(feature = "foca")]
-                members: None,
-                #[cfg(feature = "relay")]
-                presence: None,
                 #[cfg(feature = "metrics")]
-                meter: super::meter::Meter::new(),
+                meter: meter::Meter::new(),
                 #[cfg(feature = "tracing")]
-                told: crate::Stats::default(),
+                told: crate::wire::Stats::default(),
             }),
             holder: AtomicUsize::new(0),
             disk: Disk::default(),
             durable: Arc::new(Watch::new(Durable { ticket, ..Durable::default() })),
             have: Arc::default(),
             changes: Watch::default(),
-            turns: Watch::default(),
-            holders: Watch::default(),
-            wishes: Watch::default(),
             clock: Arc::default(),
-            #[cfg(feature = "metrics")]
-            reads: super::meter::Reads::default(),
         }
     }
+}
 
+impl Driver {
     /// One input, then everything that comes out of it.
-    fn input<R>(&self, f: impl FnOnce(&mut Machine<S>, Now) -> R) -> R {
-        let mut machine = self.lock();
-        while let Some(call) = machine.calls.next_dropped() {
-            machine.replica.cancel(call);
-        }
-        let answer = f(&mut machine, self.now());
-        self.drain(&mut machine);
+    fn input<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
+        let machine = &mut *self.lock();
+        let now = self.begin(machine);
+        let answer = f(machine, now);
+        self.drain(machine);
         answer
     }
 
-    fn drain(&self, machine: &mut Machine<S>) {
+    fn begin(&self, machine: &mut Machine) -> Now {
+        while let Some(call) = machine.calls.next_dropped() {
+            machine.replica.cancel(call);
+        }
+        self.now()
+    }
+
+    fn drain(&self, machine: &mut Machine) {
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
@@ -165,15 +174,12 @@ impl<S: Data> Core<S> {
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
-        let beat = machine.in_room(|room| room.due);
+        let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
         let due = machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).min();
-        if machine.replica.needs_sequencer() {
-            self.wishes.update(|wishes| wishes.append = true);
-        }
         #[cfg(feature = "tracing")]
         {
             let stats = machine.replica.stats();
-            super::tell::parked(machine.replica.id(), &machine.told, &stats);
+            tell::parked(machine.replica.id(), &machine.told, &stats);
             machine.told = stats;
         }
         #[cfg(feature = "metrics")]
@@ -186,66 +192,16 @@ impl<S: Data> Core<S> {
         }
     }
 
-    /// An edit. `f` sets its flag once the application's closure has returned. If that one panics, the replica has undone
-    /// what it did, and the panic goes on. A panic after it is a fault of this library, and may leave the state half-way:
-    /// then nothing more is shown or stored.
-    pub(super) fn edit<R>(
-        &self,
-        f: impl FnOnce(&mut Replica<S>, Now, &Cell<bool>) -> Result<R, EditError>,
-    ) -> Result<R, NodeError> {
-        let outcome = self.input(|machine, now| {
-            if machine.closed {
-                return Ok(Err(NodeError::Closed));
-            }
-            // Whoever tries again after an error would else make the same edit many times.
-            if self.durable.read(|durable| durable.is_stalled) {
-                return Ok(Err(NodeError::Refused(EditError::Busy)));
-            }
-            let returned = Cell::new(false);
-            let edit = || f(&mut machine.replica, now, &returned).map_err(NodeError::Refused);
-            let outcome = catch_unwind(AssertUnwindSafe(edit));
-            if outcome.is_err() && returned.get() {
-                self.fail(machine, "an edit panicked".to_owned());
-            }
-            self.changes.update(|count| *count += 1);
-            outcome
-        });
-        outcome.unwrap_or_else(|panic| resume_unwind(panic))
-    }
-
-    /// A parcel made or taken in.
-    pub(super) fn carry<R>(
-        &self,
-        f: impl FnOnce(&mut Replica<S>, Now) -> Result<R, ParcelError>,
-    ) -> Result<Result<R, NodeError>, ParcelError> {
-        self.input(
-            |machine, now| {
-                if machine.closed { Ok(Err(NodeError::Closed)) } else { f(&mut machine.replica, now).map(Ok) }
-            },
-        )
-    }
-
-    /// Puts questions to the replica. Their answers come to whoever expects them.
-    pub(super) fn ask<R>(&self, f: impl FnOnce(&mut Replica<S>, &mut Calls, Now) -> R) -> Result<R, NodeError> {
-        self.input(|machine, now| {
-            if machine.closed || self.has_failed() {
-                return Err(self.end());
-            }
-            Ok(f(&mut machine.replica, &mut machine.calls, now))
-        })
-    }
-
-    /// Looks at the replica. A closure that panics here has changed nothing.
-    pub(super) fn read<R>(&self, f: impl FnOnce(&Replica<S>) -> R) -> R {
+    /// Looks at the replica, whatever its data is.
+    pub(super) fn look<R>(&self, f: impl FnOnce(&dyn AnyReplica) -> R) -> R {
         f(&self.lock().replica)
     }
 
-    /// A timestamp above all that this node has issued or followed.
-    pub(super) fn stamp(&self) -> Timestamp {
-        self.input(|machine, now| machine.replica.stamp(now))
-    }
-
-    pub(super) fn take_former_id(&self) {
-        self.input(|machine, now| machine.replica.take_former_id(now));
+    /// A call that is answered at this time.
+    pub(super) fn alarm(&self, at: Steady) -> Result<Answering, NodeError> {
+        self.input(|machine, now| {
+            self.check_open(machine)?;
+            Ok(machine.calls.expect(machine.replica.wake_at(at, now)))
+        })
     }
 }

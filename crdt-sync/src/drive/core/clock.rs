@@ -4,9 +4,8 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
-use super::Core;
-use crate::drive::Data;
-use crate::{Now, Steady, Wall};
+use super::Driver;
+use crate::terms::{Now, Steady, Wall};
 
 #[derive(Debug, Default)]
 pub(super) struct Clock {
@@ -14,7 +13,7 @@ pub(super) struct Clock {
     pub(super) stopped: bool,
 }
 
-impl<S: Data> Core<S> {
+impl Driver {
     /// Runs the machine's timers until [`stop`](Self::stop).
     pub(in crate::drive) fn start_clock(self: &Arc<Self>) -> std::io::Result<thread::JoinHandle<()>> {
         let (core, clock, started) = (Arc::downgrade(self), Arc::clone(&self.clock), self.started);
@@ -39,7 +38,7 @@ impl<S: Data> Core<S> {
                 self.durable.update(|durable| durable.is_stalled = true);
             }
             machine.replica.handle_timeout(now);
-            machine.beat(now.steady);
+            machine.speak(now.steady);
         });
     }
 
@@ -51,6 +50,6 @@ impl<S: Data> Core<S> {
 pub(in crate::drive) fn now_since(started: Instant) -> Now {
     let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     // A wall clock before 1970 is as good as any that is wrong.
-    let wall = crate::drive::wall::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let wall = super::wall::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Now { steady: Steady(millis(started.elapsed())), wall: Wall(millis(wall)) }
 }

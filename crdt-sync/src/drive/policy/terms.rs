@@ -1,8 +1,9 @@
 //! What one policy says, and whether a node can keep that.
 
 use super::{Adapt, Flaw, Sla};
-use crate::drive::{Data, Node};
-use crate::{Ack, Level};
+use crate::drive::core::Data;
+use crate::drive::node::Node;
+use crate::terms::{Ack, Level};
 
 /// How some data is read and written.
 ///
