@@ -30,5 +30,10 @@ pub(crate) fn count() -> Result<Verdict, Failure> {
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
         run::run_tests(command.args(["--", "--nocapture", "--test-threads", "1"]).args(tests))?;
     }
+    // These start callgrind by themselves. `test` runs them at a smaller size.
+    for (package, program, tests) in [("crdt-core", "cost", "operations::"), ("crdt-sync", "situations", "writers::")] {
+        let mut command = run::cargo(["test", "--locked", "--all-features", "-p", package, "--test", program, tests]);
+        run::run_tests(command.envs([("GROWTH_N", "1000"), ("WRITERS", "100000")]))?;
+    }
     Ok(Verdict::Passed)
 }

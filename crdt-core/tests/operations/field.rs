@@ -8,7 +8,7 @@ use super::table::{Call, Change, Type, Work};
 use crate::instructions::Meter;
 
 /// How often a small operation runs for one count.
-const CALLS: usize = 8;
+const CALLS: usize = 4;
 
 #[derive(Clone, Copy)]
 pub(super) struct Scale {

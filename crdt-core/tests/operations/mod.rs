@@ -1,6 +1,6 @@
 //! No operation costs more because of what it does not touch.
 //!
-//! Each operation of `table.rs` runs on a field with N elements, N earlier writers and N steps to undo, and on one with ten
+//! Each operation of `table.rs` runs on a field with N elements, 2 N earlier writers and N / 2 steps to undo, and on one with ten
 //! times as many of each. To find a cause, `GROWTH_OF=size`, `writers` or `history` lets only that one grow. `GROWTH_KIND=Text`
 //! runs one type, `GROWTH_N` sets N, and `--nocapture` shows all counts.
 
@@ -22,18 +22,18 @@ use table::{Operation, Type, Work};
 const SLACK: u64 = 2;
 
 /// A table that doubles is paid for by one call in thousands.
-const TRIES: usize = 3;
+const TRIES: usize = 5;
 
 #[test]
 fn no_operation_grows_with_size_writers_or_history() {
     if !is_counted_here() {
         return;
     }
-    let n = env::var("GROWTH_N").map_or(300, |n| n.parse().unwrap());
+    let n = env::var("GROWTH_N").map_or(100, |n| n.parse().unwrap());
     let is_chosen = |variable, name: &str| env::var(variable).ok().is_none_or(|chosen| chosen == name);
     let grown = |name| if is_chosen("GROWTH_OF", name) { 10 * n } else { n };
-    let small = Scale { size: n, writers: n, history: n };
-    let large = Scale { size: grown("size"), writers: grown("writers"), history: grown("history") };
+    let small = Scale { size: n, writers: 2 * n, history: n / 2 };
+    let large = Scale { size: grown("size"), writers: 2 * grown("writers"), history: grown("history") / 2 };
     let types = table::types().into_iter().filter(|of| is_chosen("GROWTH_KIND", &format!("{:?}", of.kind)));
     let mut all: Vec<_> = types.map(|of| ([small, large].map(|scale| Field::new(&of, scale)), of)).collect();
     let (mut meter, mut faults) = (Meter::start(), Vec::new());

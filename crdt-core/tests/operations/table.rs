@@ -1,6 +1,7 @@
 //! Every type of field, with every operation on it.
 
 use std::hint::black_box;
+use std::ops::Range;
 use std::path::Path;
 
 use crdt_core::{Causal, Document, Edit, Kind, Merge, Siblings, Side, Timestamp, Value};
@@ -111,6 +112,11 @@ fn any(n: u64, len: usize) -> usize {
     (n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33) as usize % len.max(1)
 }
 
+/// How many inserts into the middle a step of the history has. Names grow during the first 300, and must not after that.
+fn inserts(step: u64) -> Range<u32> {
+    0..if step == 10 { 300 } else { 2 }
+}
+
 fn first(siblings: &Siblings<Value>) -> Value {
     siblings.values[0].clone()
 }
@@ -181,8 +187,8 @@ pub(super) fn types() -> Vec<Type> {
             Read "is_conflict": f.is_conflict(),
             Read "siblings": f.siblings(),
             Read "resolved": f.resolved(&first),
-            Edit "settle": f.settle(&first),
             Edit "write": f.write(n),
+            Edit "settle": f.settle(&first),
             Edit "write_over": f.write_over(&f.view().unwrap().siblings().dots, n),
             Edit "clear": f.clear(),
         }
@@ -323,12 +329,12 @@ pub(super) fn types() -> Vec<Type> {
         // Each insert goes between the last two, which makes the longest names.
         Text, text, [] {
             fill: f.push("a"),
-            churn: f.insert(f.len() / 2, "x"),
+            churn: inserts(n).for_each(|_| f.insert(f.len() / 2, "x")),
             Edit "insert into the middle": f.insert(f.len() / 2, "y"),
         }
         List, list, [] {
             fill: f.push(),
-            churn: f.insert(f.len() / 2),
+            churn: inserts(n).for_each(|_| drop(f.insert(f.len() / 2))),
             Edit "insert into the middle": f.insert(f.len() / 2),
             Edit "move_to in the middle": f.move_to(f.len() / 2 + n as usize % 2, f.len() / 2 + 1 - n as usize % 2),
         }

@@ -575,3 +575,20 @@ fn positions_in_a_long_text_are_those_of_a_string() {
     }
     assert!(state.chars().eq(expected));
 }
+
+/// Each insert halved the room between two ranks, so every fortieth took a level.
+#[test]
+fn names_stop_growing_where_each_letter_goes_into_the_middle() {
+    let (mut text, mut writer) = (Causal::<Text>::new(), Writer::new(ReplicaId::from_u128(1)));
+    let mut plain = String::new();
+    let mut bytes_after = |inserts| {
+        let deltas = ('a'..='z').cycle().take(inserts).map(|letter| {
+            plain.insert(plain.len() / 2, letter);
+            text.edit(&mut writer, |text| text.insert(text.len() / 2, letter.encode_utf8(&mut [0; 4]))).0
+        });
+        deltas.last().unwrap().encode().len()
+    };
+    let (early, late) = (bytes_after(1_000), bytes_after(9_000));
+    assert!(late <= early + 16, "{early} B, then {late} B");
+    assert!(*text == *plain);
+}
