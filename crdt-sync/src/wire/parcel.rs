@@ -133,15 +133,29 @@ pub(crate) fn pack<S: DotStore>(
     frame_bytes_max: u32,
     config: &Config,
 ) -> Result<Vec<u8>, ParcelError> {
+    let with = |features| pack_as(kind, Open { features, ..open.clone() }, &messages, frame_bytes_max, config);
+    // A reader that does not know long frames reports a newer version. Without them, there would be no parcel at all.
+    match with(open.features & !Open::LONG_FRAMES) {
+        Err(ParcelError::Frame(_)) => with(open.features | Open::LONG_FRAMES),
+        packed => packed,
+    }
+}
+
+fn pack_as<S: DotStore>(
+    kind: Kind,
+    open: Open,
+    messages: &[Message<S>],
+    frame_bytes_max: u32,
+    config: &Config,
+) -> Result<Vec<u8>, ParcelError> {
     let mut out = MAGIC.to_vec();
     out.extend([VERSION, kind as u8]);
     let mut frames = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);
     frames.peer_takes(frame_bytes_max);
-    // A reader that does not know them reports a newer version. Without them, there would be no parcel at all.
-    frames.writes_long = true;
-    for message in core::iter::once(Message::Open(open)).chain(messages) {
-        let whole = frames.try_write_bare(&message).map(|frame| vec![frame]);
-        for frame in whole.or_else(|error| frames.parts(&message, usize::MAX).ok_or(error))? {
+    frames.writes_long = open.features & Open::LONG_FRAMES != 0;
+    for message in core::iter::once(&Message::Open(open)).chain(messages) {
+        let whole = frames.try_write_bare(message).map(|frame| vec![frame]);
+        for frame in whole.or_else(|error| frames.parts(message, usize::MAX).ok_or(error))? {
             out.extend(u32::try_from(frame.len()).expect("a frame is shorter than 4 GiB").to_be_bytes());
             out.extend(frame);
         }
