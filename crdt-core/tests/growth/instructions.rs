@@ -25,8 +25,8 @@ pub(crate) fn is_counted_here() -> bool {
     match run {
         Ok(run) => {
             let [out, errors] = [&run.stdout, &run.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-            println!("{out}");
-            assert!(run.status.success() && out.contains("1 passed"), "{errors}");
+            eprintln!("{errors}");
+            assert!(run.status.success() && out.contains("1 passed"), "{out}");
         }
         Err(error) if env::var_os("CI").is_some() && cfg!(target_os = "linux") => panic!("install valgrind: {error}"),
         Err(error) => eprintln!("{test} is skipped, as it needs valgrind: {error}"),

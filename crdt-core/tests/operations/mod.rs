@@ -57,7 +57,7 @@ fn check(of: &Type, operation: &Operation, fields: &mut [Field; 2], meter: &mut 
         let [small, large] = fields.each_mut().map(|field| field.costs(&operation.work, meter));
         for ((what, small), (_, large)) in small.into_iter().zip(large) {
             let line = format!("{:?} {}, {what}: {small} -> {large}", of.kind, operation.name);
-            println!("{:5.2} {line}", large as f64 / small as f64);
+            eprintln!("{:5.2} {line}", large as f64 / small as f64);
             if large <= factor * small {
                 passed.insert(what);
             } else if !passed.contains(what) {

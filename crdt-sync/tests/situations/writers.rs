@@ -187,7 +187,7 @@ fn an_edit_or_a_merge_costs_what_it_does_with_ten_writers() {
             // The first ones make tables grow.
             costs.collect::<Vec<_>>()[3..].iter().sum::<u64>() / 2
         });
-        println!("{what}: {few} instructions with ten writers, {many} with many");
+        eprintln!("{what}: {few} instructions with ten writers, {many} with many");
         assert!(2 * many <= 3 * few, "{what}");
     }
     assert!(nets.iter().all(|net| net.replicas[1].0.stable() == net.replicas[0].0.received()));
