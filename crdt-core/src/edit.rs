@@ -328,9 +328,8 @@ impl<'a, S: DotStore> Transaction<'a, S> {
             return self.refuse(EditError::Exhausted);
         };
         self.delta.own.insert_dots(dots);
-        let held = &mut self.state.held;
-        let place = held.put_in_run(dots, entry);
-        self.delta.entries.copy(dots, &held.store, &place, held.live.seed());
+        self.state.held.put_in_run(dots, entry.clone());
+        self.delta.entries.put_run(dots, entry, self.state.held.live.seed());
     }
 
     #[cold]

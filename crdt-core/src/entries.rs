@@ -97,6 +97,11 @@ impl<S: DotStore> Entries<S> {
         }
     }
 
+    /// Puts in an entry that takes several dots, none of which has one.
+    pub(crate) fn put_run(&mut self, dots: DotRun, entry: S::Entry, seed: u64) {
+        self.many(seed).put_in_run(dots, entry);
+    }
+
     /// Copies what lies at one place of a store, under dots that have no entry here.
     #[inline]
     pub(crate) fn copy(&mut self, dots: DotRun, from: &S, place: &S::Place, seed: u64) {

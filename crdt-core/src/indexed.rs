@@ -39,12 +39,11 @@ impl<S: DotStore> Indexed<S> {
         debug_assert!(new, "an entry is grafted only under a dot that has none");
     }
 
-    /// Puts in an entry that takes several dots, none of which has one. Answers where it lies.
-    pub(crate) fn put_in_run(&mut self, dots: DotRun, entry: S::Entry) -> S::Place {
+    /// Puts in an entry that takes several dots, none of which has one.
+    pub(crate) fn put_in_run(&mut self, dots: DotRun, entry: S::Entry) {
         let place = self.store.graft(dots.first(), entry);
-        let new = self.live.insert_run(dots, place.clone());
+        let new = self.live.insert_run(dots, place);
         debug_assert!(new, "an entry is grafted only under dots that have none");
-        place
     }
 
     /// Copies what lies at one place of another store, under dots that have no entry here.

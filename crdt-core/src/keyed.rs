@@ -58,6 +58,24 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         Self { keys: Slab::default(), items: SmallVec::new(), table: HashTable::new(), seed }
     }
 
+    /// Makes one of `len` pairs. None if a key is there twice.
+    pub(crate) fn of(pairs: impl Iterator<Item = (K, V)>, len: usize, seed: u64) -> Option<Self> {
+        let mut keyed = Self::with_seed(seed);
+        keyed.reserve(len);
+        for (key, item) in pairs {
+            keyed.keys.insert(key);
+            keyed.items.push(item);
+        }
+        // Each insert misses the cache. In a loop of their own, the processor waits for many at once.
+        for (slot, key) in keyed.keys.iter() {
+            let half = keyed.half(key);
+            let is_it = |found: &Found| found.half == half.0 && keyed.keys.get(found.slot) == key;
+            let Entry::Vacant(room) = keyed.table.entry(half.hash(), is_it, Found::hash) else { return None };
+            room.insert(Found { half: half.0, slot });
+        }
+        Some(keyed)
+    }
+
     pub(crate) fn seed(&self) -> u64 {
         self.seed
     }

@@ -247,6 +247,23 @@ impl Decoder<'_> {
         })
     }
 
+    /// The same in segments, for entries that take a byte at least. A list of a million dots would take 24 MB.
+    pub(crate) fn dot_segments(
+        &mut self,
+        count: usize,
+        run_max: usize,
+    ) -> Result<Vec<SmallVec<[DotRun; 1]>>, DecodeError> {
+        let mut total = 0;
+        self.dots_as(count, run_max, &mut |from, runs: &mut SmallVec<[DotRun; 1]>, run| {
+            total += run.len() as usize;
+            if total > from.remaining() {
+                return Err(from.error(DecodeErrorKind::TooShort));
+            }
+            runs.push(run);
+            from.charge(run.len())
+        })
+    }
+
     /// The same as runs, for stores that keep a run as one thing: it takes no more room than the bytes that say it.
     ///
     /// # Errors

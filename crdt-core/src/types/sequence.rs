@@ -217,6 +217,8 @@ impl Sequence {
     fn visit_pieces(&self, mut span: Span, visit: &mut dyn FnMut(Span, &Meeting)) {
         while span.len > 0 {
             let meeting = self.meet(&span);
+            // The next piece mostly follows, also in the next call.
+            self.rope.point_at(meeting.gap);
             visit(span.take(meeting.len), &meeting);
             span = span.skip(meeting.len);
         }

@@ -8,7 +8,7 @@ use crate::nested::Nested as _;
 use crate::small::BTreeMap;
 use crate::small::SmallVec;
 use crate::sort::Sort as _;
-use crate::{Dot, Element};
+use crate::{Dot, DotRun, Element};
 
 /// Stands before the elements where some have several dots: each repeat's place, and how far back the element stands.
 const REPEATS: u8 = 0x80;
@@ -147,11 +147,16 @@ pub(super) enum Found<T> {
 }
 
 impl<T> Elements<T> {
+    /// The elements that are left, if each stands under one dot.
+    pub(super) fn without_repeats(&mut self) -> Option<&mut vec::IntoIter<T>> {
+        (self.slots.is_empty() && self.repeats.peek().is_none()).then_some(&mut self.fresh)
+    }
+
     /// Has `put` put in the next entry; it says in which slot.
     #[inline]
     pub(super) fn next(&mut self, put: impl FnOnce(Found<T>) -> u32) {
-        if self.slots.is_empty() && self.repeats.peek().is_none() {
-            if let Some(element) = self.fresh.next() {
+        if let Some(fresh) = self.without_repeats() {
+            if let Some(element) = fresh.next() {
                 put(Found::New(element));
             }
             return;
@@ -166,14 +171,24 @@ impl<T> Elements<T> {
 }
 
 /// The dots of one set.
-type DotsOfStore = SmallVec<[Dot; 1]>;
+pub(super) struct DotsOfStore(SmallVec<[DotRun; 1]>);
+
+impl DotsOfStore {
+    pub(super) fn len(&self) -> usize {
+        self.0.iter().map(|run| run.len() as usize).sum()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = Dot> {
+        self.0.iter().through(|run| run.iter())
+    }
+}
 
 /// Reads what [`write`] wrote for `count` sets: the dots of each, and an element for each dot.
 pub(super) fn read<T: Element>(
     count: usize,
     from: &mut Decoder<'_>,
 ) -> Result<(Vec<DotsOfStore>, Elements<T>), DecodeError> {
-    let dots = from.dots(count, ENTRIES_PER_BYTE, 1)?;
+    let dots = from.dot_segments(count, ENTRIES_PER_BYTE)?.into_iter().map(DotsOfStore).into_vec();
     let total: usize = dots.iter().map(|dots| dots.len()).sum();
     let mut repeats: Vec<(usize, usize)> = Vec::new();
     if from.peek() == Some(REPEATS) {

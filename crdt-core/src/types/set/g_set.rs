@@ -219,7 +219,7 @@ impl<T: Element> DotStore for GSet<T> {
         let stores = dots.into_iter().map(|dots| {
             let mut store = Self::with_seed(seed);
             store.reserve(dots.len());
-            for dot in dots {
+            for dot in dots.iter() {
                 elements.next(|found| match found {
                     Found::New(element) => store.graft(dot, element),
                     Found::Again(slot) => store.add_dot(slot, dot),

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use super::column::{self, Entries, Found};
 use crate::change::{Observed, Path, Step};
-use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind};
 use crate::keyed::Keyed;
 use crate::nested::Nested as _;
 use crate::ordered::{At, Ordered};
@@ -111,6 +111,7 @@ impl Dots {
 
 impl<T: Element> OrSet<T> {
     /// Returns whether the element is in the set.
+    #[inline]
     #[must_use]
     pub fn contains<Q>(&self, element: &Q) -> bool
     where
@@ -282,17 +283,21 @@ impl<T: Element> DotStore for OrSet<T> {
         let seed = from.seed();
         let (dots, mut elements) = column::read::<T>(count, from)?;
         let stores = dots.into_iter().map(|dots| {
+            if let Some(fresh) = elements.without_repeats() {
+                let pairs = dots.iter().zip(fresh).map(|(dot, element)| (element, Dots::One(dot)));
+                return Keyed::of(pairs, dots.len(), seed).map(|elements| Self { elements });
+            }
             let mut store = Self::with_seed(seed);
             store.reserve(dots.len());
-            for dot in dots {
+            for dot in dots.iter() {
                 elements.next(|found| match found {
                     Found::New(element) => store.graft(dot, element),
                     Found::Again(slot) => store.add_dot(slot, dot),
                 });
             }
-            store
+            Some(store)
         });
-        Ok(stores.into_vec())
+        stores.collect::<Option<_>>().ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))
     }
 
     fn heap_bytes(&self) -> usize {

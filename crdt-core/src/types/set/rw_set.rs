@@ -217,7 +217,7 @@ impl<T: Element> DotStore for RwSet<T> {
         let (dots, mut elements) = column::read::<T>(count, from)?;
         for dots in dots {
             let mut store = Self::with_seed(seed);
-            for dot in dots {
+            for dot in dots.iter() {
                 let insert = match from.byte()? {
                     0 => false,
                     1 => true,

@@ -112,7 +112,9 @@ pub(crate) fn byte_at(text: &str, all: usize, element: usize) -> usize {
     if text.len() == all {
         return element;
     }
-    text.char_indices().nth(element).map_or(text.len(), |(at, _)| at)
+    // `Chars` skips many bytes at a time, which `CharIndices` does not.
+    let mut rest = text.chars();
+    rest.nth(element).map_or(text.len(), |found| text.len() - rest.as_str().len() - found.len_utf8())
 }
 
 /// The length of that many elements with this text.
