@@ -7,7 +7,7 @@ use std::process::Command;
 
 /// Package, test program, and which of its tests.
 const TESTS: [(&str, &str, &[&str]); 2] = [
-    ("crdt-core", "cost", &["--skip", "l16_", "--skip", "constant_memory"]),
+    ("crdt-core", "cost", &["--skip", "l16_", "--skip", "constant_memory", "--skip", "operations::"]),
     ("crdt-sync", "situations", &["costs::"]),
 ];
 
@@ -29,6 +29,11 @@ pub(crate) fn count() -> Result<Verdict, Failure> {
         let mut command = run::cargo(["test", "--locked", "--all-features", "-p", package, "--test", program]);
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
         run::run_tests(command.args(["--", "--nocapture", "--test-threads", "1"]).args(tests))?;
+    }
+    // These start callgrind by themselves. `test` runs them at a smaller size.
+    for (package, program, tests) in [("crdt-core", "cost", "operations::"), ("crdt-sync", "situations", "writers::")] {
+        let mut command = run::cargo(["test", "--locked", "--all-features", "-p", package, "--test", program, tests]);
+        run::run_tests(command.envs([("GROWTH_N", "1000"), ("WRITERS", "100000")]))?;
     }
     Ok(Verdict::Passed)
 }
