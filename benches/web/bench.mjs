@@ -1,6 +1,6 @@
 // `cargo xtask bench web`: the browser package beside its peers, in one Node process, one job after the other for all of them,
-// best of five rounds. Prints the table, and stores it as `benches/results/DATE-web.md` and `.json`. With an argument, only the jobs
-// whose name contains it, and nothing is stored. With `ENTRY=node.js`, it measures the build for Node, and stores `DATE-node.md`.
+// best of five rounds. Prints the table, and stores it as `benches/results/web.md`. With an argument, only the jobs
+// whose name contains it, and nothing is stored. With `ENTRY=node.js`, it measures the build for Node, and stores `node.md`.
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { cpus, loadavg } from "node:os";
@@ -78,8 +78,4 @@ const report = {
 };
 const text = markdown(report, PEERS.map(({ name }) => name));
 process.stdout.write(text);
-if (filter === undefined) {
-  const to = (ending) => new URL(`../results/${report.machine.date}-${process.env.ENTRY === "node.js" ? "node" : "web"}.${ending}`, import.meta.url);
-  writeFileSync(to("md"), text);
-  writeFileSync(to("json"), `${JSON.stringify(report, null, 2)}\n`);
-}
+if (filter === undefined) writeFileSync(new URL(`../results/${process.env.ENTRY === "node.js" ? "node" : "web"}.md`, import.meta.url), text);

@@ -91,7 +91,7 @@ export const JOBS = [
     name: "delta/bytes",
     work: "how long that is",
     unit: "B",
-    target: { atMost: 48 },
+    target: { of: "yjs", times: 1.6 },
     async run(peer, n) {
       const { doc, there, made } = await deltas(peer, n);
       peer.dispose(doc), peer.dispose(there);
@@ -126,7 +126,7 @@ export const JOBS = [
   {
     name: "merge/again",
     work: "merging all of N again: nothing is new",
-    target: { atMost: 200_000 },
+    target: { of: "yjs", times: 0.01 },
     run(peer, n) {
       if (peer.wholeIsNoUpdate) return undefined;
       const doc = filled(peer, n);
@@ -166,7 +166,7 @@ export const JOBS = [
     name: "bytes",
     work: "how long those bytes are",
     unit: "B",
-    target: { atMost: 130_000 },
+    target: { of: "yjs", times: 0.65 },
     run(peer, n) {
       const doc = filled(peer, n);
       const { length } = peer.encode(doc);
@@ -191,7 +191,7 @@ export const JOBS = [
   {
     name: "read/again",
     work: "the same again, nothing changed; 100 times, each",
-    target: { atMost: 1_000 },
+    target: { of: "yjs", times: 0.001 },
     run(peer, n) {
       const doc = filled(peer, n);
       peer.read(doc);

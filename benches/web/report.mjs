@@ -9,9 +9,8 @@ function amount(unit, value) {
 }
 
 /** What the target is, and what it comes to with the peers' figures of this run. */
-function target({ target, figures, unit }) {
+function target({ target, figures }) {
   if (!target) return undefined;
-  if (target.atMost !== undefined) return { words: `≤ ${amount(unit, target.atMost)}`, value: target.atMost };
   const peers = Object.entries(figures).filter(([name, { size }]) => name !== OURS && size === undefined);
   const of = target.of === "best" ? Math.min(...peers.map(([, { value }]) => value)) : figures[target.of].value;
   return { words: `≤ ${target.times} × ${target.of === "best" ? "the best peer" : target.of}`, value: of * target.times };

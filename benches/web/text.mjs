@@ -6,7 +6,7 @@ import { basename, join } from "node:path";
 import { timed } from "./jobs.mjs";
 
 /** Somebody types a few words, takes some letters back, and goes to another place. */
-function generated(n) {
+export function generated(n) {
   const patches = [];
   let [length, random] = [0, 1];
   const below = (bound) => (random = (random * 48_271) % 0x7fff_ffff) % bound;
@@ -42,7 +42,7 @@ const SHOWN = 200;
 
 const ROWS = [
   { name: "each", work: "N edits of a text, each by itself; per edit", run: (...given) => typed(...given, false) },
-  { name: "one", work: "the same in one edit", target: { atMost: 1_000 }, run: (...given) => typed(...given, true) },
+  { name: "one", work: "the same in one edit", target: { of: "yjs", times: 1 }, run: (...given) => typed(...given, true) },
   {
     name: "shown",
     work: "one more edit, and the whole text for a listener",

@@ -1,5 +1,7 @@
 //! `cargo xtask bench [filter]`: measures beside the peers, prints the table with
-//! its ratios and stores it under `benches/results`. A run of all rows also
+//! its ratios and stores it under `benches/results`.
+//!
+//! `cargo xtask bench journeys [TRACE]`: what users of the package wait for, in Node and Chromium, beside its peers. It also
 //! brings the README's figures up to date; `--readme` does that alone.
 //!
 //! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/consistency.md`.
@@ -35,6 +37,11 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     {
         return relay(rest);
     }
+    if let [first, rest @ ..] = arguments
+        && first == "journeys"
+    {
+        return journeys(rest);
+    }
     if arguments == ["scale"] {
         return scale();
     }
@@ -50,8 +57,17 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     {
         return native("traces", rest);
     }
-    native("table", arguments)?;
-    if arguments.is_empty() { figures::write() } else { Ok(()) }
+    native("table", arguments)
+}
+
+fn journeys(trace: &[String]) -> Outcome {
+    let mut measure = web("node_modules/.cache/journeys.mjs", &[])?;
+    for script in ["types", "bundle"] {
+        run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", script]))?;
+    }
+    let trace = trace.iter().flat_map(std::path::absolute);
+    run::run(measure.args(trace).env("CHROME", crate::web::chromium()?))?;
+    figures::write()
 }
 
 /// A program of the benches.

@@ -96,7 +96,7 @@ pub(crate) fn simulator(seconds: u64) -> Result<Verdict, Failure> {
 }
 
 /// A browser that is not there makes a step fail: what was skipped is not known to work.
-fn chromium() -> Result<PathBuf, Failure> {
+pub(crate) fn chromium() -> Result<PathBuf, Failure> {
     tools::chromium().ok_or_else(|| Failure::new("no Chromium: install the package chromium, or name it in CHROME"))
 }
 
