@@ -11,6 +11,7 @@
 
 use std::borrow::Cow;
 
+use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::{Causal, Delta, Document, DotSet};
 use crdt_sync::{Event, LinkKind, PeerId};
 
@@ -107,7 +108,12 @@ impl Doc {
         if Causal::<Document>::peek_seen(bytes)?.is_subset(self.replica.received()) {
             return Ok(());
         }
-        self.merge_whole(&Causal::decode(bytes)?, frontier)
+        let limits = DecodeLimits { seed: self.seed, ..DecodeLimits::of_len(bytes.len()) };
+        let state = Causal::<Document>::decode_within(bytes, limits)?;
+        if self.replica.state().seen().is_empty() {
+            return self.merge_missing(state.into_delta(), &DotSet::new(), frontier);
+        }
+        self.merge_whole(&state, frontier)
     }
 
     /// Takes in what other tabs have left in the store.
@@ -127,7 +133,12 @@ impl Doc {
     fn merge_whole(&mut self, state: &Causal<Document>, frontier: &DotSet) -> Result<(), Code> {
         let delta = state.diff_to(self.replica.state());
         let seen = state.seen().difference(delta.own());
-        if self.replica.merge_outside_with_frontier(Cow::Owned(delta), &seen, frontier, self.now)? {
+        self.merge_missing(delta, &seen, frontier)
+    }
+
+    /// Takes in what this replica lacks of a state, of which it has seen the rest.
+    fn merge_missing(&mut self, delta: Delta<Document>, seen: &DotSet, frontier: &DotSet) -> Result<(), Code> {
+        if self.replica.merge_outside_with_frontier(Cow::Owned(delta), seen, frontier, self.now)? {
             Ok(())
         } else {
             Err(Code::Storage)

@@ -53,6 +53,8 @@ pub(crate) struct Doc {
     pub(crate) now: Now,
     /// Tells this run of the document from all others in the names of rows.
     pub(crate) run: u64,
+    /// Keys the hash tables of the state.
+    pub(crate) seed: u64,
     links: u32,
     /// The link that stands for the application's own transports.
     pub(crate) deltas: Option<PeerId>,
@@ -110,7 +112,7 @@ impl Doc {
         config.limits.link_bytes_max = LINK_BYTES_MAX;
         config.limits.flush_bytes = BATCH_BYTES;
         let part = |at: usize| u64::from_le_bytes(seed[at..at + 8].try_into().expect("eight bytes"));
-        let time_hi = stored.time_hi;
+        let (time_hi, state_seed) = (stored.time_hi, stored.seed);
         let mut acks = core::mem::take(&mut stored.acks);
         let ledger = Ledger::new(core::mem::take(&mut stored.checkpoints), &acks);
         let (state, loaded) = stored.into_loaded(scope, fresh);
@@ -123,6 +125,7 @@ impl Doc {
             now,
             // Not what drives the machine, and drawn by the same call.
             run: part(8).rotate_left(17) ^ part(16),
+            seed: state_seed,
             links: 0,
             deltas: None,
             touched: Some(Touched::default()),

@@ -76,7 +76,7 @@ pub(crate) struct Stored {
     left: Option<(Vec<Dot>, usize)>,
     /// The run of a document whose deltas are in the state already.
     copied_run: Option<u64>,
-    seed: u64,
+    pub(crate) seed: u64,
 }
 
 impl Stored {
