@@ -5,8 +5,9 @@ use std::sync::Arc;
 use crdt_core::{DotSet, DotStore};
 
 use super::{View, join_frontiers};
-use crate::prefix::from_the_first;
-use crate::{CancelReason, Plan, RepairId, SummaryOf};
+use crate::terms::Plan;
+use crate::wire::prefix::from_the_first;
+use crate::wire::{CancelReason, RepairId, SummaryOf};
 
 /// Counters this far above the highest known one of a replica are not believed; see [`Limits`](crate::Limits).
 fn jumps(mine: &DotSet, theirs: &DotSet, jump_max: u64) -> bool {
@@ -103,7 +104,7 @@ fn left_out_blindly<S: DotStore>(view: &View<'_, S>) -> bool {
 /// What counts as received.
 pub(super) fn received_of<'v, S: DotStore>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
-    if view.config.faults.has(crate::Fault::ReceivedIsSeen) {
+    if view.config.faults.has(crate::terms::Fault::ReceivedIsSeen) {
         return view.state.seen();
     }
     view.received
@@ -170,7 +171,7 @@ impl Theirs {
 /// Whether a set can be the maximal dots of another: every edit goes through them one by one, so a run of billions would
 /// be the end.
 pub(super) fn is_frontier<S: DotStore>(frontier: &DotSet, received: &DotSet, view: &View<'_, S>) -> bool {
-    frontier.len() <= view.config.limits.set_runs_max.saturating_mul(crate::frame::long::FACTOR) as u64
+    frontier.len() <= view.config.limits.set_runs_max.saturating_mul(crate::wire::frame::long::FACTOR) as u64
         && frontier.is_subset(received)
 }
 

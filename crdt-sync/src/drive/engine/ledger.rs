@@ -11,8 +11,9 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::cursor::Cursor;
 use super::pieces::Pieces;
-use crate::inbox::{Inbox, missing_cause};
-use crate::{Config, Record};
+use crate::replica::{Inbox, missing_cause};
+use crate::terms::Config;
+use crate::wire::Record;
 
 pub(super) struct Ledger<S: DotStore> {
     pub(super) cursor: Cursor,

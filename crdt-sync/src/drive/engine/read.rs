@@ -9,8 +9,10 @@ use super::pieces::Joined;
 use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
-use crate::drive::Data;
-use crate::{FrameError, Now, ParcelError, Replica};
+use crate::drive::core::Data;
+use crate::replica::Replica;
+use crate::terms::{FrameError, Now};
+use crate::wire::ParcelError;
 
 impl<S: Data> Rider<S> {
     /// Many small messages share one turn at the node's lock and one batch, as a batch costs more than a record.
@@ -22,7 +24,8 @@ impl<S: Data> Rider<S> {
         if faulty!(self.config, CursorBeforeBatch)
             && let Some((number, last)) = messages.last()
         {
-            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }.save(&self.hint.core);
+            Cursor { number: *number, hash: xxh3_64(last), ..progress.ledger.cursor.clone() }
+                .save(&self.hint.core.driver());
         }
         let mut messages = messages.iter();
         while messages.len() > 0 {

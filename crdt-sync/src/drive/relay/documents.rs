@@ -11,11 +11,13 @@ use tokio::task::spawn_blocking;
 use super::RelayNode;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
+use super::presence::Presence;
 use super::shelf::Shelf;
 use super::voters::Electorate;
-use crate::drive::tcp::Service;
-use crate::drive::{Node, NodeError};
-use crate::{Replica, ScopeId};
+use crate::drive::net::tcp::Service;
+use crate::drive::node::Node;
+use crate::replica::Replica;
+use crate::terms::{NodeError, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
 type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + Sync;
@@ -190,7 +192,7 @@ impl Documents {
             config.timing.announce_after = Duration::ZERO;
             let node = Node::<Document>::open(store, config)?;
             electorate.join(&node)?;
-            node.core.pass_on_presence();
+            node.core.observe(Presence::default())?;
             Ok(Some(node))
         };
         Self::with(Arc::new(opener), open_max, peers, engine)
@@ -206,7 +208,7 @@ impl Documents {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
-        tokio::spawn(super::aside::task(async move { table.enter(scope, who).await }))
+        tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }))
             .await
             .expect("opening a store does not panic")
     }
@@ -343,7 +345,8 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::{Config, MemoryStorage};
+    use crate::storage::MemoryStorage;
+    use crate::terms::Config;
 
     fn in_memory(scope: ScopeId) -> Result<Option<RelayNode>, NodeError> {
         Node::open(MemoryStorage::new(), Config::new(scope)).map(Some)

@@ -6,9 +6,10 @@ use std::time::Duration;
 use crdt_core::types::RedCursor;
 use crdt_core::{Counter, DotSet, Red};
 
-use crate::drive::Node;
 use crate::drive::across::{Participant, Transactions};
-use crate::{Batch, Config, Loaded, LogRecord, MemoryStorage, ScopeId, Storage, StorageError, Voters};
+use crate::drive::node::Node;
+use crate::storage::{Batch, Loaded, LogRecord, MemoryStorage, Storage};
+use crate::terms::{Config, ScopeId, StorageError, Voters};
 
 pub(super) const OPENING: i64 = 100;
 

@@ -1,0 +1,526 @@
+//! Who keeps the scope's data, what each is known to have, and who will write no more.
+
+use std::sync::Arc;
+
+use core::time::Duration;
+
+use crdt_core::small::BTreeMap;
+use crdt_core::small::Nested as _;
+use crdt_core::{DotSet, ReplicaId};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::terms::few::Few;
+use crate::terms::{Limits, Own, Steady};
+
+/// Whether a replica counts for [`Event::Stable`](crate::Event::Stable).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Standing {
+    /// It is new and has not caught up yet. Stability does not wait for it.
+    Joining,
+    /// It counts: an edit is stable only once this replica has it.
+    Active,
+    /// It was silent for too long. Stability no longer waits for it. It has to complete a repair before it counts
+    /// again.
+    Dormant,
+}
+
+/// Runs in what one replica is said to have: a megabyte.
+const KNOWN_RUNS_MAX: usize = 65_536;
+
+/// Up to this many writers, it is cheapest to look at all of them each time.
+const FEW_WRITERS: usize = 16;
+
+/// A list of more writers than this is too long to be stored or sent every few seconds.
+pub(crate) const MANY_WRITERS: usize = 1_024;
+
+struct Member {
+    standing: Standing,
+    /// Joining or dormant, and repaired: it holds back what is stable from now on, and counts once it has what was
+    /// stable by then.
+    repaired: bool,
+    heard: Steady,
+    known: DotSet,
+    /// Runs that it was said to have since those of `known` were counted.
+    runs_added: usize,
+}
+
+/// The replicas of a scope as far as heard.
+#[derive(Default)]
+pub(crate) struct Roster {
+    /// Boxed, as one that is put in moves all that follow.
+    members: Few<ReplicaId, Box<Member>>,
+    retired: BTreeMap<ReplicaId, u64>,
+    /// All dots of those.
+    retired_dots: Arc<DotSet>,
+    /// A sum of hashes over that table.
+    retired_hash: u64,
+    /// Its changes in the order in which they came, each with that sum after it: who knows the table as it was, lacks
+    /// what came since. A replica may be in it twice.
+    changes: BTreeMap<u64, (ReplicaId, u64)>,
+    /// The number of the last one.
+    newest: u64,
+    /// Those of them of which not every active replica is known to have all dots.
+    unsettled: BTreeMap<ReplicaId, u64>,
+    /// Those of these that may be complete by now.
+    may_settle: Vec<ReplicaId>,
+    stable: DotSet,
+    /// What is durable here and not stable. None if that has to be found by a look at all writers.
+    unstable: Option<DotSet>,
+    /// Runs in what all members are known to have, or more: to count them costs as many.
+    known_runs: usize,
+    /// How many were added since they were counted.
+    runs_added: usize,
+    /// The latest moment that was heard of.
+    now: Steady,
+    /// Before this, [`is_due`](Self::is_due) says no.
+    next: Steady,
+    /// It has said no since it last said yes.
+    is_late: bool,
+}
+
+/// Members, and runs that they are known to have, that may be looked at in a millisecond, so that this takes about a
+/// thirtieth of the time at most.
+const LOOKED_AT_PER_MS: usize = 500;
+
+impl Roster {
+    /// The roster that was stored: everybody in it is as it was, and heard now.
+    pub(crate) fn load(
+        members: &[(ReplicaId, DotSet)],
+        retired: &[(ReplicaId, u64)],
+        stable: &DotSet,
+        now: Steady,
+    ) -> Self {
+        let member = |known: &DotSet| {
+            Box::new(Member {
+                standing: Standing::Active,
+                repaired: true,
+                heard: now,
+                known: known.clone(),
+                runs_added: 0,
+            })
+        };
+        let mut roster = Self {
+            members: members.iter().map(|(replica, known)| (*replica, member(known))).collect(),
+            stable: stable.clone(),
+            ..Self::default()
+        };
+        roster.count_runs();
+        for (replica, last) in retired {
+            roster.retire(*replica, *last, usize::MAX);
+        }
+        roster
+    }
+
+    /// A sign of life, and that it has durably received these. True if it was not known before.
+    pub(crate) fn heard(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) -> bool {
+        self.now = self.now.max(now);
+        if let Some(member) = self.members.get_mut(&replica) {
+            member.heard = now;
+            self.learn(replica, has, limits);
+            return false;
+        }
+        // Beyond the bound a replica is served and not counted.
+        if self.members.len() >= limits.roster_max {
+            return false;
+        }
+        let joining =
+            Member { standing: Standing::Joining, repaired: false, heard: now, known: DotSet::new(), runs_added: 0 };
+        self.members.insert(replica, Box::new(joining));
+        self.learn(replica, has, limits);
+        true
+    }
+
+    /// Notes what a member has, as far as there is room; true if that was news.
+    fn learn(&mut self, replica: ReplicaId, has: &DotSet, limits: &Limits) -> bool {
+        if has.is_empty() {
+            return false;
+        }
+        let runs = has.run_count();
+        if self.known_runs + runs > limits.roster_runs_max && self.runs_added > limits.roster_runs_max / 16 {
+            self.count_runs();
+        }
+        let full = self.known_runs + runs > limits.roster_runs_max;
+        let Some(member) = self.members.get_mut(&replica) else { return false };
+        if full && !has.is_subset(&member.known) {
+            return false;
+        }
+        let news = member.known.union_with(has);
+        if news {
+            self.known_runs += runs;
+            self.runs_added += runs;
+            member.runs_added += runs;
+        }
+        news
+    }
+
+    fn count_runs(&mut self) {
+        self.known_runs = self.members.values().map(|member| member.known.run_count()).sum();
+        self.runs_added = 0;
+    }
+
+    /// Whether to look now at what is stable, and who counts. That costs what is not stable, for each member. So where
+    /// this is much it is not done after each word of each peer.
+    pub(crate) fn is_due(&mut self) -> bool {
+        self.is_late = self.now < self.next;
+        if !self.is_late {
+            let for_each_member = |unstable: &DotSet| unstable.run_count().saturating_mul(self.members.len());
+            let runs = self.unstable.as_ref().map_or(self.known_runs, for_each_member).min(self.known_runs);
+            let pause = (self.members.len() + runs) / LOOKED_AT_PER_MS;
+            self.next = self.now + Duration::from_millis(pause as u64);
+        }
+        !self.is_late
+    }
+
+    /// Takes it for granted that it has these, as faults do.
+    #[cfg(any(test, feature = "sim"))]
+    pub(crate) fn believe(&mut self, replica: ReplicaId, has: &DotSet) {
+        if let Some(member) = self.members.get_mut(&replica) {
+            member.known.union_with(has);
+        }
+    }
+
+    /// Lets one that was dormant count without a repair, as a fault does.
+    #[cfg(any(test, feature = "sim"))]
+    pub(crate) fn count_at_once(&mut self, replica: ReplicaId) {
+        if let Some(member) = self.members.get_mut(&replica).filter(|member| member.standing == Standing::Dormant) {
+            member.standing = Standing::Active;
+            member.repaired = true;
+        }
+    }
+
+    /// Somebody else said that a replica which counts has these. A sign of life only where that is news: what is told
+    /// again of one that is gone must not keep it for ever.
+    pub(crate) fn hearsay(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) {
+        if self.members.contains_key(&replica) {
+            let news = self.learn(replica, has, limits);
+            if let Some(member) = self.members.get_mut(&replica).filter(|member| news && member.repaired) {
+                member.heard = now;
+            }
+        } else if self.heard(replica, has, now, limits) {
+            // Only those that count are told of.
+            self.caught_up(replica, now);
+        }
+    }
+
+    /// It has ended a repair with somebody who counts, so it has what everybody had when that began. What became stable
+    /// in between it may lack: it holds back the rest from now on, and counts when [`admit`](Self::admit) finds it
+    /// level.
+    pub(crate) fn caught_up(&mut self, replica: ReplicaId, now: Steady) {
+        let Some(member) = self.members.get_mut(&replica) else { return };
+        member.repaired = true;
+        member.heard = now;
+    }
+
+    /// Those that count from now on, as they have all that is stable.
+    pub(crate) fn admit(&mut self) -> bool {
+        let mut admitted = false;
+        for member in self.members.values_mut() {
+            if member.repaired && member.standing != Standing::Active && self.stable.is_subset(&member.known) {
+                member.standing = Standing::Active;
+                admitted = true;
+            }
+        }
+        admitted
+    }
+
+    /// Replicas that fall silent now.
+    pub(crate) fn fall_dormant(&mut self, now: Steady, after: Duration) -> Vec<ReplicaId> {
+        self.now = self.now.max(now);
+        let mut silent = Vec::new();
+        for (replica, member) in self.members.iter_mut() {
+            if member.repaired && now - member.heard > after {
+                member.standing = Standing::Dormant;
+                member.repaired = false;
+                // What it had is no longer of use, and would be held for it for ever.
+                member.known = DotSet::new();
+                silent.push(*replica);
+            }
+        }
+        if !silent.is_empty() {
+            self.count_runs();
+        }
+        silent
+    }
+
+    /// The earliest moment at which somebody may fall silent, or a look is due that was put off.
+    pub(crate) fn deadline(&self, after: Duration) -> Option<Steady> {
+        let counted = self.members.values().filter(|member| member.repaired);
+        let silent = counted.map(|member| member.heard + after + Duration::from_millis(1));
+        silent.chain(self.is_late.then_some(self.next)).min()
+    }
+
+    /// Moves what is stable as far as everybody is known to be; `mine` is durable here. True if it grew.
+    ///
+    /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
+    pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
+        let crowded = self.known_runs > limits.roster_runs_max / 2;
+        for member in self.members.values_mut() {
+            // Claims about what is not here are believed until there are too many of them to keep.
+            let is_due = member.runs_added > KNOWN_RUNS_MAX;
+            if is_due {
+                member.runs_added = 0;
+            }
+            if crowded || is_due && member.known.run_count() > KNOWN_RUNS_MAX {
+                member.known = member.known.intersection(mine);
+            }
+        }
+        if crowded {
+            self.count_runs();
+        }
+        let mut news = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
+        // A crowded roster is gone through anyway, and `is_due` has to allow for that.
+        let unstable = (mine.replica_count() > FEW_WRITERS && !crowded).then(|| news.clone());
+        for member in self.members.values().filter(|member| member.repaired) {
+            news = news.intersection(&member.known);
+        }
+        self.unstable = unstable.map(|unstable| unstable.difference(&news));
+        if news.is_empty() {
+            return false;
+        }
+        if !self.unsettled.is_empty() {
+            let writers = news.runs().map(|(writer, ..)| writer);
+            self.may_settle.extend(writers.filter(|writer| self.unsettled.contains_key(writer)));
+        }
+        self.stable.union_with(&news)
+    }
+
+    /// These dots name other edits from now on.
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.stable.subtract(dots);
+        self.unstable = None;
+    }
+
+    /// These dots have become durable here. Each has to be told before [`advance`](Self::advance) can find it.
+    pub(crate) fn note_durable(&mut self, dots: &DotSet) {
+        if let Some(unstable) = &mut self.unstable {
+            unstable.union_with(&dots.difference(&self.stable));
+        }
+    }
+
+    /// A copy of what is stable. It costs nothing if it is dropped before more becomes stable.
+    pub(crate) fn share_stable(&mut self) -> DotSet {
+        self.stable.share()
+    }
+
+    /// The active members with what they have, and what is stable, for the store. That is written every few seconds. So among
+    /// very many writers it tells only of the `own` dots, and the first repairs tell the rest again.
+    pub(crate) fn to_store(&self, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
+        let is_much = self.stable.replica_count() > MANY_WRITERS;
+        let part = |dots: &DotSet| if is_much { dots.intersection(own) } else { dots.clone() };
+        (self.active().map(|(replica, known)| (replica, part(known))).collect(), part(&self.stable))
+    }
+
+    pub(crate) fn stable(&self) -> &DotSet {
+        &self.stable
+    }
+
+    /// The replicas that count, with what they have.
+    pub(crate) fn active(&self) -> impl Iterator<Item = (ReplicaId, &DotSet)> {
+        let active = self.members.iter().filter(|(_, member)| member.standing == Standing::Active);
+        active.map(|(replica, member)| (*replica, &member.known))
+    }
+
+    pub(crate) fn standing(&self, replica: ReplicaId) -> Option<Standing> {
+        self.members.get(&replica).map(|member| member.standing)
+    }
+
+    /// Forgets a replica of our own that is no more: its old id.
+    pub(crate) fn forget(&mut self, replica: ReplicaId) {
+        self.members.remove(&replica);
+        self.count_runs();
+    }
+
+    /// Somebody said that a replica makes no dots above `last`. True if that is new.
+    pub(crate) fn retire(&mut self, replica: ReplicaId, last: u64, retired_max: usize) -> bool {
+        let known = self.retired.get(&replica).copied();
+        let full = known.is_none() && self.retired.len() >= retired_max;
+        if full || known.is_some_and(|known| known >= last) {
+            return false;
+        }
+        let before = known.map_or(0, |known| row_hash(replica, known));
+        self.retired_hash = self.retired_hash.wrapping_sub(before).wrapping_add(row_hash(replica, last));
+        if last > 0 {
+            Arc::make_mut(&mut self.retired_dots).insert_run(replica, 1, last);
+        }
+        self.retired.insert(replica, last);
+        self.newest += 1;
+        self.changes.insert(self.newest, (replica, self.retired_hash));
+        if self.changes.len() > 2 * self.retired.len() {
+            self.forget_changes();
+        }
+        self.unsettled.insert(replica, last);
+        self.may_settle.push(replica);
+        true
+    }
+
+    /// Of each replica its last change alone.
+    fn forget_changes(&mut self) {
+        let mut last = BTreeMap::new();
+        for (number, (replica, _)) in self.changes.iter() {
+            last.insert(*replica, *number);
+        }
+        self.changes.retain(|number, (replica, _)| last.get(replica) == Some(number));
+    }
+
+    /// The number of the last change of the table.
+    pub(crate) fn newest_change(&self) -> u64 {
+        self.newest
+    }
+
+    /// The change after which the table had this hash, if it ever had.
+    pub(crate) fn change_with(&self, hash: u64) -> Option<u64> {
+        self.changes.iter().rev().find(|(_, (_, then))| *then == hash).map(|(number, _)| *number)
+    }
+
+    /// The rows that came after a change, or rose.
+    pub(crate) fn retired_since(&self, change: u64) -> Vec<(ReplicaId, u64)> {
+        let later = self.changes.range(change.saturating_add(1)..);
+        let rows: BTreeMap<ReplicaId, u64> =
+            later.filter_map(|(_, (replica, _))| Some((*replica, *self.retired.get(replica)?))).collect();
+        rows.into_iter().into_vec()
+    }
+
+    /// Retirements that have become complete: all of the replica's dots are stable, and so no more of them are
+    /// on their way. It no longer counts as a member either.
+    pub(crate) fn settle(&mut self) -> Vec<ReplicaId> {
+        let mut settled = Vec::new();
+        for replica in core::mem::take(&mut self.may_settle) {
+            let is_complete = |last: &u64| *last == 0 || Own { replica, first: 1, last: *last }.is_within(&self.stable);
+            if self.unsettled.get(&replica).is_some_and(is_complete) {
+                self.unsettled.remove(&replica);
+                self.members.remove(&replica);
+                settled.push(replica);
+            }
+        }
+        settled
+    }
+
+    pub(crate) fn retired(&self) -> &BTreeMap<ReplicaId, u64> {
+        &self.retired
+    }
+
+    /// How many are retired, and a hash of that table.
+    pub(crate) fn retired_digest(&self) -> (u64, u64) {
+        (self.retired.len() as u64, self.retired_hash)
+    }
+
+    /// All dots of those that are retired.
+    pub(crate) fn retired_dots(&self) -> &Arc<DotSet> {
+        &self.retired_dots
+    }
+}
+
+fn row_hash(replica: ReplicaId, last: u64) -> u64 {
+    // As a set of the one dot after the last would hash, though there may be no such dot.
+    let mut bytes = [0; 32];
+    bytes[..16].copy_from_slice(&replica.to_bytes());
+    bytes[16..24].copy_from_slice(&(last + 1).to_le_bytes());
+    bytes[24..].copy_from_slice(&(last + 1).to_le_bytes());
+    xxh3_64(&bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const A: ReplicaId = ReplicaId::from_u128(1);
+    const B: ReplicaId = ReplicaId::from_u128(2);
+
+    fn upto(replica: ReplicaId, last: u64) -> DotSet {
+        let mut dots = DotSet::new();
+        dots.insert_run(replica, 1, last);
+        dots
+    }
+
+    fn second(seconds: u64) -> Steady {
+        Steady(seconds * 1_000)
+    }
+
+    #[test]
+    fn what_is_stable_is_what_every_active_replica_has_and_never_shrinks() {
+        let mut roster = Roster::default();
+        assert!(roster.heard(A, &upto(A, 5), second(0), &Limits::default()));
+        assert!(roster.advance(&upto(A, 9), &Limits::default()));
+        assert_eq!(*roster.stable(), upto(A, 9), "one that has not caught up holds nothing back");
+        roster.caught_up(A, second(0));
+        assert!(!roster.advance(&upto(A, 12), &Limits::default()));
+        assert_eq!(*roster.stable(), upto(A, 9));
+        roster.heard(A, &upto(A, 10), second(1), &Limits::default());
+        assert!(roster.advance(&upto(A, 12), &Limits::default()));
+        assert_eq!(*roster.stable(), upto(A, 10));
+    }
+
+    #[test]
+    fn one_that_was_repaired_counts_once_it_has_all_that_became_stable_meanwhile() {
+        let mut roster = Roster::default();
+        roster.heard(A, &upto(B, 5), second(0), &Limits::default());
+        // Its repair began before 6 and 7 were stable.
+        roster.advance(&upto(B, 7), &Limits::default());
+        roster.caught_up(A, second(1));
+        assert!(!roster.admit());
+        assert_eq!(roster.standing(A), Some(Standing::Joining));
+        assert!(!roster.advance(&upto(B, 9), &Limits::default()), "and what it lacks holds back the rest");
+        roster.heard(A, &upto(B, 8), second(2), &Limits::default());
+        assert!(roster.advance(&upto(B, 9), &Limits::default()) && roster.admit());
+        assert_eq!(roster.standing(A), Some(Standing::Active));
+        assert_eq!(*roster.stable(), upto(B, 8));
+    }
+
+    #[test]
+    fn what_others_repeat_of_one_that_is_gone_does_not_keep_it() {
+        let mut roster = Roster::default();
+        roster.hearsay(A, &upto(A, 3), second(0), &Limits::default());
+        assert!(roster.admit());
+        roster.hearsay(A, &upto(A, 3), second(9), &Limits::default());
+        assert_eq!(roster.fall_dormant(second(11), Duration::from_secs(10)), [A]);
+        roster.hearsay(A, &upto(A, 3), second(12), &Limits::default());
+        assert_eq!(roster.standing(A), Some(Standing::Dormant));
+    }
+
+    #[test]
+    fn a_silent_replica_holds_nothing_back_and_counts_again_after_a_repair() {
+        let mut roster = Roster::default();
+        roster.heard(A, &upto(A, 1), second(0), &Limits::default());
+        roster.caught_up(A, second(0));
+        assert!(roster.admit());
+        assert!(roster.fall_dormant(second(10), Duration::from_secs(10)).is_empty());
+        assert_eq!(roster.fall_dormant(second(11), Duration::from_secs(10)), [A]);
+        assert!(roster.advance(&upto(A, 7), &Limits::default()));
+        roster.heard(A, &upto(A, 7), second(12), &Limits::default());
+        assert_eq!(roster.standing(A), Some(Standing::Dormant));
+        roster.caught_up(A, second(12));
+        assert!(roster.admit());
+        assert_eq!(roster.standing(A), Some(Standing::Active));
+    }
+
+    #[test]
+    fn a_retirement_waits_until_all_dots_of_the_replica_are_stable() {
+        let mut roster = Roster::default();
+        assert!(roster.retire(B, 3, 10) && !roster.retire(B, 3, 10));
+        assert!(roster.settle().is_empty());
+        roster.advance(&upto(B, 2), &Limits::default());
+        assert!(roster.settle().is_empty());
+        roster.advance(&upto(B, 3), &Limits::default());
+        assert_eq!(roster.settle(), [B]);
+        assert!(roster.settle().is_empty());
+    }
+
+    /// A peer names ten thousand members, each with as many claims as one may have: 10 GB.
+    #[test]
+    fn what_all_members_are_said_to_have_is_bounded_together() {
+        let limits = Limits { roster_runs_max: 1_000, ..Limits::default() };
+        let mut roster = Roster::default();
+        let claims: DotSet = (1..=300).filter_map(|counter| crdt_core::Dot::new(B, 2 * counter)).collect();
+        for member in 10..200 {
+            roster.hearsay(ReplicaId::from_u128(member), &claims, second(0), &limits);
+        }
+        let held: usize = roster.active().map(|(_, known)| known.run_count()).sum();
+        assert!(roster.known_runs <= 1_000 && held <= 1_000, "{held}");
+        // Of what is not here nothing is kept where room is scarce, and honest members are noted again.
+        roster.advance(&upto(A, 5), &limits);
+        roster.heard(A, &upto(A, 5), second(1), &limits);
+        roster.caught_up(A, second(1));
+        roster.admit();
+        assert!(roster.active().any(|(replica, known)| replica == A && *known == upto(A, 5)));
+    }
+}
