@@ -118,7 +118,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::BoundedCounter(counter)) => {
                 out.i128(counter.value());
                 out.raw(&counter.available(me).to_le_bytes());
-                out.raw(&counter.available_to_all(&|id| me.shares_lineage(id)).to_le_bytes());
+                out.raw(&counter.available_to_lineage(me).to_le_bytes());
             }
             Self::Leaf(Node::LwwRegister(register)) => {
                 let value = register.get();

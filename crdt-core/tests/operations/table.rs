@@ -139,6 +139,7 @@ pub(super) fn types() -> Vec<Type> {
             churn: f.spend(1).unwrap(),
             Read "value": f.value(),
             Read "available": f.available(id(n)),
+            Read "available_to_lineage": f.available_to_lineage(id(n)),
             Read "granted_by": f.granted_by(id(n), id(0)),
             Read "is_overdrawn": f.is_overdrawn(),
             Read "owed_by": f.owed_by(id(n)),

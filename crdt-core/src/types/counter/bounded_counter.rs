@@ -119,25 +119,40 @@ pub(super) struct Books {
     balance: i128,
     /// For each replica, what it was granted minus what was reclaimed from it, unless that is 0.
     received: BTreeMap<ReplicaId, i128>,
+    /// The rights of all ids of a lineage together, unless they are 0.
+    lineages: BTreeMap<ReplicaId, i128>,
     /// How many rows have reclaimed something.
     reclaims: i64,
+}
+
+/// The one id that stands for all of a lineage.
+fn lineage_of(replica: ReplicaId) -> ReplicaId {
+    ReplicaId::from_u128(replica.words().1.into())
+}
+
+fn book(accounts: &mut BTreeMap<ReplicaId, i128>, replica: ReplicaId, amount: i128) {
+    let account = accounts.entry(replica).or_default();
+    *account += amount;
+    if *account == 0 {
+        accounts.remove(&replica);
+    }
 }
 
 impl Total for Rights {
     /// Boxed, as the largest data type decides the size of each node of a document.
     type Sum = Option<Box<Books>>;
 
-    fn add_to(&self, books: &mut Self::Sum, sign: i128) {
+    fn add_to(&self, owner: ReplicaId, books: &mut Self::Sum, sign: i128) {
         let books = books.get_or_insert_default();
-        books.balance += sign * (i128::from(self.minted) - i128::from(self.spent));
+        let mut own = i128::from(self.minted) - i128::from(self.spent);
+        books.balance += sign * own;
         books.reclaims += sign as i64 * i64::from(self.reclaimed.is_some());
         self.each_transfer(&mut |replica, amount| {
-            let received = books.received.entry(replica).or_default();
-            *received += sign * amount;
-            if *received == 0 {
-                books.received.remove(&replica);
-            }
+            own -= amount;
+            book(&mut books.received, replica, sign * amount);
+            book(&mut books.lineages, lineage_of(replica), sign * amount);
         });
+        book(&mut books.lineages, lineage_of(owner), sign * own);
     }
 
     fn join(&mut self, other: &Self) -> bool {

@@ -60,7 +60,7 @@ impl Total for UpDown {
     type Sum = i128;
 
     #[inline]
-    fn add_to(&self, sum: &mut i128, sign: i128) {
+    fn add_to(&self, _: ReplicaId, sum: &mut i128, sign: i128) {
         *sum += sign * (i128::from(self.up) - i128::from(self.down));
     }
 

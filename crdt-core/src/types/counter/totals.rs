@@ -18,7 +18,7 @@ pub(super) trait Total: Clone + PartialEq + Default {
     type Sum: Clone + Default;
 
     /// Adds it to a sum, or with a `sign` of -1 takes it out.
-    fn add_to(&self, sum: &mut Self::Sum, sign: i128);
+    fn add_to(&self, owner: ReplicaId, sum: &mut Self::Sum, sign: i128);
 
     /// Keeps the greater of each part; true iff `self` grew.
     fn join(&mut self, other: &Self) -> bool;
@@ -40,7 +40,7 @@ impl Total for u64 {
     type Sum = i128;
 
     #[inline]
-    fn add_to(&self, sum: &mut i128, sign: i128) {
+    fn add_to(&self, _: ReplicaId, sum: &mut i128, sign: i128) {
         *sum += sign * i128::from(*self);
     }
 
@@ -101,10 +101,10 @@ impl<T: Total> Default for Totals<T> {
 
 /// Changes a total, and the sum that includes it.
 #[inline]
-fn change<T: Total, R>(total: &mut T, sum: &mut T::Sum, f: impl FnOnce(&mut T) -> R) -> R {
-    total.add_to(sum, -1);
+fn change<T: Total, R>(Row { replica, total, .. }: &mut Row<T>, sum: &mut T::Sum, f: impl FnOnce(&mut T) -> R) -> R {
+    total.add_to(*replica, sum, -1);
     let result = f(total);
-    total.add_to(sum, 1);
+    total.add_to(*replica, sum, 1);
     result
 }
 
@@ -133,7 +133,7 @@ impl<T: Total> Totals<T> {
             return Cow::Borrowed(&self.sum);
         }
         let mut sum = T::Sum::default();
-        self.each().for_each(|(_, total)| total.add_to(&mut sum, 1));
+        self.each().for_each(|(replica, total)| total.add_to(replica, &mut sum, 1));
         Cow::Owned(sum)
     }
 
@@ -142,10 +142,10 @@ impl<T: Total> Totals<T> {
     pub(super) fn change_alone<R>(&mut self, replica: ReplicaId, f: impl FnOnce(&mut T) -> R) -> R {
         // A counter that one replica counts for takes no search: 3 ns instead of 10.
         if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (replica, 0)) {
-            return change(&mut last.total, &mut self.sum, f);
+            return change(last, &mut self.sum, f);
         }
         let at = self.find_alone(replica);
-        change(&mut self.rows.get_mut(at).expect("the row is there now").total, &mut self.sum, f)
+        change(self.rows.get_mut(at).expect("the row is there now"), &mut self.sum, f)
     }
 
     #[cold]
@@ -164,7 +164,7 @@ impl<T: Total> Totals<T> {
 
     fn insert(&mut self, row: Row<T>) {
         self.surplus += usize::from(self.has(row.replica));
-        row.total.add_to(&mut self.sum, 1);
+        row.total.add_to(row.replica, &mut self.sum, 1);
         self.rows.insert(self.position(row.replica, row.counter), row);
     }
 
@@ -172,7 +172,7 @@ impl<T: Total> Totals<T> {
     #[inline]
     pub(super) fn single(replica: ReplicaId, total: T) -> Self {
         let mut sum = T::Sum::default();
-        total.add_to(&mut sum, 1);
+        total.add_to(replica, &mut sum, 1);
         Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, surplus: 0 }
     }
 
@@ -242,7 +242,7 @@ impl<T: Total> Totals<T> {
                     if mine.key() != (theirs.replica, 0) {
                         break;
                     }
-                    grew |= change(&mut mine.total, &mut self.sum, |total| total.join(&theirs.total));
+                    grew |= change(mine, &mut self.sum, |total| total.join(&theirs.total));
                     matched += 1;
                 }
                 if matched == 0 {
@@ -264,7 +264,7 @@ impl<T: Total> Totals<T> {
     }
 
     pub(super) fn prune(&mut self, dot: Dot) {
-        self.rows.remove(self.position(dot.replica(), dot.counter())).total.add_to(&mut self.sum, -1);
+        self.rows.remove(self.position(dot.replica(), dot.counter())).total.add_to(dot.replica(), &mut self.sum, -1);
         self.surplus -= usize::from(self.has(dot.replica()));
     }
 
@@ -332,7 +332,7 @@ impl<T: Total> Totals<T> {
                 if total == T::default() {
                     return Err(from.error(DecodeErrorKind::NotCanonical));
                 }
-                total.add_to(&mut totals.sum, 1);
+                total.add_to(*replica, &mut totals.sum, 1);
                 totals.rows.push(Row { replica: *replica, counter: 0, total });
             }
             if !ids.is_sorted() {

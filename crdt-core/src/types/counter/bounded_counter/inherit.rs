@@ -1,6 +1,6 @@
 //! Lets a replica use the rights of its former ids.
 
-use super::{BoundedCounter, Rights, amount_of, raise};
+use super::{BoundedCounter, Rights, amount_of, lineage_of, raise};
 use crate::{Edit, EditError, ReplicaId};
 
 impl BoundedCounter {
@@ -9,6 +9,14 @@ impl BoundedCounter {
     #[must_use]
     pub fn available_to_all(&self, is_own: &dyn Fn(ReplicaId) -> bool) -> u64 {
         u64::try_from(self.sum_of(is_own).min(self.balance()).max(0)).unwrap_or(u64::MAX)
+    }
+
+    /// Returns [`available_to_all`](Self::available_to_all) for the ids that [share the lineage](ReplicaId::shares_lineage) of
+    /// a replica, without a look at each id.
+    #[must_use]
+    pub fn available_to_lineage(&self, replica: ReplicaId) -> u64 {
+        let rights = self.totals.sum().as_deref().and_then(|books| books.lineages.get(&lineage_of(replica)).copied());
+        u64::try_from(rights.unwrap_or(0).min(self.balance()).max(0)).unwrap_or(u64::MAX)
     }
 
     /// The row of a replica after inheriting.
@@ -77,7 +85,7 @@ mod tests {
     }
 
     fn id(device: usize, life: usize) -> ReplicaId {
-        ReplicaId::from_u128((life << 8 | device) as u128)
+        ReplicaId::from_u128((life as u128) << 64 | device as u128)
     }
 
     /// The specification is a counter whose devices never change their ids.
@@ -105,6 +113,7 @@ mod tests {
                     3 => writers[at] = Writer::new(id(at, life)),
                     _ => _ = (states[at].merge(states[other].clone()), plain[at].merge(plain[other].clone())),
                 }
+                assert_eq!(states[at].available_to_lineage(me), plain[at].available(me));
                 (states[at].value(), states[at].available_to_all(&of_device(at)))
                     == (plain[at].value(), plain[at].available(me))
             })
