@@ -204,7 +204,8 @@ pub fn release(doc: u32, handle: u32) -> f64 {
 /// Sets the time of the edits that follow.
 #[wasm_bindgen]
 pub fn begin(doc: u32, steady: f64, wall: f64) -> f64 {
-    done(at(doc, (steady, wall), |_| Ok(())))
+    // An event that waits shares its dots with the replica, which would copy those of all writers for each edit.
+    done(at(doc, (steady, wall), |doc| Ok(doc.write_events())))
 }
 
 /// Adds to a counter; spends rights of a bounded one.

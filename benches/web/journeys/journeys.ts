@@ -24,15 +24,20 @@ const keystrokes: Journey = async (library, share, trace) => {
   const patches = trace.slice(0, share * trace.length);
   const here = library.open();
   const there = library.open(here.encode());
-  const deltas: Uint8Array[] = [];
-  here.onDelta((delta) => (deltas.push(delta), there.merge(delta)));
+  const [sender, receiver] = [library.codec?.(), library.codec?.()];
+  let [bytes, packed] = [0, 0];
+  here.onDelta((delta) => {
+    const message = sender?.pack(delta) ?? delta;
+    bytes += delta.length;
+    packed += message.length;
+    there.merge(receiver?.unpack(message) ?? message);
+  });
   const [ms] = await timed(async () => {
     for (const patch of patches) await Promise.resolve(here.splice(...patch));
   });
   check(there.text() === patches.reduce((text, [at, count, more]) => text.slice(0, at) + more + text.slice(at + count), ""));
   for (const replica of [here, there]) replica.dispose();
-  const mean = (messages: Uint8Array[]) => messages.reduce((sum, { length }) => sum + length, 0) / patches.length;
-  return { keystroke: ms / patches.length, bytes: mean(deltas), packed: mean(library.pack?.(deltas) ?? deltas) };
+  return { keystroke: ms / patches.length, bytes: bytes / patches.length, packed: packed / patches.length };
 };
 
 const cards: Journey = async (library, share) => {

@@ -1,6 +1,6 @@
 // The same steps in each library, as its manual shows them.
 import * as A from "@automerge/automerge";
-import { type Bytes, createDeltaCodec, createDoc, t } from "crdt-wasm";
+import { type Bytes, createDeltaCodec, createDoc, type DeltaCodec, t } from "crdt-wasm";
 import { LoroDoc, LoroMap } from "loro-crdt";
 import * as Y from "yjs";
 
@@ -21,8 +21,8 @@ export interface Replica {
 
 export interface Library {
   open(bytes?: Uint8Array): Replica;
-  /** What is sent for these deltas on one connection, if not they themselves. */
-  pack?(deltas: Uint8Array[]): Uint8Array[];
+  /** One end of a connection, if the library can shorten deltas there. */
+  codec?(): DeltaCodec;
   /** A new client gets a text from a replica with these bytes. Without this, the library's sync sends just those bytes. */
   sync?(bytes: Uint8Array): Promise<{ clientMs: number; text: string }>;
 }
@@ -50,19 +50,17 @@ const ours: Library = {
       dispose: () => doc.dispose(),
     };
   },
-  pack(deltas) {
-    using codec = createDeltaCodec();
-    return deltas.map((delta) => codec.pack(delta));
-  },
+  codec: createDeltaCodec,
   async sync(bytes) {
     using server = openOurs(bytes);
+    const opened = performance.now();
     using client = openOurs();
     const ends = [server, client].map((doc) => {
       const end = { sent: [] as Bytes[], receive(_frame: Bytes) {} };
       doc.connect({ ordered: true, send: (frame) => end.sent.push(frame), open: (receive) => ((end.receive = receive), () => {}) });
       return end;
     });
-    for (let clientMs = 0; ; ) {
+    for (let clientMs = performance.now() - opened; performance.now() - opened < 60_000; ) {
       for (const frame of ends[1].sent.splice(0)) ends[0].receive(frame);
       await new Promise((resolve) => setTimeout(resolve));
       const start = performance.now();
@@ -71,6 +69,7 @@ const ours: Library = {
       clientMs += performance.now() - start;
       if (text !== false) return { clientMs, text };
     }
+    throw new Error("the client did not get the text in a minute");
   },
 };
 

@@ -78,7 +78,7 @@ ${table(inNode)}
 ## Method
 
 * The libraries take turns, and the best of ${ROUNDS} rounds counts. Automerge does a part of each journey, and its figures are not scaled up.
-* The keystrokes are the first ${trace.length.toLocaleString("en")} edits of ${file ? `the recorded trace \`${basename(file)}\`` : "a generated trace"}, without their pauses. Their time does not include packing.
+* The keystrokes are the first ${trace.length.toLocaleString("en")} edits of ${file ? `the recorded trace \`${basename(file)}\`` : "a generated trace"}, without their pauses. Our time includes packing and unpacking. Nobody listens for changes.
 * A card has a title, a flag and a number. The large text is a hundred pastes.
 * For a client that syncs, only its own time counts. Ours runs the protocol of links; the others take one message.
 * A cold page comes with brotli over a line of Chrome's DevTools, with the processor slowed four times. The figure is the median of ${VISITS.default} visits.

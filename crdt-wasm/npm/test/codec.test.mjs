@@ -54,7 +54,7 @@ test("a message that is early, repeated, damaged or of another sender is refused
   assert.throws(() => reader.merge(first), { code: "BAD_BYTES" });
   reader.merge(there.unpack(first));
   const damaged = Array.from(second, (byte, at) => [second.with(at, byte ^ 1), second.slice(0, at || 1)]).flat();
-  for (const wrong of [first, third, foreign, "text", ...damaged]) assert.throws(() => there.unpack(wrong), { code: "BAD_BYTES" });
+  for (const wrong of [first, third, foreign, second.with(0, 0xe0), "text", ...damaged]) assert.throws(() => there.unpack(wrong), { code: "BAD_BYTES" });
   for (const message of [second, third]) reader.merge(there.unpack(message));
   assert.equal(reader.root.body.toString(), "typ");
   there.dispose();

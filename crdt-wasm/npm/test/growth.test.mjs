@@ -1,5 +1,5 @@
 // No cost grows with what did not change: each operation of `growth/table.mjs`, at N and 10 N of size, writers and history.
-// GROWTH=list,text takes only these rows, and prints all counts.
+// GROWTH=list,text takes only these rows, and prints all counts. GROWTH_N sets N.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { AXES, measure } from "./growth/measure.mjs";
 import { createDoc, t } from "./growth/meter.mjs";
 import { MODIFIERS, TABLE } from "./growth/table.mjs";
 
-const N = process.env.SHORT ? 100 : 1_000;
+const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 1_000));
 /** What ten times as much may cost. A logarithm grows by half from 100 to 1,000. */
 const [FLAT, LINEAR] = [1.7, 17];
 
@@ -40,7 +40,7 @@ test("the table has every type, and every public member of its field", () => {
 });
 
 const RUNS = Object.keys(AXES).map((axis) => [axis, true]);
-// Where nobody listens, a field is read anew until it has 1,000 items. So this takes the long form.
+// Where nobody listens, fields are read anew until one of them has 1,000 items. So this takes the long form.
 if (N >= 1_000) RUNS.push(["size", false]);
 
 for (const [axis, isHeard] of RUNS) {

@@ -19,7 +19,8 @@ const FLAGS: u8 = 0x0F;
 /// `onDelta` gives in the npm package, and its `createDeltaCodec` writes the same bytes.
 ///
 /// Each end of a connection takes one codec, and a new one for each new connection. The other end must unpack all that
-/// this one packs, in order. Bytes of other kinds pass through. A codec keeps at most 18 KiB.
+/// this one packs, in order. Bytes of other kinds, and frames above 64 KiB, pass through unchecked.
+/// A codec keeps at most 18 KiB.
 ///
 /// ```
 /// use crdt_sync::{DeltaCodec, FrameError};
@@ -63,10 +64,11 @@ impl DeltaCodec {
     /// Returns the bytes that the other end has packed.
     ///
     /// # Errors
-    /// [`FrameError::Damaged`] if the message is damaged, or is not the next one of that end. The codec stays as it was.
+    /// [`FrameError::Damaged`] if a packed message is damaged, or is not the next one of that end. The codec stays as it was.
     pub fn unpack(&mut self, message: &[u8]) -> Result<Vec<u8>, FrameError> {
         match message {
-            [MARK, bytes @ ..] => Ok(bytes.to_vec()),
+            [MARK, first, ..] if is_marked(first) => Ok(message[1..].to_vec()),
+            [MARK, ..] => Err(FrameError::Damaged),
             [first, rest @ ..] if is_marked(first) => self.unpack_push(first & FLAGS, rest).ok_or(FrameError::Damaged),
             _ => Ok(message.to_vec()),
         }

@@ -9,6 +9,9 @@ export interface Source<V> {
 /** When more items have changed, reading the list again is cheaper than following them. */
 const CHANGED_MAX = 256;
 
+/** For so few ids, the engine's own search is faster than one pass that looks each item up. */
+const SEARCHED_MAX = 4;
+
 /** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
 export class Order<V> {
   #ids: string[] = [];
@@ -52,11 +55,9 @@ export class Order<V> {
   /** The other items keep their order. So the changed ones are taken out, and put in again from the front. @returns as above. */
   #follow(changed: Set<string>): boolean {
     const [ids, values, { source }] = [this.#ids, this.#values, this];
-    const items = Array.from(changed, (id) => {
-      const to = source.indexOf(id);
-      return { id, to, from: ids[to] === id ? to : ids.indexOf(id) };
-    });
-    const were = items.map(({ from }) => from).filter((from) => from >= 0).sort((a, b) => b - a);
+    const items = Array.from(changed, (id) => ({ id, to: source.indexOf(id) }));
+    const isInPlace = items.every(({ id, to }) => ids[to] === id);
+    const were = (isInPlace ? items.map(({ to }) => to) : indexesOf(changed, ids)).sort((a, b) => b - a);
     const are = items.filter(({ to }) => to >= 0).sort((a, b) => a.to - b.to);
     for (const from of were) for (const array of [ids, values]) array.splice(from, 1);
     for (const { id, to } of are) {
@@ -75,4 +76,9 @@ export class Order<V> {
     for (let at = start; at < end; at++) if (this.#values[at] !== this.#shown[at]) return false;
     return true;
   }
+}
+
+function indexesOf(wanted: Set<string>, ids: readonly string[]): number[] {
+  const indexes = wanted.size <= SEARCHED_MAX ? Array.from(wanted, (id) => ids.indexOf(id)) : ids.map((id, at) => (wanted.has(id) ? at : -1));
+  return indexes.filter((at) => at >= 0);
 }

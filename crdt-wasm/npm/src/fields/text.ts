@@ -14,6 +14,9 @@ const writer = new Writer(BYTES_MAX);
 /** After more changes than this, it is cheaper to read the text again. */
 const BEHIND_MAX = 8;
 
+/** Reading so many letters costs about as much as reading an element of a set. */
+const LETTERS_PER_ITEM = 32;
+
 /** A piece that is replaced: where it begins, how long it is, and what comes in its place. */
 type Piece = readonly [at: number, count: number, text: string];
 
@@ -155,7 +158,7 @@ export class TextField extends Base<string> {
   override make(last: string | undefined): string {
     // Asking for the length also takes in what has arrived.
     const { length } = this;
-    if (last) this.core.wasRead(length);
+    if (last) this.core.wasRead(length / LETTERS_PER_ITEM);
     const [{ era }, mirror] = [this.core, this.#mirror];
     let text = mirror?.era === era ? mirror.since.reduce(spliced, mirror.text) : undefined;
     if (text?.length !== length) text = this.reach((handle) => answerOf(seam.read(this.core.doc, handle)).restText());

@@ -26,14 +26,14 @@ export class DeltaCodec {
     dropped?.register(this, this.#held, this);
   }
 
-  /** The message to send for the bytes of `onDelta`. Other bytes, such as those of `deltaSince`, pass through. */
+  /** The message to send for the bytes of `onDelta`. Other bytes, such as those of `deltaSince`, pass through unchecked. */
   pack(bytes: Uint8Array): Bytes {
     return bytesOf(this.#run(bytes, 0)).slice();
   }
 
   /**
    * The bytes that the other end has packed.
-   * @throws `BAD_BYTES` if the message is damaged, or is not the next one of that end. The codec stays as it was.
+   * @throws `BAD_BYTES` if a packed message is damaged, or is not the next one of that end. The codec stays as it was.
    */
   unpack(message: Uint8Array): Bytes {
     const answer = this.#run(message, 1);
@@ -67,6 +67,7 @@ disposable(DeltaCodec.prototype, DeltaCodec.prototype.dispose);
  *
  * ```ts
  * const codec = createDeltaCodec();
+ * socket.binaryType = "arraybuffer";
  * doc.onDelta((bytes) => socket.send(codec.pack(bytes)));
  * socket.onmessage = ({ data }) => doc.merge(codec.unpack(new Uint8Array(data)));
  * ```

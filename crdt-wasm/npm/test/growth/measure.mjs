@@ -1,13 +1,15 @@
 // Counts what each operation of the table costs in a document that has grown along one axis.
 import assert from "node:assert/strict";
 
-import { createDoc, takeBlocks, takeInstructions } from "./meter.mjs";
+import { createDoc, elementsOf, takeBlocks, takeInstructions } from "./meter.mjs";
 import { NEVER_UNDONE } from "./table.mjs";
 
 /** The cheapest round counts: now and then a table grows, or a log is cut. */
 const ROUNDS = 3;
 /** The size of each field on the other axes. */
 const SMALL = 12;
+/** The nodes of a tree on the way to some keys have no more. */
+const FEW_ELEMENTS = 300;
 
 let serial;
 /** All have as many digits. */
@@ -57,7 +59,7 @@ export async function measure(rows, axis, n, isHeard) {
   pair.here.onDelta((bytes) => pair.sent.push(bytes));
   if (isHeard) for (const doc of [pair.here, pair.there]) doc.onChange(() => {});
   const all = rows.flatMap(([name, row]) => Object.entries(row.operations).map(([member, operation]) => ({ name, member, row, run: operation, ...operation })));
-  const costs = new Map();
+  const costs = new Map(wholeDocument(pair.there));
   for (const operation of all.sort((a, b) => Boolean(a.empties) - Boolean(b.empties))) {
     const counts = {};
     const note = (what, count) => (counts[what] = Math.min(counts[what] ?? Infinity, count));
@@ -67,6 +69,24 @@ export async function measure(rows, axis, n, isHeard) {
   assert.deepEqual(pair.there.encode(), pair.here.encode());
   for (const doc of [pair.here, pair.there]) doc.dispose();
   return costs;
+}
+
+/** What happens once for each visit. It may grow in proportion. */
+function* wholeDocument(source) {
+  let initial, doc;
+  const { schema, documentId } = source.inside;
+  for (const [name, step] of [
+    ["encode", () => (initial = source.encode())],
+    ["createDoc", () => (doc = createDoc({ schema, documentId, initial }))],
+    ["deltaSince", () => doc.deltaSince(doc.version())],
+    ...Object.keys(schema).map((field) => [`the first snapshot of ${field}`, () => doc.root[field].snapshot()]),
+  ]) {
+    takeBlocks();
+    takeInstructions();
+    step();
+    yield [name, { counts: { instructions: takeInstructions(), "blocks of JavaScript": takeBlocks() }, mayGrow: true }];
+  }
+  doc.dispose();
 }
 
 async function round({ here, there, history, sent }, { name, row, before, run }, note, countsBlocks) {
@@ -87,7 +107,7 @@ async function round({ here, there, history, sent }, { name, row, before, run },
   arrive();
   // Asking the engine is slow, so all stages of one round are counted together.
   if (countsBlocks) takeBlocks();
-  await count("the call", () => run(field, n, prepared));
+  await count("the call", () => note("elements of arrays", Math.max(FEW_ELEMENTS, elementsOf(() => run(field, n, prepared)))));
   if (sent.length > 0) {
     note("bytes of the delta", Buffer.concat(sent).length);
     await count("its arrival", arrive);

@@ -39,3 +39,18 @@ export function takeBlocks() {
   });
   return count;
 }
+
+/** Calls a function. Returns the lengths of the arrays that the engine searched, copied or shifted for it, which no block shows. */
+export function elementsOf(f) {
+  let count = 0;
+  const methods = ["concat", "includes", "indexOf", "join", "lastIndexOf", "slice", "sort", "splice", "unshift"].map((name) => [name, Array.prototype[name]]);
+  for (const [name, method] of methods) {
+    Array.prototype[name] = function (...given) {
+      count += this.length;
+      return method.apply(this, given);
+    };
+  }
+  f();
+  for (const [name, method] of methods) Array.prototype[name] = method;
+  return count;
+}

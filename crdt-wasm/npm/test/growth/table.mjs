@@ -57,7 +57,7 @@ const insertItem = (f, n, at = middle(f)) => f.insert(at, (item) => item.title.s
 const byId = (run) => ({ before: (f, n) => insertItem(f, n).id, run: (f, n, id) => run(f, id, n) });
 
 export const TABLE = {
-  gCounter: counter(t.gCounter()),
+  gCounter: counter(t.gCounter(), { "increment many times in one turn": (f) => Array.from({ length: 8 }, () => f.increment()) }),
   pnCounter: counter(t.pnCounter(), { decrement }),
   // It keeps each count, and `clear` removes them all.
   counter: counter(t.counter(), { decrement, clear: { ...clear, growsWith: ["writers", "history"] } }),
@@ -89,11 +89,14 @@ export const TABLE = {
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
     onSplice: (f) => f.onSplice(() => {})(),
-    clear,
+    // It passes the places of removed text, of which a replica remembers a bounded number.
+    clear: { ...clear, growsWith: ["size", "history"] },
   }),
   list: row(t.list(t.struct({ title: t.lwwRegister() })), { grow: (f, n) => insertItem(f, n, scattered(f, n)), churn: (f, n) => f.remove(middle(f)) && insertItem(f, n) }, {
     ...getters("length"),
-    ids: (f) => f.ids(),
+    ids: whole((f) => f.ids()),
+    snapshot: whole((f) => f.snapshot()),
+    toJSON: whole((f) => f.toJSON()),
     iterator: whole((f) => [...f]),
     at: (f, n) => f.at(middle(f)).title.set(n),
     get: byId((f, id, n) => f.get(id).title.set(-n)),
