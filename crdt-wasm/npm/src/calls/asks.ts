@@ -265,10 +265,23 @@ export class Asks {
     );
   }
 
-  /** Waits for all that the client of this token has seen, and for every commit that was answered. */
+  /** Whether the servers have refused this client. */
+  get isRefused(): boolean {
+    return this.#links?.serverState === "refused";
+  }
+
+  /** Waits for all that the client of this token has seen, and for every commit that was answered. Gives up when it is shut out. */
   catchUp(token: string, within: number): Promise<End> {
     this.#needsVoters("commit");
-    return this.call("commit", (now) => seam.ask(this.core.doc, utf8(token), 2, -1, within, ...now), ({ end }) => end);
+    const isShutOut = () => this.isRefused && this.#links?.state !== "synced";
+    return new Promise((resolve, reject) => {
+      const stop = this.#conditions.add(() => {
+        if (isShutOut()) resolve(End.NoMajority);
+      });
+      // It asks even then: a replica that is the only voter needs nobody.
+      const ask = (now: [number, number]) => seam.ask(this.core.doc, utf8(token), 2, -1, isShutOut() ? 0 : within, ...now);
+      void this.call("commit", ask, ({ end }) => end).then(resolve, reject).finally(stop);
+    });
   }
 
   /** Waits until so many rights are here; false if fewer exist. */

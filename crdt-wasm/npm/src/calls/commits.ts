@@ -38,7 +38,7 @@ export class Commits {
     const by = steady() + within;
     // A page is often far behind. If it proposed at once, nobody might remember who got that place, and the answer would be UNKNOWN.
     const end = await this.asks.catchUp(token, within);
-    if (end !== End.Here) throw notYet(end === End.NoMajority ? NO_MAJORITY : "earlier edits have not arrived in time");
+    if (end !== End.Here) throw this.#unreached(end === End.NoMajority ? NO_MAJORITY : "earlier edits have not arrived in time");
     return new Promise((resolve, reject) => {
       const cancel = later(() => reject(notYet(CONTENDED)), Math.max(0, by - steady()));
       void before.then(() => {
@@ -66,11 +66,16 @@ export class Commits {
       }
       const outcome = this.#outcome(call, show);
       const end = call < 0 ? End.Committed : await asks.call("commit", () => call, ({ end }) => end);
-      if (end === End.NoMajority) throw notYet(NO_MAJORITY);
+      if (end === End.NoMajority) throw this.#unreached(NO_MAJORITY);
       if (end === End.Undecided) throw unknown(outcome);
       if (end === End.Committed) return show(call >= 0).then(() => value);
     } while (steady() < by);
     throw notYet(CONTENDED);
+  }
+
+  /** `NOT_YET` invites another try, which is of no use to a client that was refused. */
+  #unreached(why: string): CrdtError {
+    return this.asks.isRefused ? new CrdtError("UNAUTHORIZED", "the commit is forbidden: the server has refused this client") : notYet(why);
   }
 
   /** The function that finds out what became of a commit. */

@@ -72,6 +72,7 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  *
  * If the server closes with code 4001, it refuses this client: the link is `refused` with `UNAUTHORIZED`. If `token` is a function,
  * it is asked again after a pause that grows from a second to a minute; otherwise the link stays down until `doc.reconnect()`.
+ * A fixed token that has expired (code 4002 before any frame) is `refused`, too.
  * After code 1009 (message too big), shorter messages are sent.
  *
  * @throws `PLATFORM` if there is no `WebSocket`, `open` is not given, and the package `ws` is not installed.
@@ -107,10 +108,12 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
         } catch (cause) {
           return again(false, cause);
         }
-        end = carry(socket, host, options.token, frameMax, (openMs, code, refused, cause) => {
+        end = carry(socket, host, options.token, frameMax, (openMs, code, refused, cause, wasAnswered) => {
           end = undefined;
-          if (code === 4001) {
-            if (typeof options.token !== "function") stop();
+          const isFixed = typeof options.token !== "function";
+          if (code === 4001 || (code === 4002 && isFixed && !wasAnswered)) {
+            // 4002 may also mean that the rules changed just then, so that token gets another try.
+            if (isFixed && code === 4001) stop();
             else if (!stopped) {
               // The server slows down an address that sends many wrong tokens, so these pauses are never short.
               pauseMax = Math.min(4 * pauseMax, RETRY_MS_MAX);
@@ -168,13 +171,14 @@ function carry(
   host: { port(port: Port): void; status(status: { state: "open" }): void },
   token: WebSocketOptions["token"],
   frameMax: number,
-  closed: (openMs: number, code: number | undefined, refused: boolean, cause: unknown) => void,
+  closed: (openMs: number, code: number | undefined, refused: boolean, cause: unknown, wasAnswered: boolean) => void,
 ): (cause?: unknown) => void {
   socket.binaryType = "arraybuffer";
   let receive: ((frame: Uint8Array | null) => void) | undefined;
   let opened: number | undefined;
   let hush = () => {};
   let over = false;
+  let wasAnswered = false;
   const end = (code?: number, cause?: unknown, refused = false) => {
     if (over) return;
     over = true;
@@ -184,7 +188,7 @@ function carry(
     socket.onerror = () => {};
     socket.close();
     receive?.(null);
-    closed(opened === undefined ? 0 : Date.now() - opened, code, refused, cause);
+    closed(opened === undefined ? 0 : Date.now() - opened, code, refused, cause, wasAnswered);
   };
   // A timer for each message would cost more than what it says: this is when something was heard last, and when all has arrived that was
   // sent. What is sent into a silence does not prolong it.
@@ -211,6 +215,7 @@ function carry(
     end(event.code, new Error(`closed with ${event.code} ${event.reason ?? ""}`));
   socket.onmessage = ({ data }: { data: unknown }) => {
     heardMs = steady();
+    wasAnswered = true;
     if (data instanceof ArrayBuffer) receive?.(new Uint8Array(data));
   };
   const port: Port = {

@@ -169,7 +169,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @returns what the function returned, once most voters and this replica have stored the commit.
    * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
    * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
-   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place. After
+   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place.
+   * `UNAUTHORIZED` if the server has refused this client, or lets it only read. After
    * `DISPOSED`, `STORAGE`, `STORE_STALLED` and `POISONED`, look into the data.
    */
   commit<R>(f: () => R, options: Within): Promise<R> {
