@@ -59,6 +59,10 @@ trait Ledger {
     fn retire_run(&mut self, dots: DotRun);
     fn refuse(&mut self, error: EditError);
     fn is_in_order(&mut self) -> bool;
+
+    fn retire_hidden(&mut self, dots: DotRun) {
+        self.retire_run(dots);
+    }
 }
 
 impl<'a, S: DotStore> Edit<'a, S> {
@@ -134,6 +138,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
             1 => self.retire(dots.first()),
             _ => self.scope_mut().ledger().retire_run(dots),
         }
+    }
+
+    /// Removes entries that no reader sees. No undo puts them back.
+    pub(crate) fn retire_hidden(&mut self, dots: DotRun) {
+        self.scope_mut().ledger().retire_hidden(dots);
     }
 
     /// The first dot that the next entry will get if it takes `len` of them. None if the writer has used all of its dots,

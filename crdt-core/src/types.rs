@@ -19,6 +19,8 @@
 //! | [`SlotMap`](crate::SlotMap) | an `LwwMap` with one result for each worker | all results stay, in one order | yes |
 //! | [`Text`](crate::Text) | text | what each replica typed stays together; a removal takes only what it has seen | yes |
 //! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; editing an item wins over removing it | yes |
+//! | [`WholeList`](crate::WholeList) | the same | removing an item wins over editing it | yes |
+//! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
 //! | [`Red`] | any type, written in one order | the type's own rules; there are no concurrent edits | no |
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |

@@ -6,7 +6,7 @@ use crate::sample::{Record, Sample};
 use crdt_core::{
     Anchor, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EwFlag, Fields,
     GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet,
-    Side, Summary, Text, Timestamp, Value, VersionVector,
+    Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap,
 };
 use std::fmt::Debug;
 
@@ -72,6 +72,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "anchor", check: check_canonical::<Anchor>, seeds: anchors },
     state::<GMap<String, BoundedCounter>>("state-g-map"),
     delta::<GMap<String, BoundedCounter>>("delta-g-map"),
+    state::<WholeMap<bool, WholeList<Text>>>("state-whole"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.

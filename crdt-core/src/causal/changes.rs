@@ -24,12 +24,17 @@ struct Touched<S: DotStore> {
     gone: Vec<Piece>,
     /// Restored characters can share their places with others. A reader may see these instead, before or after.
     sharers: Option<DotSet>,
+    /// Characters that stay, in a whole item that may come or go. And the same in runs, with what a reader saw of each.
+    staying: DotSet,
+    shown: Vec<(DotSet, Vec<Piece>)>,
 }
 
 /// Dots that share a place, and what a merge does with their entries there.
 enum Turn {
     Comes(DotRun),
     Goes(DotRun),
+    /// They lie in a whole item that may come or go.
+    Stays(DotRun),
 }
 
 impl<S: DotStore> Causal<S> {
@@ -50,12 +55,23 @@ impl<S: DotStore> Causal<S> {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<(Path, Kind, Vec<Kind>), Touched<S>>::new();
         let mut going_max = None;
-        self.for_each_touched(delta, |turn, entry, path| {
+        let mut note = |turn: Turn, entry: &S::Entry, path: Path| {
             let touch = |item| {
                 let (_, before) = self.look(entry, item);
                 let (coming, going) = (DotSet::new(), DotSet::new());
                 let entry = entry.clone();
-                Touched { entry, item, is_arranged: false, before, coming, going, gone: Vec::new(), sharers: None }
+                Touched {
+                    entry,
+                    item,
+                    is_arranged: false,
+                    before,
+                    coming,
+                    going,
+                    gone: Vec::new(),
+                    sharers: None,
+                    staying: DotSet::new(),
+                    shown: Vec::new(),
+                }
             };
             let mut kinds = Vec::new();
             S::kinds_of(entry, &mut kinds);
@@ -67,16 +83,22 @@ impl<S: DotStore> Causal<S> {
             }
             let kind = kinds.pop().unwrap_or(S::KIND);
             if kind == Kind::List {
-                if let Some(item) = places.get_mut(&(path, kind, kinds)) {
+                if let Some(item) = places.get_mut(&(path, kind, kinds))
+                    && !matches!(turn, Turn::Stays(_))
+                {
                     item.is_arranged = true;
                 }
-                return;
+                return kind;
             }
             let touched = places.entry((path, kind, kinds)).or_insert_with(|| touch(None));
             if kind == Kind::Text {
                 let (all, dots) = match turn {
                     Turn::Comes(dots) => (&mut touched.coming, dots),
                     Turn::Goes(dots) => (&mut touched.going, dots),
+                    Turn::Stays(dots) => {
+                        touched.staying.insert_dots(dots);
+                        return kind;
+                    }
                 };
                 all.insert_dots(dots);
                 let retired = || self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>();
@@ -85,6 +107,22 @@ impl<S: DotStore> Causal<S> {
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 touched.sharers = asked.rivals;
             }
+            kind
+        };
+        let mut dependents = DotSet::new();
+        self.for_each_touched(delta, |turn, entry, path| {
+            let is_known = matches!(turn, Turn::Goes(dots) if dependents.contains(dots.first()));
+            if matches!(note(turn, entry, path), Kind::List | Kind::EwFlag) && !is_known {
+                let mut asked = Undoing::new(Task::Reveal);
+                S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
+                dependents.union_with(&asked.dependents);
+            }
+        });
+        dependents.subtract(delta.retired());
+        self.held.live.among(&dependents, |dots, place| {
+            let (entry, mut path) = (self.held.store.entry(dots.first(), place), Path::new());
+            S::default().observe(&entry, &mut path);
+            note(Turn::Stays(dots), &entry, path);
         });
         for touched in places.values_mut() {
             if let Some(sharers) = &touched.sharers {
@@ -92,11 +130,23 @@ impl<S: DotStore> Causal<S> {
                 touched.going.union_with(sharers);
             }
             touched.gone = self.pieces(&touched.going);
+            self.held.live.among(&touched.staying.difference(&touched.going), |dots, _| {
+                let dots = DotSet::from_iter([dots]);
+                let pieces = self.pieces(&dots);
+                touched.shown.push((dots, pieces));
+            });
         }
         self.merge(delta);
         let mut unseen = Vec::new();
         let changes = places.into_values().filter_map(
-            |Touched { entry, item, is_arranged, before, coming, gone, sharers, .. }| {
+            |Touched { entry, item, is_arranged, before, mut coming, mut gone, sharers, shown, .. }| {
+                for (dots, pieces) in shown {
+                    if pieces.is_empty() {
+                        coming.union_with(&dots);
+                    } else if self.pieces(&dots).is_empty() {
+                        gone.extend(pieces);
+                    }
+                }
                 let (path, after) = self.look(&entry, item);
                 let splices = change::splices(gone, self.pieces(&coming), sharers.is_some_and(|dots| !dots.is_empty()));
                 // The path of an element ends with its own step. The path of a flag ends with the step above it.

@@ -11,3 +11,4 @@ mod red;
 mod register;
 mod set;
 mod text;
+mod whole;

@@ -4,6 +4,8 @@
 //! entry.rs   what is written of an item
 //! items.rs   the items, each where it belongs
 //! moves.rs   where items were moved to
+//! rule.rs    whether an edit brings a removed item back
+//! whole.rs   lists whose items it does not bring back
 //! edit.rs    the cursor
 //! store.rs   adds and removes entries
 //! bytes.rs   the bytes
@@ -17,12 +19,16 @@ mod edit;
 mod entry;
 mod items;
 mod moves;
+mod rule;
 mod store;
 #[cfg(test)]
 mod tests;
+mod whole;
 
 pub use entry::{ItemEntry, ItemPlace};
 pub use items::Items;
+pub(crate) use rule::{Remains, Rule};
+pub use whole::WholeList;
 
 /// A list whose items are themselves data types, such as registers, texts, maps or other lists. Items can be moved.
 ///
@@ -72,7 +78,8 @@ pub use items::Items;
 /// place of a moved item is a register of its own, as in Kleppmann, *Moving Elements in List CRDTs*, 2020. Here a later
 /// move replaces those that its writer has seen, so no clock is needed.
 ///
-/// **Choose** [`Text`](crate::Text) for characters, and [`OrMap`] if items have names and no order.
+/// **Choose** [`WholeList`] if a removed item should stay removed, [`Text`](crate::Text) for characters, and
+/// [`OrMap`] if items have names and no order.
 pub type List<V> = Items<OrMap<(), V>>;
 
 impl<V: Removable> List<V> {
@@ -93,7 +100,7 @@ impl<V: Removable> List<V> {
 impl<V: Removable> Edit<'_, List<V>> {
     /// Inserts an item before the one at `index`, or at the end if `index` is the length. Returns a cursor to fill it.
     pub fn insert(&mut self, index: usize) -> V::Cursor<'_> {
-        let name = self.insert_item(index);
+        let name = self.insert_item(index, Rule::EditWins);
         self.item(name)
     }
 

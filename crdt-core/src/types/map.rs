@@ -4,8 +4,10 @@ mod grow_map;
 mod lww_map;
 mod or_map;
 mod slot_map;
+mod whole_map;
 
 pub use grow_map::GMap;
 pub use lww_map::LwwMap;
 pub use or_map::OrMap;
 pub use slot_map::SlotMap;
+pub use whole_map::WholeMap;

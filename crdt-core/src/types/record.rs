@@ -8,6 +8,7 @@ mod fields;
 mod grow_map;
 mod list;
 mod node;
+mod whole;
 
 #[doc(hidden)]
 pub use columns::{Columns, TakeField, read};

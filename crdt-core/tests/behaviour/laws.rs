@@ -3,7 +3,7 @@
 use crdt_core::laws::{Plain, Store};
 use crdt_core::{
     BoundedCounter, Counter, Document, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Max,
-    Min, MvRegister, OrMap, OrSet, PnCounter, RwSet, Text, Timestamp, VersionVector,
+    Min, MvRegister, OrMap, OrSet, PnCounter, RwSet, Text, Timestamp, VersionVector, WholeList, WholeMap,
 };
 
 crdt_core::fields! {
@@ -62,6 +62,7 @@ crdt_core::law_suite! {
     map_of_texts: Store<OrMap<u8, Text>>;
     list_of_registers: Store<List<MvRegister<u8>>>;
     struct_with_a_list_of_texts: Store<Notes>;
+    whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;

@@ -25,3 +25,4 @@ mod serde;
 mod specification;
 mod traps;
 mod values;
+mod whole;

@@ -4,7 +4,7 @@
 
 use crdt_core::{
     BoundedCounter, Counter, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Value,
+    MvRegister, OrMap, OrSet, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Value, WholeList, WholeMap,
 };
 use std::fmt::Debug;
 
@@ -218,6 +218,30 @@ impl<V: Sample + Removable> Sample for List<V> {
             4 => V::edit(&mut at.at(index), inner),
             5 | 6 => at.move_to(index, len / 2),
             _ => at.remove(index..len.min(index + 2)),
+        }
+    }
+}
+
+impl<V: Sample + Removable> Sample for WholeList<V> {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let (len, inner) = (at.len(), number / 4);
+        let index = usize::from(inner) % len.max(1);
+        match if len == 0 { 0 } else { number % 7 } {
+            0..3 => V::edit(&mut at.insert(usize::from(inner) % (len + 1)), inner),
+            3 | 4 => V::edit(&mut at.at(index), inner),
+            5 => at.move_to(index, len / 2),
+            _ => at.remove(index..=index),
+        }
+    }
+}
+
+impl<V: Sample + Removable> Sample for WholeMap<bool, V> {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let (key, inner) = (number % 2 == 1, number / 2);
+        if number % 11 == 10 {
+            at.remove(key);
+        } else if number % 11 == 9 || at.at(key).map(|mut value| V::edit(&mut value, inner)).is_none() {
+            V::edit(&mut at.insert(key), inner);
         }
     }
 }

@@ -95,10 +95,7 @@ fn json_of(node: &Node) -> Json {
         Node::OrSet(set) => set.iter().map(plain).collect(),
         Node::RwSet(set) => set.iter().map(plain).collect(),
         Node::Text(text) => Json::String(text.to_string()),
-        Node::List(list) => {
-            let item = |data: &DocumentItem| data.iter().next().map_or(Json::Null, |(_, node)| json_of(node));
-            list.data().map(item).collect()
-        }
+        Node::List(list) => list.data().map(item).collect(),
         Node::OrMap(map) => keyed(map),
         Node::GMap(map) => keyed(map),
         Node::LwwMap(map) => map_of(map.iter().map(|(key, value)| (key.clone(), Kind::LwwMap, plain(value))).collect()),
@@ -110,8 +107,13 @@ fn json_of(node: &Node) -> Json {
     }
 }
 
+fn item(data: &DocumentItem) -> Json {
+    data.iter().next().map_or(Json::Null, |(_, node)| json_of(node))
+}
+
 fn keyed(map: &DocumentMap) -> Json {
-    map_of(map.iter().map(|(key, node)| (key.clone(), node.kind(), json_of(node))).collect())
+    let shown = |node: &Node| node.as_whole().map_or_else(|| Some(json_of(node)), |value| value.map(item));
+    map_of(map.iter().filter_map(|(key, node)| Some((key.clone(), node.kind(), shown(node)?))).collect())
 }
 
 /// An object where all keys are texts, else a list of pairs. Where one name has stores of several kinds, they follow it.

@@ -1,7 +1,7 @@
 //! Makes the opposite of an edit.
 
 use super::Task;
-use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of};
+use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of, whole};
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
 use crate::{Counter, Dot, DotRun, DotSet, DotStore, EditError, ReplicaId};
@@ -68,8 +68,20 @@ impl<S: DotStore> Recorder<'_, S> {
                 return self.refuse(error);
             }
         }
-        self.retire_set(&copies.followed(&record.added));
+        self.take_out(copies.followed(&record.added));
         self.end_record();
+    }
+
+    /// Removes what an edit wrote. A whole item goes with what others wrote in it, so that a redo has all of it.
+    fn take_out(&mut self, mut added: DotSet) {
+        for dots in runs_among(whole(self.root), &added) {
+            let asked = self.ask(Task::Remove, &mut first_entry(whole(self.root), dots), None);
+            added.union_with(&asked.dependents);
+            if asked.is_hidden {
+                self.retire_hidden(dots);
+            }
+        }
+        self.retire_set(&added);
     }
 
     fn put_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {

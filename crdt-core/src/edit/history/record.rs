@@ -213,6 +213,10 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
         self.retire_set(&set_of(dots));
     }
 
+    fn retire_hidden(&mut self, dots: DotRun) {
+        self.root.ledger().retire_hidden(dots);
+    }
+
     fn refuse(&mut self, error: EditError) {
         self.root.ledger().refuse(error);
     }

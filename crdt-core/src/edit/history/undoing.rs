@@ -12,6 +12,10 @@ pub struct Undoing {
     /// How many of the list items on the way to the entry are there, and how many are gone.
     pub(crate) items_there: u32,
     pub(crate) items_gone: u32,
+    /// Whether the entry lies in a whole item that is gone.
+    pub(crate) is_hidden: bool,
+    /// The answer to [`Task::Remove`] and [`Task::Reveal`].
+    pub(crate) dependents: DotSet,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
     /// The dot of an entry that is issued again, and the new names.
@@ -41,13 +45,26 @@ pub(crate) enum Task {
     /// Add to the rivals which other characters a reader may see at the places of these, before or after a merge that takes
     /// out at most `going` dots. Only a text is asked this.
     Share { dots: DotRun, going: usize },
+    /// If the entry keeps a whole item there, name all entries of that item.
+    Remove,
+    /// Name the entries that may come into view, or go out of it, when this one comes or goes.
+    Reveal,
     /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits.
     Reissue,
 }
 
 impl Undoing {
     pub(crate) fn new(task: Task) -> Self {
-        Self { task, rivals: None, items_there: 0, items_gone: 0, moves: Moves::Whole, reissue: None }
+        Self {
+            task,
+            rivals: None,
+            items_there: 0,
+            items_gone: 0,
+            is_hidden: false,
+            dependents: DotSet::new(),
+            moves: Moves::Whole,
+            reissue: None,
+        }
     }
 
     pub(crate) fn reissuing(dot: Dot, renaming: Renaming) -> Self {
@@ -63,7 +80,7 @@ impl Undoing {
     ///
     /// An undo puts such an entry back only if these dots are still those that its edit left there.
     pub fn rivals(&mut self, list: impl FnOnce(&mut DotSet)) {
-        if !matches!(self.task, Task::Copy { .. }) {
+        if !matches!(self.task, Task::Copy { .. } | Task::Remove | Task::Reveal) {
             list(self.rivals.insert(DotSet::new()));
         }
     }

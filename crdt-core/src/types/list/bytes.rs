@@ -8,6 +8,8 @@
 //! moved := number of the place − number of the place where the item was inserted (zigzag)
 //! data  := maps with the only key null
 //! ```
+//!
+//! The place of an item also says whether it is whole; see `rule.rs`.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -120,7 +122,7 @@ impl<M: Removable> Items<M> {
             data.visit(&mut |dots, place| content = content.saturating_add(content_of(dots, &place)));
             let item = Item { is_inserted: flags & INSERTED != 0, kept, data, content, place: Some(*place) };
             let slot = list.take_in(*place, item);
-            if content == 0 {
+            if flags & (INSERTED | KEPT) == 0 {
                 list.settle(slot, false);
             }
         }

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::entry::{ItemEntry, What};
 use super::items::Items;
+use super::rule::Rule;
 use crate::nested::Nested as _;
 use crate::sort::Sort as _;
 use crate::types::sequence::{Branch, Name, Sequence};
@@ -34,12 +35,13 @@ impl<M: Removable> Edit<'_, Items<M>> {
         }
         if from != to {
             let name = self.name_at(from);
-            self.put_before(if to > from { to + 1 } else { to }, Some(name));
+            self.put_before(if to > from { to + 1 } else { to }, Some(name), Rule::EditWins);
         }
     }
 
     /// Removes all items that this replica has seen. Returns how many entries that removed.
     pub fn clear(&mut self) -> usize {
+        self.sweep(Items::add_remains);
         self.retire_all()
     }
 
@@ -66,13 +68,13 @@ impl<M: Removable> Edit<'_, Items<M>> {
     }
 
     /// The name of an item that was inserted just now.
-    pub(crate) fn insert_item(&mut self, index: usize) -> Name {
+    pub(crate) fn insert_item(&mut self, index: usize, rule: Rule) -> Name {
         let len = self.len();
         if index > len {
             self.refuse(EditError::OutOfBounds { at: index, len });
             return self.nowhere();
         }
-        self.put_before(index, None)
+        self.put_before(index, None, rule)
     }
 
     pub(crate) fn name_at(&mut self, index: usize) -> Name {
@@ -84,8 +86,8 @@ impl<M: Removable> Edit<'_, Items<M>> {
         })
     }
 
-    /// Puts an item before the one at `index`: a new one, or a known one that moves there. Returns its name.
-    fn put_before(&mut self, index: usize, known: Option<Name>) -> Name {
+    /// Puts an item before the one at `index`: a new one of this rule, or a known one that moves there. Returns its name.
+    fn put_before(&mut self, index: usize, known: Option<Name>, rule: Rule) -> Name {
         self.retire_lone_moves();
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
         let empty = Items::default();
@@ -94,6 +96,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
             Some(sequence) => sequence.branch_at(index, next, 1),
             None => Sequence::with_seed(0).branch_at(0, next, 1),
         };
+        // The first item brings the rule in. Those that hang on it inherit that.
+        let is_first = rule.is_whole() && list.is_empty() && Rule::of(&branch) != rule;
+        let branch = if is_first { rule.branch(next) } else { branch };
         // Where no room is left, the items around move along to a new branch. Nothing is lost of what others write in them.
         let before = index - misplaced.start;
         let along: Vec<Name> =
@@ -106,16 +111,21 @@ impl<M: Removable> Edit<'_, Items<M>> {
                 self.move_into(&branch, name);
                 name.clone()
             }
-            None => self.insert_into(&branch),
+            None => self.insert_into(&branch, rule),
         };
         after.iter().filter(others).for_each(|name| self.move_into(&branch, name));
         name
     }
 
-    fn insert_into(&mut self, branch: &Branch) -> Name {
+    fn insert_into(&mut self, branch: &Branch, rule: Rule) -> Name {
         let Some(next) = self.next_dot(1) else { return self.exhausted() };
-        let item = Name::new(branch, next);
+        // Among the items of a plain list there is no name for a whole one. So it is named elsewhere, and moved here.
+        let elsewhere = (rule.is_whole() && Rule::of(branch) != rule).then(|| rule.branch(next));
+        let item = Name::new(elsewhere.as_ref().unwrap_or(branch), next);
         self.put(ItemEntry { item: item.clone(), what: What::Inserted });
+        if elsewhere.is_some() {
+            self.move_into(branch, &item);
+        }
         item
     }
 
@@ -125,8 +135,9 @@ impl<M: Removable> Edit<'_, Items<M>> {
         old.into_iter().for_each(|dot| self.retire(dot));
     }
 
-    /// Removes moves of items that are gone. Whoever removed the items had not seen these moves.
+    /// Removes moves and remains of items that are gone. Whoever removed the items had not seen them.
     fn retire_lone_moves(&mut self) {
+        self.sweep(Items::add_remains);
         for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
             // If the insertion has not arrived, the item is still to come.
             if self.has_seen(id) {
@@ -135,7 +146,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         }
     }
 
-    fn exhausted(&mut self) -> Name {
+    pub(super) fn exhausted(&mut self) -> Name {
         self.refuse(EditError::Exhausted);
         self.nowhere()
     }
@@ -164,7 +175,7 @@ impl<M: Removable> Items<M> {
     /// The moves of items that are not there, and those inside them, each with the id of its item.
     fn lone_moves(&self) -> Vec<(Dot, Dot)> {
         let mut lone = Vec::new();
-        for slot in self.lone.iter().copied() {
+        for slot in self.lone.iter().copied().filter(|slot| !self.rule_of(*slot).is_whole()) {
             self.visit_item(slot, &mut |dots, _| dots.iter().for_each(|dot| lone.push((self.id_of(slot), dot))));
         }
         lone
@@ -176,7 +187,7 @@ impl<M: Removable> Items<M> {
     }
 
     /// The entry that keeps an item there, if it is gone.
-    fn keep(list: Option<&Self>, item: &Name) -> Option<ItemEntry<M::Entry>> {
+    pub(super) fn keep(list: Option<&Self>, item: &Name) -> Option<ItemEntry<M::Entry>> {
         (!Self::has(list, item)).then(|| ItemEntry { item: item.clone(), what: What::Kept })
     }
 }

@@ -6,6 +6,7 @@ use core::mem;
 use alloc::boxed::Box;
 
 use super::moves::Moves;
+use super::rule::Rule;
 use crate::keyed::Keyed;
 use crate::small::BTreeSet;
 use crate::types::sequence::{Anchor, Name, Point, Sequence, Side};
@@ -25,7 +26,7 @@ pub struct Items<M: Removable> {
     pub(super) moves: Moves,
     /// The id and the slot of each item.
     pub(super) by_id: BTreeSet<(Dot, u32)>,
-    /// The slots of the items that are gone, but for moves.
+    /// The slots of the items that are gone, but for moves or remains.
     pub(super) lone: BTreeSet<u32>,
 }
 
@@ -36,9 +37,9 @@ pub(super) struct Item<M> {
     /// The entries that keep it there after its insertion was removed. None if there are none.
     pub(super) kept: Option<Box<EwFlag>>,
     pub(super) data: M,
-    /// How many entries of its data are no moves. Each of them keeps it there, too.
+    /// How many entries of its data are no moves. Each of them keeps it there, too, unless it is whole.
     pub(super) content: u64,
-    /// Where it stands. None if it is gone, and there are only moves, of it or in it, that the removal had not seen.
+    /// Where it stands. None if it is gone, and there are only moves or remains that the removal had not seen.
     pub(super) place: Option<Point>,
 }
 
@@ -171,7 +172,9 @@ impl<M: Removable> Items<M> {
         let Self { sequence: Some(sequence), items, moves, by_id, lone } = self else { return };
         let name = *items.at(slot).0;
         let item = items.at_mut(slot);
-        let is_there = item.is_inserted || item.kept.is_some() || item.content > 0;
+        let is_there = item.is_inserted
+            || item.kept.is_some()
+            || item.content > 0 && !Rule::of(sequence.branch(name.branch)).is_whole();
         let place = is_there.then(|| moves.place_of(slot).unwrap_or(name));
         let before = mem::replace(&mut item.place, place);
         if before != place {

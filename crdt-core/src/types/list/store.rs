@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use super::entry::{ItemEntry, ItemPlace, What};
 use super::items::{Items, content_of};
 use super::moves::Moves;
+use super::rule::Rule;
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
@@ -17,8 +18,8 @@ use crate::{Dot, DotRun, DotStore, Edit, EwFlag, Removable, Undoing};
 const BRANCH_WEIGHT: usize = 6;
 
 impl<M: Removable> Items<M> {
-    /// Visits the entries of one item.
-    pub(super) fn visit_item(&self, slot: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
+    /// Visits the entries which say that an item is there.
+    pub(super) fn visit_keepers(&self, slot: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
         let item = self.items.at(slot).1;
         if item.is_inserted {
             visit(self.id_of(slot).into(), (slot, ItemPlace::Inserted));
@@ -26,6 +27,12 @@ impl<M: Removable> Items<M> {
         if let Some(kept) = item.kept.as_deref() {
             kept.visit(&mut |dots, place| visit(dots, (slot, ItemPlace::Kept(place))));
         }
+    }
+
+    /// Visits the entries of one item.
+    pub(super) fn visit_item(&self, slot: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
+        let item = self.items.at(slot).1;
+        self.visit_keepers(slot, visit);
         self.moves.of(slot).for_each(|(dot, place)| visit(dot.into(), (slot, ItemPlace::Moved(place.branch))));
         item.data.visit(&mut |dots, place| visit(dots, (slot, ItemPlace::Data(place))));
     }
@@ -130,7 +137,8 @@ impl<M: Removable> DotStore for Items<M> {
     }
 
     fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
-        kinds.push(Self::KIND);
+        // A reader sees no list under a key of a whole map, only whether the key is there.
+        kinds.push(if Rule::of(&entry.item.branch) == Rule::Value { Kind::EwFlag } else { Self::KIND });
         if let What::Data(data) = &entry.what {
             M::kinds_of(data, kinds);
         }
@@ -187,16 +195,25 @@ impl<M: Removable> DotStore for Items<M> {
     }
 
     fn locate(&self, dots: DotRun, (slot, place): &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
-        if let ItemPlace::Data(place) = place {
+        if let ItemPlace::Data(place) = place
+            && self.shows(*slot)
+        {
             self.items.at(*slot).1.data.locate(dots, place, visit);
         }
     }
 
     fn observe(&self, entry: &Self::Entry, path: &mut Path) -> Observed {
-        let item = self.find(&entry.item).map(|slot| self.items.at(slot).1);
-        let index = item.and_then(|item| self.index_of(item));
-        path.push(Step::Item { id: entry.item.id(), index });
-        let What::Data(data) = &entry.what else { return index.map_or(Observed::Absent, Observed::Index) };
+        let is_value = Rule::of(&entry.item.branch) == Rule::Value;
+        let slot = if is_value { self.winner() } else { self.find(&entry.item).filter(|slot| self.shows(*slot)) };
+        let item = slot.map(|slot| self.items.at(slot).1);
+        let presence = if is_value {
+            item.map(|_| Observed::Present)
+        } else {
+            let index = item.and_then(|item| self.index_of(item));
+            path.push(Step::Item { id: entry.item.id(), index });
+            index.map(Observed::Index)
+        };
+        let What::Data(data) = &entry.what else { return presence.unwrap_or(Observed::Absent) };
         let at = path.len();
         let observed = match item {
             Some(item) => item.data.observe(data, path),
@@ -225,10 +242,17 @@ impl<M: Removable> DotStore for Items<M> {
             undoing.items_there += 1;
         } else {
             undoing.items_gone += 1;
+            if Rule::of(&item.branch).is_whole() && matches!(undoing.task, Task::Look | Task::Remove) {
+                undoing.is_hidden = true;
+                return undoing.rivals(|rivals| Self::add_rivals_of_removed(now, item, rivals));
+            }
         }
         match (&mut *what, undoing.task) {
             (What::Data(data), _) => {
                 M::undo(data, now.and_then(|list| list.named(item)), removed.and_then(|list| list.named(item)), undoing)
+            }
+            (What::Inserted | What::Kept, Task::Remove | Task::Reveal) => {
+                now.into_iter().for_each(|list| list.add_dependents(item, undoing));
             }
             // A second insertion would make another item.
             (What::Inserted | What::Kept, _) => *what = What::Kept,

@@ -274,7 +274,7 @@ fn a_document_refuses_items_with_other_names() {
     let [mut alice] = writers();
     let mut list = Causal::<Items<OrMap<String, Counter>>>::new();
     let _ = list.edit(&mut alice, |list| {
-        let item = list.insert_item(0);
+        let item = list.insert_item(0, super::Rule::EditWins);
         list.inside(item, |list, item| list.named(item), ItemEntry::inside).entry("title").add(1);
     });
     assert!(Causal::<DocumentList>::decode(&list.encode()).is_err());
@@ -390,4 +390,38 @@ fn an_operation_takes_few_more_steps_in_a_list_that_is_thirty_times_as_long() {
     let pairs = steps_at(200).into_iter().zip(steps_at(6_000));
     let grown: Vec<_> = pairs.filter(|((_, short), (_, long))| *long > 3 * short).collect();
     assert_eq!(grown, []);
+}
+
+/// The steps of edits that meet a concurrent removal, and of sweeping them, among so many whole items and keys.
+fn whole_steps_at(len: u32) -> u64 {
+    let [mut me, mut peer, _] = writers();
+    let mut state = Causal::<Document>::new();
+    let _ = state.edit(&mut me, |doc| {
+        for key in 0..len {
+            doc.list("list").insert_whole(key as usize).counter(()).add(1);
+            doc.map("map").insert_whole(key).counter(()).add(1);
+        }
+    });
+    let mut other = state.clone();
+    let steps = crate::steps::of(|| {
+        for key in 0..30u32 {
+            let (edit, ()) = other.edit(&mut peer, |doc| {
+                doc.list("list").at(50).counter(()).add(1);
+                doc.map("map").whole(key).unwrap().counter(()).add(1);
+            });
+            let (removal, _) = state.edit(&mut me, |doc| {
+                doc.list("list").remove(50..51);
+                doc.map("map").remove_whole(key)
+            });
+            assert_eq!((state.merge_changes(&edit).len(), other.merge_changes(&removal).len()), (0, 4));
+        }
+    });
+    assert_eq!(state.live_len(), 4 * (len as usize - 30) + 2, "only the last edit is not swept");
+    steps
+}
+
+#[test]
+fn whole_items_take_few_more_steps_among_thirty_times_as_many() {
+    let (few, many) = (whole_steps_at(100), whole_steps_at(3_000));
+    assert!(many <= 2 * few, "{few} and {many}");
 }

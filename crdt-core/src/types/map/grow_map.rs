@@ -51,7 +51,7 @@ use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Undoing};
 /// **Choose** [`OrMap`](crate::OrMap) if keys have to be removed.
 #[derive(Clone)]
 pub struct GMap<K: Element, V: DotStore> {
-    values: Keyed<K, V>,
+    pub(super) values: Keyed<K, V>,
     twins: Twins,
 }
 

@@ -11,9 +11,11 @@ use super::node::{Node, NodeEntry, NodePlace};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
 use crate::keyed::Keyed;
+use crate::small::BTreeSet;
 use crate::sort::Sort as _;
 use crate::twins::Twins;
 use crate::types::counter::Rights;
+use crate::types::list::Remains;
 use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing, Value};
 
 /// A record whose fields are known only at run time: data types of any kind under text names.
@@ -64,6 +66,9 @@ pub struct Nodes<K: Name> {
     twins: Twins,
     /// The slot that was written last. One edit looks up its name several times, and the next edit often has the same name.
     recent: u32,
+    /// In a whole map, the slots of the keys that have something to sweep.
+    #[allow(clippy::box_collection, reason = "each struct and item has this field, and few ever use it")]
+    unswept: Option<Box<BTreeSet<u32>>>,
 }
 
 /// The type of the names in [`Nodes`]: `String` for the fields of a [`Document`], [`Value`] for the keys of a
@@ -112,7 +117,23 @@ impl<K: Name> Nodes<K> {
     }
 
     fn put_node(&mut self, name: K, node: Node) {
-        self.slot_or((name, node.kind()), || node);
+        let slot = self.slot_or((name, node.kind()), || node);
+        self.note_remains(slot);
+    }
+
+    #[inline]
+    fn note_remains(&mut self, slot: u32) {
+        let Node::List(values) = self.nodes.at_mut(slot) else { return };
+        if values.has_remains_of_values() {
+            self.unswept.get_or_insert_default().insert(slot);
+        } else if let Some(unswept) = &mut self.unswept {
+            unswept.remove(&slot);
+        }
+    }
+
+    pub(super) fn add_remains(&self, remains: &mut Remains) {
+        let Some(unswept) = &self.unswept else { return };
+        unswept.iter().filter_map(|slot| self.nodes.at(*slot).1.list()).for_each(|values| values.add_remains(remains));
     }
 
     fn slot_or(&mut self, name: (K, Kind), make: impl FnOnce() -> Node) -> u32 {
@@ -148,6 +169,7 @@ impl<K: Name> Nodes<K> {
     }
 
     fn drop_if_empty(&mut self, slot: u32) {
+        self.note_remains(slot);
         let node = self.nodes.at_mut(slot);
         if node.is_bottom() {
             *node = Node::empty(node.kind(), 0);
@@ -215,7 +237,7 @@ impl<K: Name> DotStore for Nodes<K> {
     const KIND: Kind = <K as Name>::KIND;
 
     fn with_seed(seed: u64) -> Self {
-        Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0 }
+        Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0, unswept: None }
     }
 
     fn is_bottom(&self) -> bool {
@@ -224,7 +246,9 @@ impl<K: Name> DotStore for Nodes<K> {
 
     fn graft(&mut self, dot: Dot, (name, entry): Self::Entry) -> Self::Place {
         let slot = self.slot((name, entry.kind()));
-        (slot, self.nodes.at_mut(slot).graft(dot, entry))
+        let place = self.nodes.at_mut(slot).graft(dot, entry);
+        self.note_remains(slot);
+        (slot, place)
     }
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, (slot, place): &Self::Place) -> Self::Place {
@@ -234,7 +258,9 @@ impl<K: Name> DotStore for Nodes<K> {
             self.twins.pair(here, &from.twins, *slot);
             here
         });
-        (slot, self.nodes.at_mut(slot).graft_from(dots, node, place))
+        let place = self.nodes.at_mut(slot).graft_from(dots, node, place);
+        self.note_remains(slot);
+        (slot, place)
     }
 
     fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {

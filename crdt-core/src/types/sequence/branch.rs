@@ -64,13 +64,25 @@ struct Node {
     hook: Hook,
     head: Dot,
     depth: u32,
+    root: u32,
 }
 
 impl Branch {
     /// A branch whose first element has the dot `head`. Without one above, it hangs at the root.
     pub(crate) fn new(above: Option<&Self>, hook: Hook, head: Dot) -> Self {
         let depth = above.map_or(0, Self::depth) + 1;
-        Self(Arc::new(Node { above: above.cloned(), hook, head, depth }))
+        let root = above.map_or(hook.index, Self::root);
+        Self(Arc::new(Node { above: above.cloned(), hook, head, depth, root }))
+    }
+
+    /// A branch that hangs at the root, at this number.
+    pub(crate) fn at_root(index: u32, head: Dot) -> Self {
+        Self::new(None, Hook { index, side: Side::Right, rank: 0 }, head)
+    }
+
+    /// The number at which the topmost branch above this one hangs at the root. Lists keep the rule of an item there.
+    pub(crate) fn root(&self) -> u32 {
+        self.0.root
     }
 
     pub(crate) fn above(&self) -> Option<&Self> {

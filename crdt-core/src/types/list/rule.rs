@@ -1,0 +1,137 @@
+//! Whether an edit brings a removed item back.
+//!
+//! The rule of an item is part of its name: it is the number at which the name hangs at the root of the sequence. Each entry
+//! of the item holds that name. So a rule takes no bytes and needs no schema, and a release that knows no rules stores and
+//! passes on the same entries.
+//!
+//! An item is *whole* if only its insertion keeps it there, or the copy of that which an undo writes. Edits that its removal
+//! had not seen are its *remains*. No reader sees them, and the next writer *sweeps* them away.
+
+use alloc::vec::Vec;
+
+use super::entry::{ItemEntry, What};
+use super::items::Items;
+use crate::edit::history::Task;
+use crate::types::sequence::{Branch, Name};
+use crate::{Dot, DotRun, DotSet, DotStore, Edit, Removable, Undoing};
+
+/// The numbers are part of the format.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rule {
+    /// An item of a [`List`](crate::List).
+    EditWins = 0,
+    /// An item of a [`WholeList`](crate::WholeList).
+    Whole = 1,
+    /// A value of a [`WholeMap`](crate::WholeMap). Each key has a list of those that were inserted concurrently. They are
+    /// whole, too. A reader sees the last one in place of that list.
+    Value = 2,
+}
+
+impl Rule {
+    pub(super) fn of(branch: &Branch) -> Self {
+        match branch.root() {
+            1 => Self::Whole,
+            2 => Self::Value,
+            _ => Self::EditWins,
+        }
+    }
+
+    pub(super) fn is_whole(self) -> bool {
+        self != Self::EditWins
+    }
+
+    /// A branch of this rule that hangs on no other.
+    pub(super) fn branch(self, head: Dot) -> Branch {
+        Branch::at_root(self as u32, head)
+    }
+}
+
+/// Entries of removed items, each with the id of its item.
+pub(crate) type Remains = Vec<(Dot, DotRun)>;
+
+impl<M: Removable> Items<M> {
+    pub(super) fn rule_of(&self, slot: u32) -> Rule {
+        Rule::of(self.order().branch(self.items.at(slot).0.branch))
+    }
+
+    /// The slot of the value that a reader sees, if this list is under a key of a whole map.
+    pub(super) fn winner(&self) -> Option<u32> {
+        self.slots_from(self.len().checked_sub(1)?).next().filter(|slot| self.rule_of(*slot) == Rule::Value)
+    }
+
+    pub(crate) fn value(&self) -> Option<&M> {
+        self.winner().map(|slot| &self.items.at(slot).1.data)
+    }
+
+    pub(crate) fn name_of_value(&self) -> Option<Name> {
+        self.winner().map(|slot| self.name_of(slot))
+    }
+
+    /// Whether this list is under a key of a whole map, and has something to sweep.
+    pub(crate) fn has_remains_of_values(&self) -> bool {
+        self.lone.iter().next().is_some_and(|slot| self.rule_of(*slot) == Rule::Value)
+    }
+
+    pub(crate) fn add_remains(&self, remains: &mut Remains) {
+        for slot in self.lone.iter().copied().filter(|slot| self.rule_of(*slot).is_whole()) {
+            self.visit_item(slot, &mut |dots, _| remains.push((self.id_of(slot), dots)));
+        }
+    }
+
+    /// Whether a reader sees the data of an item.
+    pub(super) fn shows(&self, slot: u32) -> bool {
+        match self.rule_of(slot) {
+            Rule::EditWins => true,
+            Rule::Whole => self.items.at(slot).1.place.is_some(),
+            Rule::Value => self.winner() == Some(slot),
+        }
+    }
+
+    /// Adds the dots that a reader sees or does not see together with a whole item.
+    pub(super) fn add_dependents(&self, item: &Name, undoing: &mut Undoing) {
+        let mut add = |dots, _| _ = undoing.dependents.insert_dots(dots);
+        match (undoing.task, Rule::of(&item.branch)) {
+            (Task::Reveal, Rule::Value) => self.visit(&mut add),
+            (Task::Reveal | Task::Remove, Rule::Whole | Rule::Value) => {
+                self.find(item).into_iter().for_each(|slot| self.visit_item(slot, &mut add));
+            }
+            _ => {}
+        }
+    }
+
+    /// The rivals of every entry of a whole item that is gone. They are the same for all, so an undo puts back all or none:
+    /// none if the item is back already, or if its key has another value by now.
+    pub(super) fn add_rivals_of_removed(list: Option<&Self>, item: &Name, rivals: &mut DotSet) {
+        // No entry has this rival while the item is there.
+        rivals.insert(item.id());
+        let Some(list) = list.filter(|_| Rule::of(&item.branch) == Rule::Value) else { return };
+        for slot in list.slots_from(0) {
+            list.visit_keepers(slot, &mut |dots, _| _ = rivals.insert_dots(dots));
+        }
+    }
+}
+
+impl<M: Removable> Edit<'_, Items<M>> {
+    /// Replaces all that is under a key of a whole map by an empty value. Returns the name of that.
+    pub(crate) fn replace_value(&mut self) -> Name {
+        self.remove(..);
+        let Some(next) = self.next_dot(1) else { return self.exhausted() };
+        let item = Name::new(&Rule::Value.branch(next), next);
+        self.put(ItemEntry { item: item.clone(), what: What::Inserted });
+        item
+    }
+}
+
+impl<S: DotStore> Edit<'_, S> {
+    /// Removes the remains that `find` names.
+    pub(crate) fn sweep(&mut self, find: fn(&S, &mut Remains)) {
+        let mut remains = Remains::new();
+        self.view().into_iter().for_each(|store| find(store, &mut remains));
+        for (item, dots) in remains {
+            // An item whose insertion has not arrived is still to come.
+            if self.has_seen(item) {
+                self.retire_hidden(dots);
+            }
+        }
+    }
+}

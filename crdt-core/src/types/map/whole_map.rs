@@ -1,0 +1,290 @@
+//! The map whose values are there whole, or not at all.
+
+use core::borrow::Borrow;
+use core::fmt;
+use core::hash::Hash;
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::GMap;
+use crate::change::{Extent, Observed, Path};
+use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::nested::Nested as _;
+use crate::types::list::{ItemEntry, Remains};
+use crate::types::sequence::Name;
+use crate::{Dot, DotRun, DotStore, Edit, Element, List, Removable, Undoing};
+
+/// A map whose values are data types, in which removing a key wins over editing its value. A key is there from its insertion
+/// to its removal, even if its value is empty.
+///
+/// | concurrent | result |
+/// |---|---|
+/// | edit the value under k ∥ edit the value under k | the value's own rules |
+/// | edit the value under k ∥ remove k | k is gone |
+/// | edit the value under k ∥ insert k again | the new value, without that edit |
+/// | insert k ∥ remove k | the new value |
+/// | insert k ∥ insert k | the value of the greater replica id, and nothing of the other |
+///
+/// ```
+/// use crdt_core::{Causal, Merge, ReplicaId, Text, WholeMap, Writer};
+///
+/// let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
+/// let mut a = Causal::<WholeMap<String, Text>>::new();
+/// let _ = a.edit(&mut alice, |notes| notes.insert("monday").push("Call home"));
+/// let mut b = a.clone();
+///
+/// let (removal, _) = a.edit(&mut alice, |notes| notes.remove("monday"));
+/// let (typed, ()) = b.edit(&mut bob, |notes| notes.at("monday").unwrap().push("!"));
+/// a.merge(typed);
+/// b.merge(removal);
+/// assert!(a.is_empty() && b.is_empty());      // an `OrMap` would have the note "!"
+/// ```
+///
+/// Use it for new fields: it does not read the values of an [`OrMap`](crate::OrMap).
+///
+/// **Cost.** Looking up a key takes O(1). Each key is stored with a [`List`] of one item, and there are no tombstones. Edits
+/// that a removal had not seen stay stored until a replica next inserts or removes any key. A value that lost against a
+/// concurrent one stays stored until its own key is inserted or removed.
+///
+/// **Source** and **limit.** Those of [`WholeList`](crate::WholeList).
+///
+/// **Choose** [`OrMap`](crate::OrMap) if replicas that begin the same key should share its value, as with counts by word.
+#[derive(Clone)]
+pub struct WholeMap<K: Element, V: Removable> {
+    keys: Keys<K, V>,
+    /// The slots of the keys that have no value to show.
+    vacant: BTreeSet<u32>,
+    /// The slots of the keys that have something to sweep.
+    unswept: BTreeSet<u32>,
+}
+
+/// See `list/rule.rs`.
+type Keys<K, V> = GMap<K, List<V>>;
+
+impl<K: Element, V: Removable> WholeMap<K, V> {
+    /// Returns the value under a key. It is None if the key is missing, and `Some(None)` if nothing is in its value.
+    #[must_use]
+    pub fn get<Q>(&self, key: &Q) -> Option<Option<&V>>
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        Some(self.keys.get(key)?.value()?.get(&()))
+    }
+
+    /// Returns whether the key is there.
+    #[must_use]
+    pub fn contains_key<Q>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+        Q: Eq + Hash + ?Sized,
+    {
+        self.get(key).is_some()
+    }
+
+    /// Returns the number of keys.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.keys.len() - self.vacant.len()
+    }
+
+    /// Returns whether the map has no keys.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Iterates over keys and values, ordered by key. A value is None if nothing is in it. Sorts first.
+    pub fn iter(&self) -> impl Iterator<Item = (&K, Option<&V>)> {
+        self.keys.iter().filter_map(|(key, values)| Some((key, values.value()?.get(&()))))
+    }
+
+    /// Iterates over the keys in ascending order. Sorts first.
+    pub fn keys(&self) -> impl Iterator<Item = &K> {
+        self.iter().map(|(key, _)| key)
+    }
+
+    fn of(keys: Keys<K, V>) -> Self {
+        let slots = keys.values.slots().map(|(slot, _)| slot).into_vec();
+        let mut map = Self { keys, vacant: BTreeSet::new(), unswept: BTreeSet::new() };
+        slots.into_iter().for_each(|slot| map.index(slot, true));
+        map
+    }
+
+    /// Notes what has become of the key in a slot.
+    fn index(&mut self, slot: u32, is_stored: bool) {
+        let values = is_stored.then(|| self.keys.values.at(slot).1);
+        let note = |slots: &mut BTreeSet<u32>, is_in| if is_in { slots.insert(slot) } else { slots.remove(&slot) };
+        note(&mut self.vacant, values.is_some_and(|values| values.value().is_none()));
+        note(&mut self.unswept, values.is_some_and(List::has_remains_of_values));
+    }
+
+    fn add_remains(&self, remains: &mut Remains) {
+        self.unswept.iter().for_each(|slot| self.keys.values.at(*slot).1.add_remains(remains));
+    }
+}
+
+impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
+    /// Puts a new, empty value under a key, in place of the one that is there. Returns a cursor to fill it.
+    pub fn insert(&mut self, key: impl Into<K>) -> V::Cursor<'_> {
+        let key = key.into();
+        self.sweep(WholeMap::add_remains);
+        let name = self.values(key.clone()).replace_value();
+        self.value(key, name)
+    }
+
+    /// Returns a cursor to edit the value under a key, or `None` if the key is missing.
+    pub fn at(&mut self, key: impl Into<K>) -> Option<V::Cursor<'_>> {
+        let key = key.into();
+        let name = self.view()?.keys.get(&key)?.name_of_value()?;
+        Some(self.value(key, name))
+    }
+
+    /// Removes a key. Returns whether it was there.
+    pub fn remove(&mut self, key: impl Into<K>) -> bool {
+        let key = key.into();
+        let is_there = self.view().is_some_and(|map| map.contains_key(&key));
+        if is_there {
+            self.sweep(WholeMap::add_remains);
+            self.values(key).remove(..);
+        }
+        is_there
+    }
+
+    /// Removes all keys that this replica has seen.
+    pub fn clear(&mut self) {
+        self.sweep(WholeMap::add_remains);
+        for key in self.view().map(|map| map.keys().cloned().into_vec()).unwrap_or_default() {
+            self.values(key).remove(..);
+        }
+    }
+
+    fn values(&mut self, key: K) -> Edit<'_, List<V>> {
+        self.inside(key, |map, key| map.keys.get(key), |key, entry| (key.clone(), entry))
+    }
+
+    fn value(&mut self, key: K, name: Name) -> V::Cursor<'_> {
+        V::Cursor::from(self.inside(
+            (key, name),
+            |map, (key, name)| map.keys.get(key)?.named(name)?.get(&()),
+            |(key, name), entry| (key.clone(), ItemEntry::inside(name, ((), entry))),
+        ))
+    }
+}
+
+impl<K: Element, V: Removable> Default for WholeMap<K, V> {
+    fn default() -> Self {
+        Self::with_seed(0)
+    }
+}
+
+impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
+    type Entry = <Keys<K, V> as DotStore>::Entry;
+    type Place = <Keys<K, V> as DotStore>::Place;
+    type Cursor<'a> = Edit<'a, Self>;
+
+    const KIND: Kind = Kind::OrMap;
+
+    fn with_seed(seed: u64) -> Self {
+        Self::of(Keys::with_seed(seed))
+    }
+
+    fn is_bottom(&self) -> bool {
+        self.keys.is_bottom()
+    }
+
+    fn graft(&mut self, dot: Dot, entry: Self::Entry) -> Self::Place {
+        let place = self.keys.graft(dot, entry);
+        self.index(place.0, true);
+        place
+    }
+
+    fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
+        let place = self.keys.graft_from(dots, &from.keys, place);
+        self.index(place.0, true);
+        place
+    }
+
+    fn kinds_of((_, entry): &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
+        List::<V>::kinds_of(entry, kinds);
+    }
+
+    fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {
+        Keys::<K, V>::weigh(entry, levels)
+    }
+
+    fn span(entry: &Self::Entry) -> u64 {
+        Keys::<K, V>::span(entry)
+    }
+
+    fn prune(&mut self, dot: Dot, place: &Self::Place) {
+        self.prune_run(dot.into(), place);
+    }
+
+    fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {
+        let before = self.keys.len();
+        self.keys.prune_run(dots, place);
+        self.index(place.0, self.keys.len() == before);
+    }
+
+    fn take_back(&mut self, dots: DotRun, place: &Self::Place) {
+        let before = self.keys.len();
+        self.keys.take_back(dots, place);
+        self.index(place.0, self.keys.len() == before);
+    }
+
+    fn forget_removed(&mut self) {
+        self.keys.forget_removed();
+    }
+
+    fn entry(&self, dot: Dot, place: &Self::Place) -> Self::Entry {
+        self.keys.entry(dot, place)
+    }
+
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
+        self.keys.visit(visit);
+    }
+
+    fn locate(&self, dots: DotRun, place: &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
+        self.keys.locate(dots, place, visit);
+    }
+
+    fn observe(&self, entry: &Self::Entry, path: &mut Path) -> Observed {
+        self.keys.observe(entry, path)
+    }
+
+    fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        Keys::undo(entry, now.map(|map| &map.keys), removed.map(|map| &map.keys), undoing);
+    }
+
+    fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
+        Keys::encode_many(&stores.iter().map(|map| &map.keys).into_vec(), to);
+    }
+
+    fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+        Ok(Keys::decode_many(count, from)?.into_iter().map(Self::of).into_vec())
+    }
+
+    fn heap_bytes(&self) -> usize {
+        self.keys.heap_bytes() + 2 * size_of::<u32>() * (self.vacant.len() + self.unswept.len())
+    }
+}
+
+impl<K: Element, V: Removable> Removable for WholeMap<K, V> {}
+
+/// Maps are equal if they have equal values under equal keys.
+impl<K: Element, V: Removable + PartialEq> PartialEq for WholeMap<K, V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.iter().eq(other.iter())
+    }
+}
+
+impl<K: Element, V: Removable + Eq> Eq for WholeMap<K, V> {}
+
+impl<K: Element, V: Removable + fmt::Debug> fmt::Debug for WholeMap<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.iter()).finish()
+    }
+}

@@ -1,0 +1,64 @@
+//! A [`WholeMap`](crate::WholeMap) whose types are known only at run time.
+
+use alloc::boxed::Box;
+
+use super::{DocumentItem, DocumentMap, Node, NodeEntry};
+use crate::types::list::ItemEntry;
+use crate::types::sequence::Name;
+use crate::{Edit, Value};
+
+impl Node {
+    /// If this is what a [`WholeMap`](crate::WholeMap) stores under a key, returns the value that a reader sees:
+    /// `Some(None)` if the key was removed.
+    #[must_use]
+    pub fn as_whole(&self) -> Option<Option<&DocumentItem>> {
+        let values = self.list()?;
+        let value = values.value();
+        (value.is_some() || values.has_remains_of_values()).then_some(value)
+    }
+}
+
+impl DocumentMap {
+    /// Returns the value under a key of a [`WholeMap`](crate::WholeMap).
+    #[must_use]
+    pub fn whole(&self, key: impl Into<Value>) -> Option<&DocumentItem> {
+        self.list(key)?.value()
+    }
+}
+
+/// The edits of a [`WholeMap`](crate::WholeMap).
+impl Edit<'_, DocumentMap> {
+    /// Puts a new, empty value under a key, in place of the one that is there. Returns a cursor to fill it.
+    pub fn insert_whole(&mut self, key: impl Into<Value>) -> Edit<'_, DocumentItem> {
+        let key = key.into();
+        self.sweep(DocumentMap::add_remains);
+        let name = self.list(key.clone()).replace_value();
+        self.value(key, name)
+    }
+
+    /// Returns a cursor to edit the value under a key, or `None` if the key is missing.
+    pub fn whole(&mut self, key: impl Into<Value>) -> Option<Edit<'_, DocumentItem>> {
+        let key = key.into();
+        let name = self.view()?.list(key.clone())?.name_of_value()?;
+        Some(self.value(key, name))
+    }
+
+    /// Removes a key. Returns whether it was there.
+    pub fn remove_whole(&mut self, key: impl Into<Value>) -> bool {
+        let key = key.into();
+        let is_there = self.view().is_some_and(|map| map.whole(key.clone()).is_some());
+        if is_there {
+            self.sweep(DocumentMap::add_remains);
+            self.list(key).remove(..);
+        }
+        is_there
+    }
+
+    fn value(&mut self, key: Value, name: Name) -> Edit<'_, DocumentItem> {
+        self.inside(
+            (key, name),
+            |map, (key, name)| map.list(key.clone())?.named(name),
+            |(key, name), entry| (key.clone(), NodeEntry::List(Box::new(ItemEntry::inside(name, entry)))),
+        )
+    }
+}
