@@ -9,6 +9,7 @@ use crdt_sync::crdt_core::{
 
 use crate::code::Code;
 use crate::handle::{Handle, Name};
+use crate::whole;
 
 /// What is done.
 pub(crate) enum Op<'v> {
@@ -38,13 +39,16 @@ type Done = Result<(), Code>;
 pub(crate) fn apply(root: &mut Edit<'_, Document>, way: &[&Handle], op: &Op<'_>) -> Done {
     let Some((first, rest)) = way.split_first() else { return record(root, op) };
     let Name::Field(name) = &first.name else { return Err(Code::Schema) };
-    inside(root, name.clone(), first.kind, rest, op)
+    inside(root, name.clone(), first, rest, op)
 }
 
 fn apply_below(map: &mut Edit<'_, DocumentMap>, way: &[&Handle], op: &Op<'_>) -> Done {
     let Some((first, rest)) = way.split_first() else { return or_map(map, op) };
     let Name::Key(key) = &first.name else { return Err(Code::Schema) };
-    inside(map, key.clone(), first.kind, rest, op)
+    if first.in_whole {
+        return inside(&mut map.whole(key.clone()).ok_or(Code::OutOfRange)?, ().into(), first, rest, op);
+    }
+    inside(map, key.clone(), first, rest, op)
 }
 
 fn apply_in_list(list: &mut Edit<'_, DocumentList>, way: &[&Handle], op: &Op<'_>) -> Done {
@@ -52,12 +56,12 @@ fn apply_in_list(list: &mut Edit<'_, DocumentList>, way: &[&Handle], op: &Op<'_>
     let Name::Item(id) = first.name else { return Err(Code::Schema) };
     // It may have been removed since somebody looked.
     let index = list.view().and_then(|list| list.position(id)).ok_or(Code::OutOfRange)?;
-    inside(&mut list.at(index), ().into(), first.kind, rest, op)
+    inside(&mut list.at(index), ().into(), first, rest, op)
 }
 
 /// What is under a name or a key. The cursor of a map does not offer all of it, as what cannot be removed may not stand below a key
 /// that can be: handles see to that.
-fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, kind: Kind, rest: &[&Handle], op: &Op<'_>) -> Done {
+fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, at: &Handle, rest: &[&Handle], op: &Op<'_>) -> Done {
     macro_rules! at {
         ($kind:ident: $store:ty $(, $boxed:path)?) => {
             nodes.inside::<K, $store>(
@@ -70,7 +74,9 @@ fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, kind: Kind, rest: &
             )
         };
     }
-    match kind {
+    match at.kind {
+        Kind::OrMap if at.is_whole && rest.is_empty() => whole::edit_map(&mut nodes.map(name), op),
+        Kind::List if at.is_whole && rest.is_empty() => whole::edit_list(&mut nodes.list(name), op),
         Kind::Record => apply(&mut at!(Record: Document, Box::new), rest, op),
         Kind::OrMap => apply_below(&mut nodes.map(name), rest, op),
         Kind::List => apply_in_list(&mut nodes.list(name), rest, op),
@@ -263,7 +269,7 @@ fn or_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Done {
     Ok(())
 }
 
-fn list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Done {
+pub(crate) fn list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Done {
     match *op {
         Op::Arrange { from: Some(from), to: Some(to) } => list.move_to(from, to),
         Op::Arrange { from: Some(from), to: None } => list.remove(from..from.saturating_add(1)),

@@ -56,6 +56,9 @@ pub(crate) struct Handle {
     pub(crate) parent: u32,
     pub(crate) name: Name,
     pub(crate) kind: Kind,
+    /// Whether it is a list or map of whole items, and whether it is an item of one.
+    pub(crate) is_whole: bool,
+    pub(crate) in_whole: bool,
     depth: usize,
     /// Whether it stands under a key, so that it can be removed.
     below_map: bool,
@@ -76,7 +79,16 @@ impl Handles {
     pub(crate) fn new() -> Self {
         let mut table = Table::new();
         let name = Name::Field(String::new());
-        let root = Handle { parent: ROOT, name, kind: Kind::Record, depth: 0, below_map: false, holders: 1 };
+        let root = Handle {
+            parent: ROOT,
+            name,
+            kind: Kind::Record,
+            is_whole: false,
+            in_whole: false,
+            depth: 0,
+            below_map: false,
+            holders: 1,
+        };
         let number = table.insert(root);
         debug_assert_eq!(number, Some(ROOT));
         Self { table, index: Index::new(), passing: Vec::new() }
@@ -92,8 +104,8 @@ impl Handles {
 
     /// A number for a child that is good until the next one is asked for that is not below it. Nothing is held by it, and nothing
     /// is put into a table and taken out again: it costs a third.
-    pub(crate) fn pass(&mut self, parent: u32, name: Name, kind: Kind) -> Result<u32, Code> {
-        let handle = self.child(parent, name, kind)?;
+    pub(crate) fn pass(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
+        let handle = self.child(parent, name, kind, is_whole)?;
         self.passing.truncate(parent.checked_sub(NEVER).map_or(0, |at| at as usize + 1));
         self.passing.push(handle);
         // No deeper than `DEPTH_MAX`.
@@ -101,8 +113,8 @@ impl Handles {
     }
 
     /// The handle of a child, held once more.
-    pub(crate) fn open(&mut self, parent: u32, name: Name, kind: Kind) -> Result<u32, Code> {
-        let handle = self.child(parent, name, kind)?;
+    pub(crate) fn open(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
+        let handle = self.child(parent, name, kind, is_whole)?;
         let key = (parent, handle.name.to_bytes(), kind);
         if let Some(number) = self.index.get(&key) {
             let number = *number;
@@ -115,14 +127,14 @@ impl Handles {
         Ok(number)
     }
 
-    fn child(&self, parent: u32, name: Name, kind: Kind) -> Result<Handle, Code> {
+    fn child(&self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<Handle, Code> {
         let above = self.get(parent)?;
         let below_map = above.below_map || matches!(above.kind, Kind::OrMap | Kind::List);
         let depth = above.depth + 1;
         if below_map && !kind.is_removable() && kind != Kind::Record || depth > DEPTH_MAX {
             return Err(Code::Schema);
         }
-        Ok(Handle { parent, name, kind, depth, below_map, holders: 1 })
+        Ok(Handle { parent, name, kind, is_whole, in_whole: above.is_whole, depth, below_map, holders: 1 })
     }
 
     pub(crate) fn hold(&mut self, number: u32) {

@@ -25,6 +25,7 @@ mod seam;
 mod table;
 mod unchecked;
 mod unsent;
+mod whole;
 mod window;
 
 pub use codec::*;

@@ -35,6 +35,7 @@ impl Doc {
         let step = match (op, item) {
             (Op::Clear(_), _) => None,
             (Op::Remove(key, _), _) => Some(Step::Key((*key).clone())),
+            (Op::Insert(key), _) if self.handles.get(handle)?.is_whole => Some(Step::Key((*key).clone())),
             (Op::Arrange { to: None, .. }, Some(id)) => Some(Step::Item { id, index: None }),
             _ => return Ok(Vec::new()),
         };

@@ -41,6 +41,7 @@ impl<'s> Place<'s> {
         for handle in way {
             let node = match (place, &handle.name) {
                 (Self::Record(record), Name::Field(name)) => record.get(name.as_str(), handle.kind),
+                (Self::Map(map), Name::Key(key)) if handle.in_whole => map.whole(key.clone())?.get((), handle.kind),
                 (Self::Map(map), Name::Key(key)) => map.get(key.clone(), handle.kind),
                 (Self::List(list), Name::Item(id)) => {
                     list.position(*id).and_then(|index| list.data_at(index)?.get((), handle.kind))
@@ -192,10 +193,24 @@ fn observe_each<K: Named>(nodes: &Nodes<K>, path: &mut Path, see: &mut dyn FnMut
     for (name, node) in nodes.iter() {
         path.push(name.step());
         if keys {
-            see(path, Observed::Present);
+            observe_key(node, true, path, see);
+        } else {
+            Place::of(node).observe(path, see);
         }
-        Place::of(node).observe(path, see);
         path.pop();
+    }
+}
+
+/// Whether a key of a map is there, and with `deep` what is under it.
+fn observe_key(node: &Node, deep: bool, path: &mut Path, see: &mut dyn FnMut(&Path, Observed)) {
+    let whole = node.as_whole();
+    if !matches!(whole, Some(None)) {
+        see(path, Observed::Present);
+    }
+    match whole {
+        Some(Some(value)) if deep => observe_item(value, path, see),
+        None if deep => Place::of(node).observe(path, see),
+        _ => {}
     }
 }
 
@@ -266,10 +281,7 @@ pub(crate) fn observe(
         (Place::Map(map), Step::Key(key)) => {
             for kind in Kind::ALL {
                 if let Some(node) = map.get(key.clone(), kind) {
-                    see(path, Observed::Present);
-                    if deep {
-                        Place::of(node).observe(path, see);
-                    }
+                    observe_key(node, deep, path, see);
                 }
             }
         }

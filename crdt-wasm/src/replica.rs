@@ -26,6 +26,9 @@ const DELTAS: u32 = 4;
 /// It hands out the rights of its former ids.
 const HEIR: u32 = 8;
 
+/// Added to the kind of a list or map whose items are whole.
+const WHOLE: u32 = 0x100;
+
 /// What `set_changes` may ask for. Any other number asks for places.
 const CHANGES: u32 = 1;
 const NOTHING: u32 = 2;
@@ -230,30 +233,32 @@ impl Doc {
 
     /// The handle of a child, held.
     pub(crate) fn field(&mut self, parent: u32, key: &[u8], kind: u32) -> Result<u32, Code> {
-        let (name, kind) = self.child(parent, key, kind)?;
+        let (name, kind, is_whole) = self.child(parent, key, kind)?;
         // What holds what passes would outlast it.
         if parent >= NEVER {
             return Err(Code::Disposed);
         }
-        self.handles.open(parent, name, kind)
+        self.handles.open(parent, name, kind, is_whole)
     }
 
     /// The handle of a child, for what comes next.
     pub(crate) fn pass(&mut self, parent: u32, key: &[u8], kind: u32) -> Result<u32, Code> {
-        let (name, kind) = self.child(parent, key, kind)?;
-        self.handles.pass(parent, name, kind)
+        let (name, kind, is_whole) = self.child(parent, key, kind)?;
+        self.handles.pass(parent, name, kind, is_whole)
     }
 
     /// What is called so in a place, if it can be there.
-    fn child(&self, parent: u32, key: &[u8], kind: u32) -> Result<(Name, Kind), Code> {
-        let kind = Kind::ALL.into_iter().find(|known| *known as u32 == kind).ok_or(Code::Schema)?;
+    fn child(&self, parent: u32, key: &[u8], kind: u32) -> Result<(Name, Kind, bool), Code> {
+        let is_whole = [Kind::List, Kind::OrMap].into_iter().any(|known| known as u32 + WHOLE == kind);
+        let code = if is_whole { kind - WHOLE } else { kind };
+        let kind = Kind::ALL.into_iter().find(|known| *known as u32 == code).ok_or(Code::Schema)?;
         let name = match self.handles.get(parent)?.kind {
             Kind::Record => Name::Field(String::from_utf8(key.to_vec()).map_err(|_| Code::BadValue)?),
             Kind::OrMap | Kind::GMap => Name::Key(convert::value(key)?),
             Kind::List => Name::Item(convert::dot(key)?),
             _ => return Err(Code::Schema),
         };
-        Ok((name, kind))
+        Ok((name, kind, is_whole))
     }
 
     pub(crate) fn place(&self, handle: u32) -> Result<Option<Place<'_>>, Code> {
@@ -266,6 +271,12 @@ impl Doc {
     }
 
     pub(crate) fn read(&self, handle: u32, out: &mut Out) -> Result<(), Code> {
+        if self.handles.get(handle)?.is_whole
+            && let Some(Place::Map(map)) = self.place(handle)?
+        {
+            crate::whole::write_keys(map, out);
+            return Ok(());
+        }
         read::read(self.place(handle)?, self.handles.get(handle)?.kind, self.replica.id(), out)
     }
 
@@ -294,7 +305,7 @@ impl Doc {
                 (Op::Insert(value) | Op::Remove(value, _), Kind::GSet | Kind::OrSet | Kind::RwSet) => {
                     Some(Step::Element((*value).clone()))
                 }
-                (Op::Remove(key, _) | Op::WriteEntry(key, ..), Kind::OrMap | Kind::LwwMap) => {
+                (Op::Insert(key) | Op::Remove(key, _) | Op::WriteEntry(key, ..), Kind::OrMap | Kind::LwwMap) => {
                     Some(Step::Key((*key).clone()))
                 }
                 _ => item.map(|id| Step::Item { id, index: None }),
@@ -437,6 +448,9 @@ impl Doc {
 
     /// Whether a place holds an element, or a value under a key.
     pub(crate) fn has(&self, handle: u32, item: &Value) -> Result<bool, Code> {
+        if let Handle { is_whole: true, kind: Kind::OrMap, .. } = self.handles.get(handle)? {
+            return Ok(matches!(self.place(handle)?, Some(Place::Map(map)) if map.whole(item.clone()).is_some()));
+        }
         let kinds = |kind| matches!(kind, Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::LwwMap);
         Ok(self.place_of(handle, kinds)?.is_some_and(|place| place.has(item)))
     }

@@ -20,6 +20,7 @@ export { CrdtError, type CrdtErrorCode } from "./base/errors.js";
 export type { Field, Path } from "./base/field.js";
 export type { BoundedCounter, Counter, GCounter, PnCounter } from "./fields/counter.js";
 export type { Flag } from "./fields/flag.js";
+export type { Json, JsonField, JsonObject } from "./fields/json.js";
 export type { Item, ListField } from "./fields/list.js";
 export type { LwwMap } from "./fields/lwwmap.js";
 export type { GrowMap, MapField } from "./fields/map.js";
@@ -27,6 +28,7 @@ export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
 export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";
+export type { WholeMap } from "./fields/wholemap.js";
 export type { Health } from "./document/health.js";
 export type { Achieved, Ack, Acked, Answer, Level, ReadOptions, VoterOptions, Within } from "./calls/level.js";
 export { connect, type Link, type LinkStatus } from "./document/link.js";
@@ -34,11 +36,15 @@ export type { Progress } from "./store/load.js";
 export type { Notice } from "./document/notice.js";
 export { openPresence, type Presence, type PresenceOptions, type Present } from "./document/presence.js";
 export {
+  type AssignOptions,
+  type Data,
   type FieldOf,
   type FieldOptions,
   type FieldType,
   type KeyName,
   type KeyOf,
+  type ListOptions,
+  type Plain,
   type Root,
   type Schema,
   type Snapshot,
@@ -47,6 +53,7 @@ export {
   t,
   type ValueOptions,
 } from "./fields/schema.js";
+export { copyOf, createSeed, plantSeed } from "./document/seed.js";
 export type { Session } from "./calls/session.js";
 export type { Span } from "./calls/span.js";
 export type { Splice } from "./fields/splice.js";

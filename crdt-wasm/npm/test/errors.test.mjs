@@ -28,7 +28,6 @@ const REFUSED = [
   ["text", "apply", [[{ insert: "a" }, { retain: 5 }, { insert: "b" }]], "OUT_OF_RANGE", "beyond the end"],
   ["text", "anchor", [3, "after"], "OUT_OF_RANGE", "position 3 is beyond the end"],
   ["text", "resolve", [Uint8Array.of(255)], "BAD_BYTES", "damaged"],
-  ["list", "push", ["milk"], "BAD_VALUE", "filled by a function"],
   ["list", "insert", [2], "OUT_OF_RANGE", "index 2 is beyond the end of the list: its length is 0"],
   ["list", "remove", [2], "OUT_OF_RANGE", "index 2 is beyond the end"],
   ["list", "move", [0.5, 0], "OUT_OF_RANGE", "0.5 is no index"],

@@ -16,7 +16,7 @@ import { dropLoaded, load, type Progress } from "../store/load.js";
 import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
-import { checkSchema, type Root, type Schema, type Snapshot } from "../fields/schema.js";
+import { type AssignOptions, checkSchema, type Data, type Root, type Schema, type Snapshot } from "../fields/schema.js";
 import { Session } from "../calls/session.js";
 import type { Span } from "../calls/span.js";
 import type { Status } from "./status.js";
@@ -137,6 +137,11 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
       },
       acked: (by, options) => inside.asks.spans.around("acked", () => inside.asks.acked(replica, made, by, options)),
     };
+  }
+
+  /** The inverse of {@link snapshot}: writes what differs from this plain data, as `assign` of a field does. Fields that it leaves out stay. */
+  assign(data: Data<S>, options: AssignOptions<Snapshot<S>> = {}): void {
+    this.inside.core.root.assign(data, options);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { assign } from "./assign.js";
 import type { Bytes } from "../base/bytes.js";
 import type { Batch } from "./change.js";
 import type { Core } from "./core.js";
@@ -6,7 +7,7 @@ import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
 import { Listeners } from "../base/listeners.js";
 import { placed, spell } from "../base/path.js";
 import type { Move } from "../seam/moves.js";
-import { type AnyType, KINDS } from "./schema.js";
+import { type AnyType, type AssignOptions, codeOf } from "./schema.js";
 import type { Splice } from "./splice.js";
 import { encodeValue, type Value } from "../base/values.js";
 import { ok, seam } from "../seam/wasm.js";
@@ -95,6 +96,15 @@ export abstract class Base<V> implements Field<V> {
     const snapshot = this.current();
     // `JSON.stringify` does not ask the result again.
     return this.type.large ? (snapshot as { toJSON(): unknown }).toJSON() : snapshot;
+  }
+
+  /**
+   * The inverse of {@link snapshot}: edits the field so that it holds this plain data. It writes only what differs, in one edit. The
+   * fields that a struct leaves out stay as they are, but in an item of a list they are empty.
+   * @throws `BAD_VALUE`, `OUT_OF_RANGE`, `TOO_LARGE` or `SCHEMA` with the path of what was refused. Then nothing has changed.
+   */
+  assign(data: V, options: AssignOptions<V> = {}): void {
+    assign(this as Base<unknown>, data, options);
   }
 
   /** @internal */
@@ -229,8 +239,8 @@ export abstract class Base<V> implements Field<V> {
       // A move may have arrived, and not be told yet.
       core.machine.catchUp();
       this.followMoves();
-      if (!core.holds) return f(ok(seam.pass(core.doc, parent, this.key, KINDS[this.type.kind])));
-      const handle = ok(seam.field(core.doc, parent, this.key, KINDS[this.type.kind]));
+      if (!core.holds) return f(ok(seam.pass(core.doc, parent, this.key, codeOf(this.type))));
+      const handle = ok(seam.field(core.doc, parent, this.key, codeOf(this.type)));
       try {
         return f(handle);
       } finally {
@@ -253,19 +263,22 @@ export abstract class Base<V> implements Field<V> {
     }
   }
 
-  /** @internal Whether this is a list without that item. */
+  /** @internal Whether this is a list or a whole map without that item. */
   lacks(_id: string | number): boolean {
     return false;
   }
 
-  #isRemoved(): boolean {
-    return this.up !== undefined && (this.up.lacks(this.name) || this.up.#isRemoved());
+  /** @internal Why nothing can be written here, if this place or one above it is gone. */
+  whyGone(): string | undefined {
+    const { up } = this;
+    if (!up?.lacks(this.name)) return up?.whyGone();
+    return up.type.kind === "list" ? "the item was removed from its list" : "the key is not in its map: add it with set";
   }
 
   /** @internal Rust refuses with a code alone. This adds the place and the cause. */
   explained(error: unknown, outOfRange?: () => string): unknown {
     if (!CrdtError.is(error) || error.code !== "OUT_OF_RANGE") return placed(error, this.path);
-    return this.refusal(error.code, this.#isRemoved() ? "the item was removed from its list" : (outOfRange?.() ?? error.message));
+    return this.refusal(error.code, this.whyGone() ?? outOfRange?.() ?? error.message);
   }
 
   /** @internal A number that Rust answers about this place. `outOfRange` says why, if Rust refuses with that. */

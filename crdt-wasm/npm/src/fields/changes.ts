@@ -4,6 +4,8 @@ import type { Core } from "./core.js";
 import type { Path } from "../base/field.js";
 import type { Base } from "./base.js";
 import { readId } from "./ids.js";
+import { PLACES_MAX } from "./spot.js";
+import { isHidden, JsonValue } from "./json.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
@@ -125,6 +127,10 @@ export class Telling {
 
   #learn(at: Base<unknown>): void {
     if (!hasMap(at.type)) return;
+    if (at instanceof JsonValue && at.path.length < PLACES_MAX) {
+      const container = at.shown();
+      if (container) this.#learn(container);
+    }
     if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
     if (at instanceof GrowMap) {
       const keys = at.readKeys();
@@ -164,11 +170,12 @@ export class Telling {
       const [was, is] = [raw.before.tag, raw.after.tag];
       // A tombstone: only the keys above it may be different.
       if (was === Seen.Absent && is === Seen.Absent) continue;
+      if (is !== Seen.Absent && isHidden(at)) continue;
       if (at.up instanceof ListField && element === undefined && was <= Seen.Present && is <= Seen.Present) {
         note(at.up, at.name, raw);
         continue;
       }
-      if (this.#core.mixed && !shows(at, element ?? entry, raw.after)) continue;
+      if (this.#core.mixed && !at.type.json && !shows(at, element ?? entry, raw.after)) continue;
       if (entry !== undefined) {
         changes.push(registerChange([...at.path, entry], raw));
       } else if (element !== undefined) {
@@ -200,6 +207,11 @@ export class Telling {
     for (const { tag, value } of steps) {
       if (tag === Step.Element) return at && { at, element: value };
       if (at instanceof LwwMap) return typeof value === "string" ? { at, entry: value } : undefined;
+      // A register and its containers have one name, so the handle may be that of any of them.
+      if (at?.up?.type.item?.json) {
+        if (at.path.length >= PLACES_MAX) return undefined;
+        at = (at.up.child(at.name) as JsonValue).container(tag === Step.Item ? "list" : "map");
+      }
       if (tag === Step.Field && at instanceof StructField) at = at.byKey(value as string);
       else if (tag === Step.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
         touch(at, value);
@@ -217,7 +229,7 @@ export class Telling {
     const known = this.#known.get(id) ?? new Set();
     const [added, removed]: [Value[], Value[]] = [[], []];
     for (const key of keys) {
-      const there = map.has(key);
+      const there = map.has(key) && !(map.item.json && isHidden(map.child(key)));
       if (there === known.has(key)) continue;
       (there ? added : removed).push(key);
       if (there) known.add(key);
@@ -250,7 +262,7 @@ function idOf(at: Base<unknown>): string {
 }
 
 function hasMap(type: AnyType | undefined): boolean {
-  return hasKind(type, ["map", "growMap"]);
+  return (type?.json ?? type?.item?.json) !== undefined || hasKind(type, ["map", "growMap"]);
 }
 
 const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {

@@ -14,9 +14,9 @@ const CELLS: Partial<Record<Kind, (from: Reader, length: number) => unknown>> = 
 };
 
 /** Whether items of this type can be read so. A value that fails its check needs its place, for the notice. */
-export function hasColumns({ kind, fields, check }: AnyType): boolean {
+export function hasColumns({ kind, fields, check, json }: AnyType): boolean {
   if (kind === "struct" && fields) return !Object.hasOwn(fields, "__proto__") && Object.values(fields).every(hasColumns);
-  return kind in CELLS && !check;
+  return kind in CELLS && !check && !json;
 }
 
 /** Given a place in one of so many items, the snapshot of that place in each of them. */

@@ -5,6 +5,8 @@ import { CrdtError } from "../base/errors.js";
 import type { Base } from "./base.js";
 import { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
 import { Flag } from "./flag.js";
+import { JsonRoot, JsonValue } from "./json.js";
+import { WholeMap } from "./wholemap.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap, MapField } from "./map.js";
@@ -16,7 +18,7 @@ import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { Machine } from "../seam/machine.js";
 import type { Move } from "../seam/moves.js";
-import { type AnyType, type Kind, KINDS, type Schema } from "./schema.js";
+import { type AnyType, codeOf, type Kind, KINDS, type Schema } from "./schema.js";
 import { compose, type Splice } from "./splice.js";
 import type { UndoHistory } from "./undo.js";
 import type { Value } from "../base/values.js";
@@ -41,6 +43,11 @@ const CLASSES = {
   text: TextField,
   list: ListField,
 } satisfies Record<Kind, unknown>;
+
+function classOf({ kind, json, item, whole }: AnyType): unknown {
+  if (kind === "map") return whole ? WholeMap : item?.json ? JsonRoot : MapField;
+  return json ? JsonValue : CLASSES[kind];
+}
 
 const NO_KEY = new Uint8Array();
 
@@ -148,7 +155,7 @@ export class Core {
       this.nodes.set(at.handle as number, at as Base<unknown>);
       for (const name of Object.keys(at.type.fields as Schema)) {
         const part = at.part(name);
-        const handle = (part.handle = ok(seam.field(this.doc, at.handle as number, part.key, KINDS[part.type.kind])));
+        const handle = (part.handle = ok(seam.field(this.doc, at.handle as number, part.key, codeOf(part.type))));
         if (part instanceof StructField) hold(part);
         else this.nodes.set(handle, part);
       }
@@ -174,10 +181,10 @@ export class Core {
 
   /** The place of this type below another one. */
   make(up: Base<unknown>, name: string | number, key: Uint8Array, type: AnyType): Base<unknown> {
-    const Class = CLASSES[type.kind] as unknown as new (...args: ConstructorParameters<typeof Flag>) => Base<unknown>;
+    const Class = classOf(type) as unknown as new (...args: ConstructorParameters<typeof Flag>) => Base<unknown>;
     // Only what no key of a map is above lasts as long as the document.
     const above = up.type.kind === "struct" ? up.handle : undefined;
-    const handle = above === undefined ? undefined : ok(seam.field(this.doc, above, key, KINDS[type.kind]));
+    const handle = above === undefined ? undefined : ok(seam.field(this.doc, above, key, codeOf(type)));
     return new Class(this, up, name, key, type, handle);
   }
 
@@ -237,6 +244,11 @@ export class Core {
       this.#group = this.shadow = undefined;
       this.machine.wake();
     }
+  }
+
+  /** Whether the function of a commit runs. */
+  get isDrafting(): boolean {
+    return this.#group !== undefined;
   }
 
   /** The id under which edits are made now. */

@@ -1,8 +1,10 @@
+import { planItem } from "./assign.js";
 import type { Base } from "./base.js";
 import { hasColumns, readColumn } from "./columns.js";
 import { Entries } from "./entries.js";
 import { bytesOfId, counterOf, readId } from "./ids.js";
 import { Order } from "./order.js";
+import type { AssignOptions, Plain } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { attempt } from "../base/host.js";
 import { type Move, movedId } from "../seam/moves.js";
@@ -15,7 +17,7 @@ export type Item<F> = F & { readonly id: string };
  * A list of fields in an order that all replicas agree on. `F` is the object that edits an item, `S` its snapshot.
  *
  * What one replica inserts at a place stays together. If an item is moved in two places at the same time, it ends in one of them. If
- * it is removed and edited at the same time, it stays, with that edit alone.
+ * it is removed and edited at the same time, it is gone from a `t.wholeList`. In a `t.list` it stays, with that edit alone.
  *
  * An index may mean another item after others have edited. Where some time has passed since you looked, use the item's id.
  */
@@ -112,28 +114,38 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     for (const id of this.ids()) yield this.get(id);
   }
 
+  /** Inserts, removes, moves and edits items until the list holds this data. Refused data changes nothing. */
+  override assign(data: readonly Plain<F>[] | readonly S[], options?: AssignOptions<readonly S[]>): void {
+    super.assign(data as readonly S[], options);
+  }
+
   /** Appends an item; see {@link insert}. */
-  push(fill?: (item: Item<F>) => void): Item<F> {
-    return this.insert(this.length, fill);
+  push(fill?: (item: Item<F>) => void): Item<F>;
+  push(data: NonNullable<Plain<F>>): Item<F>;
+  push(fill?: unknown): Item<F> {
+    return this.insert(this.length, fill as NonNullable<Plain<F>>);
   }
 
   /**
-   * Inserts an item before the one at `index`. The function fills it, in the same edit. If it throws, the item is removed again.
+   * Inserts an item before the one at `index`. Plain data or a function fills it, in the same edit. If the function throws, the
+   * item is removed again.
    *
    * ```ts
+   * todo.insert(0, { title: "milk" });
    * todo.insert(0, (item) => item.title.set("milk"));
    * ```
-   * @throws `OUT_OF_RANGE` for an index beyond the end.
+   * @throws `OUT_OF_RANGE` for an index beyond the end, and what {@link assign} throws.
    */
-  insert(index: number, fill?: (item: Item<F>) => void): Item<F> {
-    if (fill !== undefined && fill !== null && typeof fill !== "function") {
-      throw this.refusal("BAD_VALUE", `a new item is filled by a function, as in push((item) => item.set(value)), not by this ${typeof fill}`);
-    }
+  insert(index: number, fill?: (item: Item<F>) => void): Item<F>;
+  insert(index: number, data: NonNullable<Plain<F>>): Item<F>;
+  insert(index: number, fill?: unknown): Item<F> {
+    const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
     return this.core.step(() => {
       const id = this.#ownId(this.#arrange(-1, this.#checked(index)));
       const item = this.get(id);
       try {
-        fill?.(item);
+        if (typeof fill === "function") fill(item);
+        else write?.(this.child(id));
       } catch (error) {
         attempt(() => this.remove(id));
         throw error;

@@ -1,5 +1,6 @@
 import { Base } from "./base.js";
-import { type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
+import { type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
+import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
 import { decodeValue, readValue, type Value } from "../base/values.js";
@@ -30,6 +31,11 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
       if (changed > 0) this.known()?.note(key, decodeValue(bytes));
       return changed;
     });
+  }
+
+  /** Writes what differs from this object or `Map`, and removes the keys that it lacks. Refused data changes nothing. */
+  override assign(data: MapData<string, T> | MapSnapshot<string, T, L>, options?: AssignOptions<MapSnapshot<string, T, L>>): void {
+    super.assign(data as MapSnapshot<string, T, L>, options);
   }
 
   /** Whether there is a value under a key, including one that fails the schema's check. Fast, even in a large map. */

@@ -1,8 +1,8 @@
 import { Entries } from "./entries.js";
-import { type MapSnapshot, snapshotOf } from "./snapshot.js";
+import { type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
-import { KINDS } from "./schema.js";
+import { type AssignOptions, KINDS, type Plain } from "./schema.js";
 import { readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../seam/wasm.js";
 
@@ -23,6 +23,11 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
    */
   get(key: K): F {
     return this.entry(key).face as F;
+  }
+
+  /** Writes what differs from this object or `Map`, and removes the keys that it lacks. Refused data changes nothing. */
+  override assign(data: MapData<K, Plain<F>> | MapSnapshot<K, S, L>, options?: AssignOptions<MapSnapshot<K, S, L>>): void {
+    super.assign(data as MapSnapshot<K, S, L>, options);
   }
 
   /** Whether a key exists. */

@@ -9,9 +9,14 @@ export interface Source<V> {
 /** When more items have changed, reading the list again is cheaper than following them. */
 const CHANGED_MAX = 256;
 
+/** The ids of the items in each snapshot of a list. By them, `assign` finds the items of an older one. */
+export const idsOfSnapshots = new WeakMap<readonly unknown[], readonly string[]>();
+
 /** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
 export class Order<V> {
   #ids: string[] = [];
+  /** A copy of the ids, which snapshots share until the order changes. */
+  #shownIds: readonly string[] | undefined;
   #values: V[] = [];
   /** Not there before the first read, and when nobody knows what changed. */
   #changed: Set<string> | undefined;
@@ -40,12 +45,14 @@ export class Order<V> {
       this.forget();
       throw error;
     }
+    idsOfSnapshots.set(this.#shown, (this.#shownIds ??= this.#ids.slice()));
     return this.#shown;
   }
 
   /** @returns whether the values are those that are shown. */
   #readAll(): boolean {
     [this.#ids, this.#values] = this.source.readAll();
+    this.#shownIds = undefined;
     return this.#isShown(0, this.#values.length);
   }
 
@@ -56,6 +63,7 @@ export class Order<V> {
       const to = source.indexOf(id);
       return { id, to, from: ids[to] === id ? to : ids.indexOf(id) };
     });
+    if (items.some(({ from, to }) => from !== to)) this.#shownIds = undefined;
     const were = items.map(({ from }) => from).filter((from) => from >= 0).sort((a, b) => b - a);
     const are = items.filter(({ to }) => to >= 0).sort((a, b) => a.to - b.to);
     for (const from of were) for (const array of [ids, values]) array.splice(from, 1);

@@ -2,6 +2,7 @@ import { CrdtError } from "../base/errors.js";
 import type { Field } from "../base/field.js";
 import type { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
 import type { Flag } from "./flag.js";
+import type { JsonField, JsonObject } from "./json.js";
 import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
 import type { GrowMap, MapField } from "./map.js";
@@ -9,6 +10,7 @@ import type { LwwRegister, MvRegister } from "./register.js";
 import type { GrowSet, ValueSet } from "./set.js";
 import type { MapSnapshot } from "./snapshot.js";
 import type { TextField } from "./text.js";
+import type { WholeMap } from "./wholemap.js";
 import type { Value } from "../base/values.js";
 
 /** The kinds of fields, with the numbers that stand for them in the bytes. */
@@ -35,6 +37,9 @@ export const KINDS = {
 /** The name of a kind of field: that of the Rust type. */
 export type Kind = keyof typeof KINDS;
 
+/** @internal The number of a type in the seam. */
+export const codeOf = ({ kind, whole }: AnyType): number => KINDS[kind] + (whole ? 0x100 : 0);
+
 declare const types: unique symbol;
 
 /** Field types that can be used in a map, because they can be removed. */
@@ -60,6 +65,12 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   readonly fields?: Schema;
   /** @internal */
   readonly red?: boolean;
+  /** @internal Whether removing an item of this list or map wins over editing it. */
+  readonly whole?: boolean;
+  /** @internal */
+  readonly idKey?: string | undefined;
+  /** @internal Of a value in JSON: the types of the containers that it can be. */
+  readonly json?: { readonly [kind in "map" | "list"]: AnyType };
   readonly [types]?: [F, S, R];
 }
 
@@ -90,7 +101,22 @@ export type Root<S extends Schema> = { readonly [K in keyof S]: FieldOf<S[K]> };
 export type Snapshot<S extends Schema> = { readonly [K in keyof S]: SnapshotOf<S[K]> };
 
 /** A struct inside a document. It has its fields by name, and you can read it and subscribe to it as a whole. */
-export type Struct<S extends Schema> = Root<S> & Field<Snapshot<S>>;
+export type Struct<S extends Schema> = Root<S> & Field<Snapshot<S>> & Assigns<S>;
+
+/** A field of that name takes the place of the method. */
+type Assigns<S extends Schema> = "assign" extends keyof S ? unknown : { assign(data: Data<S>, options?: AssignOptions<Snapshot<S>>): void };
+
+/** The plain data that the field `F` takes: its snapshot, in which structs may leave fields out. */
+export type Plain<F> = F extends { assign(data: infer P, options?: never): void } ? P : F extends Field<infer V> ? V : never;
+
+/** The plain data that a document or struct with this schema takes. */
+export type Data<S extends Schema> = { readonly [K in keyof S]?: Plain<FieldOf<S[K]>> };
+
+/** Options of `assign` and `update`. */
+export interface AssignOptions<V> {
+  /** The snapshot that the data was made from, as in a form. Only what differs from it is written, so edits since then stay. */
+  base?: V;
+}
 
 /** Options of every field type. */
 export interface FieldOptions {
@@ -99,6 +125,12 @@ export interface FieldOptions {
    * a field is identified by its name and its type.
    */
   key?: string;
+}
+
+/** Options of whole lists, and of the arrays in JSON. */
+export interface ListOptions extends FieldOptions {
+  /** The name of a field by which `assign` recognises items. Without it, `assign` goes by their content. */
+  idKey?: string;
 }
 
 /** Options of all maps. */
@@ -138,9 +170,17 @@ type LwwMapOf<T extends Value, L extends boolean> = FieldType<LwwMap<T, L>, MapS
 function type<F, S, R extends Removable | Fixed>(
   kind: Kind,
   options: FieldOptions & { check?: (value: Value) => boolean; keys?: KeyName; large?: boolean } = {},
-  inside: { item?: AnyType; fields?: Schema } = {},
+  inside: { item?: AnyType; fields?: Schema; whole?: boolean } = {},
 ): FieldType<F, S, R> {
   return Object.freeze({ kind, ...options, ...inside });
+}
+
+function jsonValue(idKey: string | undefined): AnyType {
+  const json = {} as Record<"map" | "list", AnyType>;
+  const item: AnyType = { kind: "lwwRegister", json };
+  json.map = { kind: "map", item };
+  json.list = { kind: "list", whole: true, item, idKey };
+  return item;
 }
 
 /** Containers nest at most this deep. */
@@ -176,6 +216,9 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   if (field.fields) checkSchema(field.fields, inMap, depth + 1);
   if (field.kind === "list" && field.item?.fields && "id" in field.item.fields) {
     throw new CrdtError("SCHEMA", `"${name}": "id" is reserved in items of lists: rename the field, with { key: "id" }`);
+  }
+  if (field.idKey !== undefined && field.item?.fields && !Object.hasOwn(field.item.fields, field.idKey)) {
+    throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" is no field of the items`);
   }
   if (field.item) checkType(name, field.item, inMap || field.kind === "map" || field.kind === "list", depth + 1);
 }
@@ -271,6 +314,31 @@ export const t = {
    */
   list: <T extends FieldType<any, any, Removable>>(item: T, options?: FieldOptions) =>
     type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item }),
+
+  /**
+   * A {@link t.list} in which removing an item wins over editing it, so no part of an item is ever left alone. A `t.list` can become a
+   * `t.wholeList`: the items that it has keep their rule.
+   */
+  wholeList: <T extends FieldType<any, any, Removable>>(item: T, options?: ListOptions) =>
+    type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),
+
+  /**
+   * A map in which a key exists from `set` to `delete`, even if its field is empty. Removing a key wins over editing its field. Use it
+   * for new fields: it does not show the data of a {@link t.map}.
+   */
+  wholeMap: <T extends FieldType<any, any, Removable>, const K extends KeyName = "text", const L extends boolean = false>(
+    item: T,
+    options?: MapOptions<K, L>,
+  ) =>
+    type<WholeMap<FieldOf<T>, SnapshotOf<T>, KeyOf<K>, NoInfer<L>>, MapSnapshot<KeyOf<K>, SnapshotOf<T>, NoInfer<L>>, Removable>(
+      "map",
+      options,
+      { item, whole: true },
+    ),
+
+  /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and nothing checks that it is a `T`. */
+  json: <T extends object = JsonObject>(options?: ListOptions) =>
+    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { item: jsonValue(options?.idKey) }),
 
   /**
    * A map from which no key can be removed, with a field of any type under each key, such as a {@link t.boundedCounter}. Keys are

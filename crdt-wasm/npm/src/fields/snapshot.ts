@@ -14,6 +14,9 @@ export interface LargeSnapshot<K extends Key, V> extends ReadonlyMap<K, V> {
 /** The snapshot of a map. `L` is its option `large`. */
 export type MapSnapshot<K extends Key, V, L extends boolean> = L extends true ? LargeSnapshot<K, V> : { readonly [key in K]: V };
 
+/** The plain data that a map takes. */
+export type MapData<K extends Key, V> = { readonly [key in K]: V } | ReadonlyMap<K, V>;
+
 /**
  * @internal A plain object cannot share keys with another one. A proxy could, but `postMessage` refuses proxies. If the size chose
  * the form, a program would pass its tests and fail once its data has grown. So the schema chooses, and the types show it.

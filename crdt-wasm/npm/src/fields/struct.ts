@@ -137,6 +137,7 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
     Face.define("path", (struct): Path => struct.path);
     Face.define("snapshot", (struct) => struct.snapshot);
     Face.define("subscribe", (struct) => struct.subscribe);
+    if (!("assign" in fields)) Face.define("assign", (struct) => struct.assign.bind(struct), false);
     // Of an item of a list. Elsewhere a field may have this name.
     if (!("id" in fields)) Face.define("id", (struct) => struct.id);
     Face.define(START_SNAPSHOT, (struct) => struct[START_SNAPSHOT]);

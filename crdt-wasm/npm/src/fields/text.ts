@@ -1,6 +1,7 @@
 import { Base } from "./base.js";
 import { isBytes, Writer } from "../base/bytes.js";
 import type { Batch } from "./change.js";
+import type { AssignOptions } from "./schema.js";
 import { Listeners } from "../base/listeners.js";
 import { type Splice, spliced } from "./splice.js";
 import { writeText } from "../base/values.js";
@@ -57,6 +58,11 @@ export class TextField extends Base<string> {
   /** Replaces so many characters by other text. */
   splice(at: number, count: number, text: string): void {
     this.#replace([[at, count, text]], undefined);
+  }
+
+  /** Turns the text into this one by replacing the words that differ. What others type elsewhere in it stays, and so do anchors. */
+  update(text: string, options: AssignOptions<string> = {}): void {
+    this.assign(this.#checked(text), options);
   }
 
   /**

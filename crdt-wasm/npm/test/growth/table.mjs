@@ -20,7 +20,8 @@ const middle = (f) => f.length >> 1;
 /** Adds what all fields have. Each read comes after an edit, so that no answer is ready. */
 function row(type, { grow, churn }, operations) {
   const common = { path: (f) => f.path, snapshot: (f) => f.snapshot(), toJSON: (f) => f.toJSON(), subscribe: (f) => f.subscribe(() => {})() };
-  return { type, grow, churn, operations: { ...common, ...operations } };
+  const assign = { ...whole((f, _, data) => f.assign(data)), before: (f) => structuredClone(f.title ? { title: 0 } : f.toJSON()) };
+  return { type, grow, churn, operations: { ...common, assign, ...operations } };
 }
 
 const increment = (f) => f.increment(50);
@@ -55,6 +56,25 @@ const map = (type, grow, churn, more) =>
 const scattered = (f, n) => (n * 7_919) % (f.length + 1);
 const insertItem = (f, n, at = middle(f)) => f.insert(at, (item) => item.title.set(n));
 const byId = (run) => ({ before: (f, n) => insertItem(f, n).id, run: (f, n, id) => run(f, id, n) });
+const list = (type) =>
+  row(type(t.struct({ title: t.lwwRegister() })), { grow: (f, n) => insertItem(f, n, scattered(f, n)), churn: (f, n) => f.remove(middle(f)) && insertItem(f, n) }, {
+    ...getters("length"),
+    ids: (f) => f.ids(),
+    iterator: whole((f) => [...f]),
+    at: (f, n) => f.at(middle(f)).title.set(n),
+    get: byId((f, id, n) => f.get(id).title.set(-n)),
+    indexOf: byId((f, id) => f.indexOf(id)),
+    push: (f, n) => f.push((item) => item.title.set(n)),
+    "push of plain data": (f, n) => f.push({ title: n }),
+    "assign of an item": (f, n) => f.at(middle(f)).assign({ title: n }),
+    insert: (f, n) => insertItem(f, n),
+    remove: (f) => f.remove(middle(f)),
+    "remove by id": byId((f, id) => f.remove(id)),
+    move: (f) => f.move(1, middle(f)),
+    "move by id": byId((f, id) => f.move(id, 1)),
+    clear,
+  });
+const append = (f, n) => (f.has("items") ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
 
 export const TABLE = {
   gCounter: counter(t.gCounter()),
@@ -86,24 +106,21 @@ export const TABLE = {
     delete: (f) => f.delete(middle(f), 1),
     splice: (f) => f.splice(middle(f), 2, "yz"),
     apply: (f) => f.apply([{ retain: 1 }, { insert: "x" }, { retain: middle(f) }, { delete: 1 }]),
+    update: whole((f, n) => f.update(`${n} ${f} ${n}`)),
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
     onSplice: (f) => f.onSplice(() => {})(),
     clear,
   }),
-  list: row(t.list(t.struct({ title: t.lwwRegister() })), { grow: (f, n) => insertItem(f, n, scattered(f, n)), churn: (f, n) => f.remove(middle(f)) && insertItem(f, n) }, {
-    ...getters("length"),
-    ids: (f) => f.ids(),
-    iterator: whole((f) => [...f]),
-    at: (f, n) => f.at(middle(f)).title.set(n),
-    get: byId((f, id, n) => f.get(id).title.set(-n)),
-    indexOf: byId((f, id) => f.indexOf(id)),
-    push: (f, n) => f.push((item) => item.title.set(n)),
-    insert: (f, n) => insertItem(f, n),
-    remove: (f) => f.remove(middle(f)),
-    "remove by id": byId((f, id) => f.remove(id)),
-    move: (f) => f.move(1, middle(f)),
-    "move by id": byId((f, id) => f.move(id, 1)),
+  list: list(t.list),
+  wholeList: list(t.wholeList),
+  wholeMap: map(t.wholeMap(t.lwwRegister(), { large: true }), putValue, toggle(putValue), { get: { before: putValue, run: (f, n) => f.get(key(n)).set(0) }, set: putValue, ...removable(putValue) }),
+  // At run time its root is a map, whose members the declarations do not offer.
+  json: map(t.json(), append, (f, n) => f.setIn(["title"], n), {
+    get: (f) => f.get("title"),
+    delete: (f) => f.delete("title"),
+    setIn: (f, n) => f.setIn(["items", 5, "title"], n),
+    deleteIn: (f) => f.deleteIn(["items", 5]),
     clear,
   }),
 };

@@ -210,3 +210,19 @@ doc.inside;
 root.title.core;
 
 export { age, by, bytes, field, later, n, now, stop, tags };
+
+// Plain data is checked like snapshots, but a struct may leave fields out.
+const plainCard = t.struct({ title: t.lwwRegister<string>(), size: t.lwwRegister<{ x: number; y: number }>(), tags: t.orSet<string>() });
+const plainDoc = createDoc({ schema: { cards: t.wholeList(plainCard), named: t.wholeMap(plainCard, { large: true }), any: t.json(), look: t.json<{ dark?: boolean }>() } });
+plainDoc.root.cards.push({ title: "tea" }).assign({ tags: ["x"] });
+plainDoc.root.cards.push((item) => item.title.set("tea"));
+plainDoc.root.named.set("a", { title: "tea" }).tags.add("x");
+plainDoc.assign({ ...plainDoc.snapshot(), any: { a: [1, null] }, look: { dark: true } }, { base: plainDoc.snapshot() });
+// @ts-expect-error: no such field
+plainDoc.root.cards.push({ titel: "tea" });
+// @ts-expect-error: the value of a register is complete
+plainDoc.assign({ named: { a: { size: { x: 1 } } } });
+// @ts-expect-error: not JSON
+plainDoc.root.any.assign({ a: new Date() });
+// @ts-expect-error: cannot be removed
+t.wholeMap(t.pnCounter());

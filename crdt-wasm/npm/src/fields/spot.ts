@@ -1,0 +1,90 @@
+import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
+import { placed, spell } from "../base/path.js";
+import { decodeValue, encodeValue, type Value } from "../base/values.js";
+import type { Base } from "./base.js";
+import type { Core } from "./core.js";
+import type { AnyType } from "./schema.js";
+import { TreeMap } from "./snapshot.js";
+import type { Key } from "./tree.js";
+
+/** The limits of the seam: steps of a path, levels in a value, and levels of both in the bytes. */
+export const PLACES_MAX = 32;
+const [VALUE_LEVELS_MAX, LEVELS_MAX] = [31, 64];
+
+/** Which container a value of JSON is, if any. */
+export function containerOf(value: unknown): "map" | "list" | undefined {
+  return typeof value !== "object" || value === null ? undefined : Array.isArray(value) ? "list" : "map";
+}
+
+/** A place that plain data is meant for, which checks that data. It need not exist yet. */
+export class Spot {
+  constructor(
+    readonly core: Core,
+    readonly type: AnyType,
+    readonly path: readonly Value[],
+    /** How many containers are around it in the bytes. */
+    readonly levels: number,
+    /** Whether it is in a list of the data. Items are matched by guessing, so none may inherit a field that it leaves out. */
+    readonly isInList: boolean,
+  ) {}
+
+  static of(field: Base<unknown>): Spot {
+    let levels = 0;
+    for (let { up } = field; up; up = up.up) levels += levelsOf(up.type);
+    return new Spot(field.core, field.type, field.path, levels, false);
+  }
+
+  below(name: Key, type = this.type.item ?? this.type): Spot {
+    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), this.isInList || this.type.kind === "list");
+  }
+
+  get isTooDeep(): boolean {
+    return this.path.length > PLACES_MAX || this.levels + levelsOf(this.type) > LEVELS_MAX;
+  }
+
+  refusal(why: string, code: CrdtErrorCode = "BAD_VALUE"): CrdtError {
+    return new CrdtError(code, `${spell(this.path) || "the document"}: ${why}`);
+  }
+
+  expected(what: string, data: unknown): CrdtError {
+    const found = data === null ? "null" : typeof data === "object" ? (data.constructor?.name ?? "Object") : typeof data;
+    return this.refusal(`expected ${what}, not ${found}`);
+  }
+
+  /** A checked copy of a value or key. */
+  value(data: unknown, what: "value" | "key" = "value"): Value {
+    let value = data as Value;
+    try {
+      const bytes = encodeValue(value, what);
+      if (typeof value === "object") value = decodeValue(bytes);
+    } catch (error) {
+      throw placed(error, this.path);
+    }
+    if (depthOf(value) > Math.min(VALUE_LEVELS_MAX, LEVELS_MAX - 1 - this.levels)) throw this.refusal("nested too deep");
+    if (what === "value" && this.type.check?.(value) === false) throw this.refusal("the value fails the check of the schema");
+    return value;
+  }
+
+  array(data: unknown = []): readonly unknown[] {
+    if (!Array.isArray(data)) throw this.expected("an array", data);
+    // Holes become `undefined`.
+    return Array.from(data);
+  }
+
+  entries(data: unknown = {}): Map<Key, unknown> {
+    if (data instanceof Map || data instanceof TreeMap) return new Map(data as Map<Key, unknown>);
+    if (!isPlainObject(data)) throw this.expected("a plain object", data);
+    const isNumber = (key: string) => this.type.keys === "number" && String(Number(key)) === key;
+    return new Map(Object.entries(data).map(([key, value]) => [isNumber(key) ? Number(key) : key, value]));
+  }
+}
+
+const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" ? 2 : whole ? 3 : 1);
+
+function depthOf(value: Value): number {
+  if (!containerOf(value) || value instanceof Uint8Array) return 0;
+  return 1 + Object.values(value as object).reduce((most: number, inner) => Math.max(most, depthOf(inner)), 0);
+}
+
+/** A plain object of another window has another prototype, of which nothing is above. */
+export const isPlainObject = (data: unknown): data is object => containerOf(data) === "map" && Object.getPrototypeOf(Object.getPrototypeOf(data) ?? data) === null;

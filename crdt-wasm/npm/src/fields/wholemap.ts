@@ -1,0 +1,50 @@
+import { readValue } from "../base/values.js";
+import { answerOf, seam } from "../seam/wasm.js";
+import { planItem } from "./assign.js";
+import { MapField } from "./map.js";
+import type { Plain } from "./schema.js";
+
+/**
+ * A map with a field under each key. A key exists from {@link set} to `delete`, even if its field is empty. If a key is removed and its
+ * field is edited at the same time, the key is gone.
+ */
+export class WholeMap<F, S, K extends string | number = string, L extends boolean = false> extends MapField<F, S, K, L> {
+  /**
+   * Puts a new field under a key, empty or with this data, in place of the one that is there. What others write in the old one at the
+   * same time is lost; `get(key).assign(data)` keeps that. If several replicas set a key at the same time, one of the fields wins whole.
+   * @throws what {@link assign} throws.
+   */
+  set(key: K, data?: Plain<F>): F {
+    const bytes = this.bytesOf(key);
+    const write = planItem(this, key, data);
+    return this.core.step(() => {
+      this.edit((doc, handle) => seam.insert(doc, handle, bytes));
+      const known = this.known();
+      known?.note(key);
+      known?.below(key)?.drop();
+      write?.(this.child(key));
+      return this.get(key);
+    });
+  }
+
+  /** The field under a key. While the key does not exist, the field is empty, and edits of it throw `OUT_OF_RANGE`. */
+  override get(key: K): F {
+    return super.get(key);
+  }
+
+  override has(key: K): boolean {
+    const bytes = this.bytesOf(key);
+    return this.ask((doc, handle) => seam.has(doc, handle, bytes)) === 1;
+  }
+
+  /** @internal */
+  override lacks(key: string | number): boolean {
+    return !this.has(key as K);
+  }
+
+  /** @internal */
+  override readKeys(): K[] {
+    const from = this.reach((handle) => answerOf(seam.read(this.core.doc, handle)));
+    return Array.from({ length: from.u32() }, () => readValue(from)).filter((key) => this.takes(key));
+  }
+}

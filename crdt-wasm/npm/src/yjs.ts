@@ -1,0 +1,70 @@
+/** Imports the content of Yjs documents. */
+import * as Y from "yjs";
+
+import type { Bytes } from "./base/bytes.js";
+import { CrdtError } from "./base/errors.js";
+import type { Path } from "./base/field.js";
+import { spell } from "./base/path.js";
+import { createSeed } from "./document/seed.js";
+import type { Data, Schema } from "./fields/schema.js";
+
+/** Options of {@link fromYjs} and {@link readYjs}. */
+export interface YjsOptions {
+  /** The names of shared types at the root to leave out. */
+  omit?: readonly string[];
+  /** Takes formatted text as plain text, instead of refusing it. */
+  dropFormats?: boolean;
+}
+
+/**
+ * Makes a seed of the content of a `Y.Doc`; see `createSeed`. Each shared type at the root goes into the field of its name. Imports of
+ * equal content count once, so stop all Yjs writers first. History is not imported.
+ * @throws `BAD_VALUE` with the path of content that the schema has no place for, and what {@link readYjs} throws.
+ */
+export function fromYjs<const S extends Schema>(schema: S, ydoc: Y.Doc, options: YjsOptions = {}): Bytes {
+  return createSeed(schema, readYjs(ydoc, options) as Data<S>);
+}
+
+/**
+ * The content of a `Y.Doc` as plain data, to reshape before `createSeed`. Empty types at the root are left out.
+ * @throws `BAD_VALUE` with the path of what would be lost: XML, formats, embeds and subdocuments. Also if updates are missing.
+ */
+export function readYjs(ydoc: Y.Doc, options: YjsOptions = {}): Record<string, unknown> {
+  if (ydoc.store.pendingStructs || ydoc.store.pendingDs) throw new CrdtError("BAD_VALUE", "the Y.Doc waits for updates: sync it first");
+  // Asking for a type at the root fixes its class, so a copy is asked.
+  const copy = new Y.Doc();
+  try {
+    Y.applyUpdate(copy, Y.encodeStateAsUpdate(ydoc));
+    const roots = [...copy.share.keys()].filter((name) => !options.omit?.includes(name)).map((name) => [name, rootOf(copy, name)] as const);
+    return Object.fromEntries(roots.filter(([, root]) => root).map(([name, root]) => [name, plain(root, [name], options)]));
+  } finally {
+    copy.destroy();
+  }
+}
+
+/** Updates do not say of which class a type at the root is. Its content does. */
+function rootOf(ydoc: Y.Doc, name: string): unknown {
+  const root = ydoc.get(name);
+  const items = Y.getTypeChildren(root).filter(({ deleted }) => !deleted);
+  const hasKeys = Object.keys(Y.typeMapGetAllSnapshot(root, Y.snapshot(ydoc))).length > 0;
+  if (items.length === 0) return hasKeys ? ydoc.getMap(name) : undefined;
+  if (hasKeys) throw refusal([name], "attributes");
+  const isText = items.some(({ content }) => [Y.ContentString, Y.ContentFormat, Y.ContentEmbed].some((kind) => content instanceof kind));
+  return isText ? ydoc.getText(name) : ydoc.getArray(name);
+}
+
+function plain(value: unknown, path: Path, options: YjsOptions): unknown {
+  if ([Y.XmlFragment, Y.XmlText, Y.XmlHook].some((kind) => value instanceof kind)) throw refusal(path, "XML");
+  if (value instanceof Y.Doc) throw refusal(path, "a subdocument");
+  if (value instanceof Y.Array) return value.map((item, index) => plain(item, [...path, index], options));
+  if (value instanceof Y.Map) return Object.fromEntries(Array.from(value, ([key, item]) => [key, plain(item, [...path, key], options)]));
+  if (!(value instanceof Y.Text)) return value;
+  if (Object.keys(value.getAttributes()).length > 0) throw refusal(path, "attributes");
+  for (const { insert, attributes } of value.toDelta()) {
+    if (typeof insert !== "string") throw refusal(path, "an embed");
+    if (attributes && !options.dropFormats) throw refusal(path, "formatted text without the option dropFormats");
+  }
+  return value.toJSON();
+}
+
+const refusal = (path: Path, what: string) => new CrdtError("BAD_VALUE", `${spell(path)}: cannot import ${what}`);

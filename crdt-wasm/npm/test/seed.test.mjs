@@ -1,0 +1,85 @@
+// Seeds, copies, and import from Yjs.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import * as Y from "yjs";
+
+import { copyOf, createDoc, createSeed, openDoc, plantSeed, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { fromYjs, readYjs } from "crdt-wasm/yjs";
+import { meet } from "./help.mjs";
+
+const schema = { body: t.text(), cards: t.wholeList(t.struct({ title: t.text(), votes: t.counter() })), settings: t.json() };
+const data = { body: "Agenda", cards: [{ title: "tea", votes: 2 }], settings: { a: 1, b: [true] } };
+const make = (initial) => createDoc({ schema, documentId: "d", initial });
+
+test("a seed counts once, whenever it was made, and what was removed of it stays removed", (context) => {
+  const a = make(createSeed(schema, data));
+  a.root.body.delete(0, 1);
+  context.mock.method(Date, "now", () => 2e12);
+  const b = make(createSeed(schema, { ...data, settings: { b: [true], a: 1 } }));
+  meet(a, b);
+  assert.deepEqual(b.snapshot(), { ...data, body: "genda" });
+});
+
+test("different seeds share no dots, and none is planted in a document that was edited", () => {
+  const [a, b, seeds] = [make(), make(), ["x", "y"].map((body) => createSeed(schema, { body }))];
+  assert.deepEqual([plantSeed(a, seeds[0]), plantSeed(b, seeds[1])], [true, true]);
+  a.root.body.clear();
+  assert.equal(plantSeed(a, seeds[1]), false);
+  meet(a, b);
+  assert.equal(b.snapshot().body, "y");
+});
+
+test("a copy under a new name has all fields and ids, however many have written", async () => {
+  for (const writers of [1, 300]) {
+    const first = make(createSeed(schema, data));
+    for (let left = writers; left > 0; left--) {
+      first.inside.machine.adopt(crypto.getRandomValues(new Uint8Array(16)), 1);
+      first.root.cards.at(0).votes.increment();
+    }
+    const blind = await openDoc({ schema: {}, store: memoryStore(), documentId: "second", initial: await copyOf(first) });
+    const copy = createDoc({ schema, documentId: "third", initial: await copyOf(blind) });
+    assert.deepEqual([copy.snapshot(), copy.root.cards.ids()], [first.snapshot(), first.root.cards.ids()]);
+    assert.throws(() => first.merge(copy.encode()), { code: "WRONG_DOCUMENT" });
+    await blind.dispose();
+  }
+});
+
+function inYjs() {
+  const ydoc = new Y.Doc();
+  ydoc.getText("body").insert(0, "Agenda");
+  ydoc.getArray("cards").push([new Y.Map([["title", new Y.Text("tea")], ["votes", 2]])]);
+  ydoc.getMap("settings").set("a", 1);
+  ydoc.getMap("settings").set("b", Y.Array.from([true]));
+  ydoc.getMap("emptied").set("a", 1);
+  ydoc.getMap("emptied").clear();
+  return ydoc;
+}
+
+test("an import from Yjs counts once, also from a Y.Doc that was only loaded", () => {
+  const loaded = new Y.Doc();
+  Y.applyUpdate(loaded, Y.encodeStateAsUpdate(inYjs()));
+  const [a, b] = [inYjs(), loaded].map((ydoc) => make(fromYjs(schema, ydoc)));
+  meet(a, b);
+  assert.deepEqual(a.snapshot(), data);
+});
+
+test("an import refuses what it would lose, unless it is told to leave that out", () => {
+  for (const [spoil, message, options] of [
+    [(ydoc) => ydoc.getMap("more").set("a", 1), /^more: the schema has no such field/, { omit: ["more"] }],
+    [(ydoc) => ydoc.getXmlFragment("page").push([new Y.XmlElement("p")]), /^page\[0\]: cannot import XML/, { omit: ["page"] }],
+    [(ydoc) => ydoc.getText("body").format(0, 2, { bold: true }), /^body: cannot import formatted/, { dropFormats: true }],
+    [(ydoc) => ydoc.getText("body").insertEmbed(0, { image: "x" }), /^body: cannot import an embed/],
+    [(ydoc) => ydoc.getMap("settings").set("c", new Y.Doc()), /^settings.c: cannot import a subdocument/],
+  ]) {
+    const ydoc = inYjs();
+    spoil(ydoc);
+    assert.throws(() => fromYjs(schema, ydoc), { code: "BAD_VALUE", message });
+    if (options) assert.deepEqual(readYjs(ydoc, options), data);
+  }
+  const [source, behind] = [inYjs(), new Y.Doc()];
+  source.on("update", (update) => Y.applyUpdate(behind, update));
+  source.getText("body").insert(1, "x");
+  assert.throws(() => readYjs(behind), { message: /waits for updates/ });
+});
