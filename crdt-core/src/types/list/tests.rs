@@ -274,7 +274,7 @@ fn a_document_refuses_items_with_other_names() {
     let [mut alice] = writers();
     let mut list = Causal::<Items<OrMap<String, Counter>>>::new();
     let _ = list.edit(&mut alice, |list| {
-        let item = list.insert_item(0, super::Rule::EditWins);
+        let item = list.insert_item(0, Rule::EditWins);
         list.inside(item, |list, item| list.named(item), ItemEntry::inside).entry("title").add(1);
     });
     assert!(Causal::<DocumentList>::decode(&list.encode()).is_err());
