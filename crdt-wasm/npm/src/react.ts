@@ -1,8 +1,11 @@
-import { useMemo, useSyncExternalStore } from "react";
+import { useEffect, useMemo, useState, useSyncExternalStore } from "react";
 
 import { CrdtError } from "./base/errors.js";
 import type { Field } from "./base/field.js";
 import type { Achieved, Answer, Level, ReadOptions } from "./calls/level.js";
+import type { StoredDoc } from "./document/doc.js";
+import type { Documents } from "./documents.js";
+import type { Schema } from "./fields/schema.js";
 
 /** Anything that you can read and subscribe to: a field, a document, a presence. */
 export type Watched<V> = Pick<Field<V>, "snapshot" | "subscribe">;
@@ -64,6 +67,51 @@ export function useField<V>(field: Watched<V>, select: (snapshot: V) => unknown 
  */
 export function useStatus<V>({ status }: HasStatus<V>): V {
   return useSyncExternalStore(status.subscribe, status.snapshot, startOf(status));
+}
+
+/** What {@link useDocument} gives. Both are missing while the document is being opened. */
+export interface Opened<S extends Schema> {
+  readonly doc?: StoredDoc<S>;
+  /** Why it could not be opened. Its code is `DISPOSED` once the document was deleted or the user has logged out. */
+  readonly error?: unknown;
+}
+
+const OPENING = Object.freeze({});
+
+/**
+ * Keeps a document open while the component is shown. Define the schema outside of the component.
+ *
+ * ```tsx
+ * const { doc, error } = useDocument(documents, { schema, documentId });
+ * return doc ? <Page doc={doc} /> : <p>{error ? String(error) : "Loading"}</p>;
+ * ```
+ */
+export function useDocument<const S extends Schema>(documents: Documents, { schema, documentId }: { schema: S; documentId: string }): Opened<S> {
+  const wanted = useMemo(() => ({ documents, schema, documentId }), [documents, schema, documentId]);
+  const [last, setLast] = useState<{ wanted: unknown; opened: Opened<S> }>();
+  useEffect(() => {
+    let isShown = true;
+    const show = (opened: Opened<S>) => isShown && setLast({ wanted, opened });
+    const opening = wanted.documents.open(wanted);
+    let handle: Awaited<typeof opening> | undefined;
+    opening
+      .then(async (opened) => {
+        if (!isShown) return opened.close();
+        handle = opened;
+        show({ doc: opened.doc });
+        await opened.closed;
+        throw new CrdtError("DISPOSED", "the document was deleted, or all documents were closed");
+      })
+      .catch((error) => show({ error }));
+    return () => {
+      // React may show the component again with its state, and the document is closed by then.
+      setLast(undefined);
+      isShown = false;
+      // Nobody is left to tell. The document has reported a failed store as a notice.
+      handle?.close().catch(() => {});
+    };
+  }, [wanted]);
+  return last?.wanted === wanted ? last.opened : OPENING;
 }
 
 /** Anything that answers reads at a level: a document. */

@@ -56,7 +56,7 @@ test("the slim entry with the wasm beside it runs", async () => {
 
 test("all that a page can load of the package is at most 400 kB with brotli", async () => {
   const weigh = (file) => brotliCompressSync(readFileSync(file)).length;
-  const others = ["connect", "store", "react", "textarea", "codemirror", "prosemirror"].map((name) => `export * as ${name} from "crdt-wasm/${name}";`);
+  const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror"].map((name) => `export * as ${name} from "crdt-wasm/${name}";`);
   for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/crdt.wasm"))]]) {
     const bytes = beside + weigh(await bundle("all", `export * from "${entry}"; ${others.join(" ")}`));
     console.log(`brotli: ${bytes} bytes with ${entry}`);

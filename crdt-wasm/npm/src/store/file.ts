@@ -1,5 +1,6 @@
 /// <reference types="node" />
-import { mkdir } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 import { unhex } from "../base/bytes.js";
@@ -39,8 +40,22 @@ const stores = new Map<string, Store>();
 export function fileStore(folder: string): Store {
   const root = resolve(folder);
   let store = stores.get(root);
-  if (!store) stores.set(root, (store = { open: (documentId, needs = () => false) => openKept(root, documentId, needs) }));
+  store ??= { open: (documentId, needs = () => false) => openKept(root, documentId, needs), delete: (documentId) => deleteKept(root, documentId) };
+  stores.set(root, store);
   return store;
+}
+
+/** One rename takes the folder away, so a crash leaves no id without its rows. The next call removes what is left then. */
+async function deleteKept(root: string, documentId: string): Promise<void> {
+  const folder = await findFolder(root, documentId);
+  const deleted = `${folder}.deleted`;
+  await rm(deleted, { recursive: true, force: true });
+  if (!existsSync(folder)) return;
+  await openFlat(folder);
+  const held = await hold(folder);
+  await move(folder, deleted).finally(() => held.release());
+  await syncFolder(root);
+  await rm(deleted, { recursive: true, force: true });
 }
 
 async function openKept(root: string, documentId: string, needs: (id: string) => boolean): Promise<Kept> {

@@ -39,7 +39,7 @@ interface ObjectStore {
   put(value: unknown, key: unknown): unknown;
   delete(key: unknown): unknown;
 }
-declare const indexedDB: { open(name: string, version: number): OpenRequest } | undefined;
+declare const indexedDB: { open(name: string, version: number): OpenRequest; deleteDatabase(name: string): Request<unknown> } | undefined;
 
 const ROWS = "rows";
 const IDS = "ids";
@@ -90,6 +90,13 @@ function reopened(before: Slot | undefined, runs: readonly (string | undefined)[
  */
 export function indexedDb(): Store {
   return {
+    delete: (documentId) =>
+      new Promise((resolve, reject) => {
+        if (typeof indexedDB === "undefined") return resolve();
+        const request = indexedDB.deleteDatabase(`crdt:${documentId}`);
+        request.onsuccess = () => resolve();
+        request.onerror = () => reject(request.error);
+      }),
     async open(documentId, needs = () => false): Promise<Kept> {
       const base = new Base(`crdt:${documentId}`);
       const lease = await lendId(`crdt:${documentId}`, {

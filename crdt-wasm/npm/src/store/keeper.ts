@@ -165,10 +165,10 @@ export class Keeper {
 
   /** More edits are confirmed. */
   storeAcksSoon(): void {
-    if (!this.#closed) this.#cancelAcks ??= later(() => this.#storeAcks(), ACKS_AFTER_MS);
+    if (!this.#closed) this.#cancelAcks ??= later(() => this.storeAcks(), ACKS_AFTER_MS);
   }
 
-  #storeAcks(): void {
+  storeAcks(): void {
     if (!this.#cancelAcks) return;
     this.#cancelAcks();
     this.#cancelAcks = undefined;
@@ -194,7 +194,7 @@ export class Keeper {
    * no harm, because it replaces itself.
    */
   leave(): void {
-    this.#storeAcks();
+    this.storeAcks();
     // A move cannot be appended, and nor can what builds on it. The next opening moves the edits again.
     if ([this.#current, ...this.#waiting].some((write) => write?.withdrawal)) return;
     const rows = [this.#current, ...this.#waiting].flatMap((write) => (write ? [write.rows] : []));
@@ -346,7 +346,7 @@ export class Keeper {
   /** @param written is called before the store releases the id, which another tab may take at once. */
   async close(written: () => void): Promise<void> {
     this.#closed = true;
-    this.#storeAcks();
+    this.storeAcks();
     this.#cancelReread();
     this.#cancelFold();
     await this.settled();

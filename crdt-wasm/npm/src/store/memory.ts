@@ -13,11 +13,13 @@ export function memoryStore(): Store {
   }
   const documents = new Map<string, Document>();
   return {
+    delete: async (documentId) => void documents.delete(documentId),
     async open(documentId): Promise<Kept> {
       const document: Document = documents.get(documentId) ?? { rows: new Map(), free: [] };
       documents.set(documentId, document);
       const id = document.free.pop() ?? randomBytes(16);
       const put = (piece: Uint8Array) => {
+        if (documents.get(documentId) !== document) throw new Error("the document was deleted");
         for (const row of splitRows(piece)) document.rows.set(hex(row[0]), row);
       };
       const all = () => packRows([...document.rows.values()]);

@@ -7,6 +7,11 @@ export interface Store {
    * @throws anything: the document reports it as `STORAGE`.
    */
   open(documentId: string, needs?: (id: string) => boolean): Promise<Kept>;
+  /**
+   * Deletes the data and the replica ids of a document, if there are any. If somebody has it open, either this fails or their further
+   * writes do. Only `openDocuments` needs it.
+   */
+  delete?(documentId: string): Promise<void>;
 }
 
 /** The stored data of one document: rows, each with a key of its own. */

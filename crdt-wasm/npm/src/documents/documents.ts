@@ -1,0 +1,317 @@
+import { CrdtError } from "../base/errors.js";
+import type { Field } from "../base/field.js";
+import { attempt, disposable, soon } from "../base/host.js";
+import { Listeners } from "../base/listeners.js";
+import type { VoterOptions, Within } from "../calls/level.js";
+import { type DocOptions, openDoc } from "../document/doc.js";
+import type { Hub } from "../document/port.js";
+import type { Status } from "../document/status.js";
+import { checkSchema, type Schema } from "../fields/schema.js";
+import type { Store } from "../store/store.js";
+import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog } from "./catalog.js";
+import { type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
+import { type Obstacle, send, Sender } from "./sender.js";
+import { Turns } from "./turns.js";
+
+/** What {@link openDocuments} takes. It holds for all documents. */
+export interface DocumentsOptions extends VoterOptions {
+  /** Where the documents are stored. It must have `delete`, as those of this package do. */
+  store: Store;
+  /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
+  server?: Hub | ((documentId: string) => Hub);
+}
+
+/** Whether all documents are stored and synced. */
+export interface DocumentsStatus {
+  /** `loggedOut`: by this tab or another one. */
+  readonly state: "open" | "loggedOut" | "disposed";
+  /** The worst state among the open documents and those with unsent edits. It is `synced` if there are none. */
+  readonly server: Status["server"];
+  readonly storage: "saving" | "saved" | "failed";
+  /** The documents with edits that the server is not known to have, sorted. */
+  readonly unsent: readonly string[];
+}
+
+/** What became of a deletion or a logout. */
+export interface Removal {
+  /** If `false`, nothing has changed. */
+  readonly done: boolean;
+  /** The documents that were in the way: they have unsent edits, or can't be read. */
+  readonly unsent: readonly string[];
+}
+
+type Listen = (type: "online", f: () => void) => void;
+const page = globalThis as { addEventListener?: Listen; removeEventListener?: Listen };
+
+/**
+ * Opens the documents of a store as a whole, and begins to send the edits that the server lacks. It does not wait for the network.
+ * @throws as `openDoc`.
+ */
+export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
+  if (typeof options.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
+  return new Documents(options, await openCatalog(options.store));
+}
+
+/** The documents of one user on one device. Made by {@link openDocuments}. */
+export class Documents {
+  readonly status: Pick<Field<DocumentsStatus>, "snapshot" | "subscribe">;
+  /** The names of the documents that any tab has opened here, sorted. */
+  readonly ids: Pick<Field<readonly string[]>, "snapshot" | "subscribe">;
+  readonly #options: DocumentsOptions;
+  readonly #catalog: Catalog;
+  readonly #login: string;
+  readonly #open = new Map<string, Shared>();
+  /** Closed documents of which it is not known yet whether they have unsent edits. */
+  readonly #unchecked: Set<string>;
+  readonly #turns = new Turns();
+  readonly #sender: Sender;
+  readonly #listeners = new Listeners<[]>();
+  #state: DocumentsStatus["state"] = "open";
+  #status!: DocumentsStatus;
+  #ids: readonly string[] = [];
+  #told: readonly unknown[] = [];
+  #isDue = false;
+  #deleting: Promise<void> | undefined;
+  #ending: Promise<void> | undefined;
+
+  /** @internal */
+  constructor(options: DocumentsOptions, catalog: Catalog) {
+    const { known, inUse, unsent, login } = catalog.root;
+    [this.#options, this.#catalog, this.#login, this.#unchecked] = [options, catalog, login.value ?? "", new Set(inUse)];
+    const subscribe = (listener: () => void) => this.#listeners.add(listener);
+    this.status = { snapshot: () => this.#look(), subscribe };
+    this.ids = { snapshot: () => (this.#state === "open" ? known.snapshot() : this.#ids), subscribe };
+    this.#sender = new Sender(
+      () => (this.#state === "open" && options.server ? unsent.snapshot().filter((id) => !this.#open.has(id)) : []),
+      (id) => this.#turns.take(id, (wanted) => this.#visit(id, wanted)),
+      this.#changed,
+    );
+    catalog.subscribe(this.#changed);
+    catalog.status.subscribe(this.#changed);
+    page.addEventListener?.("online", this.reconnect);
+    void this.#check(this.#unchecked).then(() => this.#sender.wake());
+  }
+
+  /**
+   * Opens a document, or creates it. Resolves when its stored data is loaded.
+   * @throws `SCHEMA` if it is open with another schema object, and what `openDoc` throws.
+   */
+  open<const S extends Schema>({ schema, documentId: id, initial }: Pick<DocOptions<S>, "schema" | "documentId" | "initial">): Promise<DocHandle<S>> {
+    return this.#turns.take(id, async () => {
+      this.#alive();
+      checkName(id);
+      checkSchema(schema);
+      if (this.#open.get(id)?.doc.inside.core.closed) await this.#close(id);
+      const shared = this.#open.get(id) ?? (await this.#share(id, schema));
+      const handle = shared.handle();
+      try {
+        this.#alive();
+        if (shared.doc.inside.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
+        if (initial) shared.doc.merge(initial);
+      } catch (error) {
+        handle.close().catch(() => {});
+        throw error;
+      }
+      return handle as DocHandle<S>;
+    });
+  }
+
+  /** Deletes a document from this device, and closes it in all tabs. The server keeps it. Unsent edits prevent this, unless you `discard` them. */
+  delete(documentId: string, { discard = false }: { discard?: boolean } = {}): Promise<Removal> {
+    return this.#turns.take(documentId, async () => {
+      this.#alive();
+      checkName(documentId);
+      const { known, inUse, unsent } = this.#catalog.root;
+      if (!known.has(documentId)) return { done: true, unsent: [] };
+      if (!discard) {
+        await this.#visit(documentId);
+        this.#alive();
+        if (this.#unsent().includes(documentId)) return { done: false, unsent: [documentId] };
+      }
+      await this.#close(documentId).catch(() => {});
+      await deleteOne(this.#options.store, documentId);
+      await this.#catalog.edit(() => [known, inUse, unsent].forEach((set) => set.delete(documentId))).stored;
+      return { done: true, unsent: [] };
+    });
+  }
+
+  /** Deletes all documents from this device, and ends this object in all tabs. Unsent edits prevent this, unless you `discard` them. */
+  logout({ discard = false }: { discard?: boolean } = {}): Promise<Removal> {
+    return alone(async () => {
+      // A second call has the outcome of the first. It deletes nothing, as the next user may be here by now.
+      if (this.#state === "loggedOut") return Promise.resolve(this.#deleting).then(() => ({ done: true, unsent: [] }));
+      this.#alive();
+      const { inUse, login, ended } = this.#catalog.root;
+      if (!discard) await this.#check(inUse);
+      this.#alive();
+      const unsent = discard ? [] : this.#unsent();
+      if (unsent.length > 0) return { done: false, unsent };
+      // A store that is full must not keep its data.
+      attempt(() => ended.add(login.value ?? ""));
+      this.#deleting = Promise.allSettled([this.#end("loggedOut")]).then(() => deleteAll(this.#options.store));
+      await this.#deleting;
+      return { done: true, unsent };
+    });
+  }
+
+  /** Waits until all open documents are synced, and the server has the edits of all closed ones. @throws as {@link DocHandle.whenSynced}. */
+  async whenSynced(options: Within): Promise<void> {
+    this.#alive();
+    this.#sender.wake();
+    await this.#catalog.inside.asks.until(() => this.#state === "open" && isSynced(this.#look()), options, this.status);
+  }
+
+  /** Tries at once to reach the server again, for open and closed documents. */
+  readonly reconnect = (): void => {
+    for (const { doc } of this.#open.values()) attempt(() => doc.reconnect());
+    this.#sender.wake();
+  };
+
+  /** Closes all documents, and keeps their data. @throws as `doc.dispose`. */
+  dispose(): Promise<void> {
+    return this.#end("disposed");
+  }
+
+  declare readonly [Symbol.asyncDispose]: () => Promise<void>;
+
+  #alive(): void {
+    if (this.#state !== "open") throw new CrdtError("DISPOSED", this.#state === "loggedOut" ? "the user has logged out" : "the documents were disposed");
+  }
+
+  #serverOf(id: string): Hub | undefined {
+    const { server } = this.#options;
+    return typeof server === "function" ? server(id) : server;
+  }
+
+  async #share(id: string, schema: Schema): Promise<Shared> {
+    const [{ known, inUse }, server] = [this.#catalog.root, this.#serverOf(id)];
+    // First, so that no crash leaves edits of which the catalog does not know.
+    await this.#catalog.edit(() => [known, inUse].forEach((set) => set.add(id))).stored;
+    this.#alive();
+    const doc = await openDoc({ ...this.#options, schema, documentId: id, links: server ? [server] : [] });
+    const shared = new Shared(doc, () => this.#turns.take(id, async () => (this.#open.get(id)?.isUsed ? undefined : this.#close(id))));
+    this.#open.set(id, shared);
+    doc.status.subscribe(this.#changed);
+    this.#changed();
+    return shared;
+  }
+
+  async #close(id: string): Promise<void> {
+    const shared = this.#open.get(id);
+    if (!shared) return;
+    try {
+      await shared.dispose();
+    } finally {
+      this.#open.delete(id);
+      const isUnsent = hasUnsent(shared.doc);
+      this.#note(id, isUnsent, false);
+      if (isUnsent) this.#sender.wake(id);
+    }
+  }
+
+  /** Finds out whether a closed document has unsent edits. With `wanted`, it tries to send them until that resolves. */
+  async #visit(id: string, wanted?: Promise<void>): Promise<Obstacle> {
+    if (this.#state !== "open" || this.#open.has(id)) return undefined;
+    let isUnsent = true;
+    try {
+      if (!this.#catalog.root.known.has(id)) return undefined;
+      const server = wanted && this.#serverOf(id);
+      const doc = await openDoc({ ...this.#options, schema: {}, documentId: id });
+      const sending = server && hasUnsent(doc) ? send(doc, server, wanted) : Promise.resolve(undefined);
+      const obstacle = await sending.finally(() => doc.dispose());
+      isUnsent = hasUnsent(doc);
+      return obstacle;
+    } catch {
+      // Opening the document tells why.
+      return "failed";
+    } finally {
+      this.#note(id, isUnsent, false);
+    }
+  }
+
+  async #check(ids: Iterable<string>): Promise<void> {
+    for (const id of ids) {
+      await this.#turns.take(id, () => this.#visit(id));
+      this.#unchecked.delete(id);
+    }
+  }
+
+  /** Writes into the catalog what differs. If its store has failed, the status says so. */
+  #note(id: string, isUnsent: boolean | undefined, isInUse: boolean): void {
+    const { known, inUse, unsent } = this.#catalog.root;
+    const mark = (set: typeof inUse, isIn: boolean) => set.has(id) !== isIn && (isIn ? set.add(id) : set.delete(id));
+    attempt(() => {
+      if (isUnsent !== undefined) mark(unsent, isUnsent && known.has(id));
+      mark(inUse, isInUse);
+    });
+    if (!isInUse) this.#changed();
+  }
+
+  #unsent(): string[] {
+    const open = [...this.#open].flatMap(([id, { doc }]) => (hasUnsent(doc) ? id : []));
+    return [...open, ...this.#catalog.root.unsent.snapshot().filter((id) => !this.#open.has(id))].sort();
+  }
+
+  #look(): DocumentsStatus {
+    if (this.#state !== "open") return this.#status;
+    const unsent = Object.freeze(this.#unsent());
+    const statuses = [this.#catalog, ...Array.from(this.#open.values(), ({ doc }) => doc)].map((doc) => doc.status.snapshot());
+    const states = new Set<string>(statuses.flatMap(({ server, storage }) => [server, storage]));
+    for (const id of [...unsent, ...this.#unchecked]) if (!this.#open.has(id)) states.add("syncing").add(this.#sender.obstacleOf(id) ?? "syncing");
+    const worst = <T extends string>(...order: T[]) => order.find((state) => states.has(state));
+    const server = this.#options.server ? (worst("refused", "offline", "connecting", "syncing") ?? "synced") : "none";
+    const next: DocumentsStatus = { state: "open", server, storage: worst("failed", "saving") ?? "saved", unsent };
+    if (JSON.stringify(next) !== JSON.stringify(this.#status)) this.#status = Object.freeze(next);
+    return this.#status;
+  }
+
+  readonly #changed = (): void => {
+    if (this.#isDue) return;
+    this.#isDue = true;
+    soon(() => {
+      this.#isDue = false;
+      if (this.#state === "open") this.#follow();
+      const [before, now] = [this.#told, [this.#look(), this.ids.snapshot()]];
+      this.#told = now;
+      if (now.some((part, at) => part !== before[at])) this.#listeners.emit();
+    });
+  };
+
+  /** Acts on what other tabs have written into the catalog, and tells them of the documents here. */
+  #follow(): void {
+    const { known, ended } = this.#catalog.root;
+    if (hasEnded(this.#catalog) || ended.has(this.#login)) return void this.#end("loggedOut").catch(() => {});
+    for (const [id, shared] of this.#open) {
+      if (known.has(id)) this.#note(id, shared.news(), true);
+      else this.#turns.take(id, async () => known.has(id) || this.#close(id)).catch(() => {});
+    }
+    this.#sender.schedule();
+  }
+
+  #end(state: "loggedOut" | "disposed"): Promise<void> {
+    if (this.#ending) return this.#ending;
+    const isKept = state === "disposed";
+    this.#status = Object.freeze({ ...this.#look(), state, ...(isKept ? {} : { unsent: [] }) });
+    if (isKept) this.#ids = this.ids.snapshot();
+    this.#state = state;
+    page.removeEventListener?.("online", this.reconnect);
+    this.#changed();
+    return (this.#ending = this.#closeAll());
+  }
+
+  async #closeAll(): Promise<void> {
+    const closeOpen = () => Promise.allSettled([...this.#open.keys()].map((id) => this.#close(id)));
+    // At once, so that no edit follows. And again for those that were being opened.
+    const ends = await closeOpen();
+    await this.#turns.drain();
+    await closeOpen();
+    await this.#catalog.dispose();
+    for (const end of ends) if (end.status === "rejected") throw end.reason;
+  }
+}
+
+disposable(Documents.prototype, Documents.prototype.dispose, Symbol.asyncDispose);
+
+function checkName(id: string): void {
+  if (typeof id !== "string" || id === "" || id === CATALOG_ID) throw new CrdtError("BAD_VALUE", `documentId must be a string other than "" and "${CATALOG_ID}"`);
+}

@@ -1,0 +1,93 @@
+import { CrdtError } from "../base/errors.js";
+import type { Within } from "../calls/level.js";
+import type { StoredDoc } from "../document/doc.js";
+import type { Schema } from "../fields/schema.js";
+
+/** One use of a document. All handles of a document share one replica, which is closed with the last of them. */
+export interface DocHandle<S extends Schema> {
+  /** Do not dispose of it: {@link close} the handle. */
+  readonly doc: StoredDoc<S>;
+  /** Resolves when this handle has ended: it was closed, or some tab has deleted the document or logged out. */
+  readonly closed: Promise<void>;
+  /**
+   * Waits until the document has what the server has, and the server has all edits from here.
+   * @throws `NOT_YET` if that did not happen in time, `UNAUTHORIZED` if the server refuses, and `UNAVAILABLE` without a server.
+   */
+  whenSynced(options: Within): Promise<void>;
+  /** Ends this use. Edits that the server lacks are sent later. @throws as `doc.dispose`. */
+  close(): Promise<void>;
+}
+
+/** @internal @throws if it is no use to wait. */
+export function isSynced({ server }: { readonly server: string }): boolean {
+  if (server === "none") throw new CrdtError("UNAVAILABLE", "whenSynced needs the option server");
+  if (server === "refused") throw new CrdtError("UNAUTHORIZED", "the server has refused this client");
+  return server === "synced";
+}
+
+/** @internal */
+export const hasUnsent = (doc: StoredDoc<Schema>): boolean => doc.status.snapshot().unacked > 0;
+
+/** A copy or an import has other writers, so it would not count as unsent. But it may exist only on this device. */
+function countMerges(doc: StoredDoc<Schema>): void {
+  const [merge, { acks, keeper, status }] = [doc.merge.bind(doc), doc.inside];
+  doc.merge = (bytes, options) => {
+    const before = doc.inspect().seen;
+    const merged = merge(bytes, options);
+    for (const [writer, runs] of Object.entries(doc.inspect().seen)) if (String(runs) !== String(before[writer])) acks.include(writer);
+    keeper?.storeAcksSoon();
+    keeper?.storeAcks();
+    status.update();
+    return merged;
+  };
+}
+
+/** @internal An open document and its handles. */
+export class Shared {
+  readonly #handles = new Set<() => void>();
+  #wasUnsent: boolean | undefined;
+
+  constructor(
+    readonly doc: StoredDoc<Schema>,
+    /** Called when a handle was closed. */
+    readonly released: () => Promise<void>,
+  ) {
+    countMerges(doc);
+  }
+
+  get isUsed(): boolean {
+    return this.#handles.size > 0;
+  }
+
+  /**
+   * Whether it has unsent edits, if that has changed. Edits on their way are no news, or each keystroke would be written to the catalog.
+   * Only changes count, so tabs that disagree do not correct each other for ever.
+   */
+  news(): boolean | undefined {
+    const isUnsent = hasUnsent(this.doc);
+    if (isUnsent === this.#wasUnsent || this.doc.status.snapshot().server === "syncing") return undefined;
+    return (this.#wasUnsent = isUnsent);
+  }
+
+  handle(): DocHandle<Schema> {
+    const { doc } = this;
+    let end!: () => void;
+    const closed = new Promise<void>((resolve) => this.#handles.add((end = resolve)));
+    return {
+      doc,
+      closed,
+      whenSynced: async (options) => void (await doc.until(() => isSynced(doc.status.snapshot()), options)),
+      close: async () => {
+        end();
+        if (this.#handles.delete(end)) await this.released();
+      },
+    };
+  }
+
+  /** Ends all handles, and closes the document. */
+  dispose(): Promise<void> {
+    for (const end of this.#handles) end();
+    this.#handles.clear();
+    return this.doc.dispose();
+  }
+}

@@ -1,0 +1,142 @@
+// Many documents in one program. Tabs, React and the relay are in browser/documents.test.mjs.
+import assert from "node:assert/strict";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { createSeed, openDoc, t } from "crdt-wasm";
+import { openDocuments } from "crdt-wasm/documents";
+import { memoryStore } from "crdt-wasm/store";
+import { fileStore } from "crdt-wasm/store/file";
+import { portPair } from "crdt-wasm/testing";
+import { until } from "./wait.mjs";
+
+const schema = { body: t.text() };
+const soon = { within: 20_000 };
+
+/** A hub to permanent replicas. `state` says for each document whether it is `open`, `offline` or `refused`. */
+function serve(context, state = () => "offline") {
+  const docs = new Map();
+  const store = { open: async (id) => ({ ...(await memoryStore().open(id)), sole: true }) };
+  const docOf = (documentId) => docs.get(documentId) ?? docs.set(documentId, openDoc({ schema, documentId, store })).get(documentId);
+  context.after(() => Promise.all(Array.from(docs.values(), async (doc) => (await doc).dispose())));
+  const server = {
+    server: true,
+    state,
+    links: { now: 0, most: 0 },
+    bodyOf: async (id) => (await docOf(id)).snapshot().body,
+    start(id, host) {
+      const { links } = server;
+      links.most = Math.max(links.most, ++links.now);
+      void docOf(id).then((doc) => {
+        if (server.state(id) !== "open") return host.status({ state: server.state(id) });
+        const [here, there] = portPair();
+        doc.connect(there);
+        return host.port(here);
+      });
+      return () => links.now--;
+    },
+  };
+  return server;
+}
+
+async function start(context, options) {
+  const documents = await openDocuments({ store: memoryStore(), ...options });
+  context.after(() => documents.dispose());
+  return documents;
+}
+
+async function write(documents, documentId) {
+  const handle = await documents.open({ schema, documentId });
+  handle.doc.root.body.update(`in ${documentId}`);
+  await handle.close();
+}
+
+function folderOf(context) {
+  const folder = mkdtempSync(join(tmpdir(), "crdt-documents-"));
+  context.after(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+test("handles share a document, which closes with the last one", async (context) => {
+  const documents = await start(context);
+  const [one, other] = await Promise.all([0, 1].map(() => documents.open({ schema, documentId: "a" })));
+  assert.equal(one.doc, other.doc);
+  await assert.rejects(documents.open({ schema: {}, documentId: "a" }), { code: "SCHEMA" });
+  await assert.rejects(documents.open({ schema, documentId: "$documents" }), { code: "BAD_VALUE" });
+  await assert.rejects(one.whenSynced(soon), { code: "UNAVAILABLE" });
+  await Promise.all([one.close(), one.close(), one.closed]);
+  other.doc.root.body.update("x");
+  await other.close();
+  assert.throws(() => other.doc.root.body.update("y"), { code: "DISPOSED" });
+  assert.deepEqual([documents.ids.snapshot(), documents.status.snapshot().unsent], [["a"], ["a"]]);
+});
+
+test("edits and imports in closed documents are sent after a restart, a few at a time", async (context) => {
+  const [store, server, ids] = [memoryStore(), serve(context), [..."abcdefg"]];
+  const before = await start(context, { store, server });
+  for (const id of ids.slice(1)) await write(before, id);
+  await (await before.open({ schema, documentId: "a", initial: createSeed(schema, { body: "in a" }) })).close();
+  await assert.rejects(before.whenSynced({ within: 20 }), { code: "NOT_YET" });
+  await until(() => before.status.snapshot().server === "offline");
+  assert.deepEqual(before.status.snapshot().unsent, ids);
+  await before.dispose();
+
+  [server.state, server.links.most] = [() => "open", 0];
+  const after = await start(context, { store, server });
+  await until(() => after.status.snapshot().server === "synced");
+  for (const id of ids) assert.equal(await server.bodyOf(id), `in ${id}`);
+  assert.deepEqual([after.status.snapshot().unsent, server.links.now, server.links.most <= 4], [[], 0, true]);
+});
+
+test("edits are found that the catalog had not heard of before a crash", async (context) => {
+  const [store, server] = [memoryStore(), serve(context, () => "open")];
+  let isDead = false;
+  const open = async (id) => {
+    const kept = await store.open(id);
+    return { ...kept, append: async (rows) => (isDead && id === "$documents" ? undefined : kept.append(rows)) };
+  };
+  const { doc } = await (await start(context, { store: { ...store, open } })).open({ schema, documentId: "a" });
+  isDead = true;
+  await doc.edit(() => doc.root.body.update("late")).stored;
+  await (await start(context, { store, server })).whenSynced(soon);
+  assert.equal(await server.bodyOf("a"), "late");
+});
+
+test("refused documents do not hold up the others", async (context) => {
+  const server = serve(context);
+  const documents = await start(context, { server });
+  for (const id of "abcdez") await write(documents, id);
+  server.state = (id) => (id === "z" ? "open" : "refused");
+  await assert.rejects(documents.whenSynced(soon), { code: "UNAUTHORIZED" });
+  await until(() => documents.status.snapshot().unsent.join("") === "abcde");
+  assert.equal(await server.bodyOf("z"), "in z");
+});
+
+test("deleting and logging out say what is unsent, and then leave no file", async (context) => {
+  const [folder, server] = [folderOf(context), serve(context, () => "connecting")];
+  const documents = await start(context, { store: fileStore(folder), server });
+  for (const id of "abc") await write(documents, id);
+  // The sender has this one open, and waits for the server.
+  const handle = await documents.open({ schema, documentId: "a" });
+  await assert.rejects(fileStore(folder).delete("a"), { code: "STORAGE" });
+  assert.deepEqual(await documents.delete("b"), { done: false, unsent: ["b"] });
+  assert.deepEqual(await documents.delete("a", { discard: true }), { done: true, unsent: [] });
+  await handle.closed;
+  assert.deepEqual([documents.ids.snapshot(), readdirSync(folder).length], [["b", "c"], 3]);
+  assert.deepEqual(await documents.logout(), { done: false, unsent: ["b", "c"] });
+  assert.equal((await documents.logout({ discard: true })).done, true);
+  assert.deepEqual([documents.status.snapshot().state, documents.ids.snapshot(), readdirSync(folder)], ["loggedOut", [], []]);
+  await assert.rejects(documents.open({ schema, documentId: "a" }), { code: "DISPOSED" });
+});
+
+test("a logout that fails is not reported as done, and the next opening completes it", async (context) => {
+  const store = memoryStore();
+  const first = await start(context, { store: { ...store, delete: () => Promise.reject(new Error("busy")) } });
+  await write(first, "a");
+  for (const _ of [1, 2]) await assert.rejects(first.logout({ discard: true }), { code: "STORAGE" });
+  const second = await start(context, { store });
+  assert.deepEqual(second.ids.snapshot(), []);
+  assert.equal((await second.open({ schema, documentId: "a" })).doc.snapshot().body, "");
+});
