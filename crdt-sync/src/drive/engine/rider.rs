@@ -11,10 +11,11 @@ use super::ledger::Ledger;
 use super::repair::Repair;
 use super::status::{Count, Report};
 use super::{Engine, EngineError, Reply, Ride, wire};
-use crate::drive::backoff::Backoff;
-use crate::drive::hint::Hint;
-use crate::drive::{Data, random};
-use crate::{Config, Durability};
+use crate::drive::core::Data;
+use crate::drive::core::random::random;
+use crate::drive::net::backoff::Backoff;
+use crate::drive::net::hint::Hint;
+use crate::terms::{Config, Durability};
 
 pub(super) struct Rider<S: Data> {
     pub(super) hint: Hint<S>,
@@ -147,7 +148,7 @@ impl<S: Data> Rider<S> {
         let place = (ledger.cursor.number, ledger.cursor.hash);
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;
         if is_due && ledger.is_settled() && self.config.durability != Durability::Memory {
-            ledger.cursor.save(&self.hint.core);
+            ledger.cursor.save(&self.hint.core.driver());
             (*saved, *saved_at) = (place, Instant::now());
         }
     }
@@ -167,7 +168,7 @@ fn silent() -> EngineError {
 /// Runs what may take long. In a relay, the other documents go on meanwhile.
 pub(super) fn aside<R>(work: impl FnOnce() -> R) -> R {
     #[cfg(feature = "relay")]
-    let work = || crate::drive::relay::aside::run(work);
+    let work = || crate::drive::core::aside::run(work);
     work()
 }
 

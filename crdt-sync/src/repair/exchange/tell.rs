@@ -7,7 +7,8 @@ use super::super::send::{Sender, Sketched};
 use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
 use crate::sketch::Alphabet;
-use crate::{CancelReason, Finish, Hello, Message, Plan, SummaryOf};
+use crate::terms::Plan;
+use crate::wire::{CancelReason, Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.
 const HELLO_SUMMARY_BYTES_MAX: usize = 1_024;
@@ -144,4 +145,10 @@ pub(super) fn fits_hello(summary: &SummaryOf) -> bool {
     let runs = |dots: &DotSet| dots.runs().take(HELLO_SUMMARY_BYTES_MAX).count();
     let sets = [&summary.received, &summary.ahead, &summary.frontier, &summary.staged];
     sets.into_iter().map(|dots| RUN_BYTES * runs(dots)).sum::<usize>() <= HELLO_SUMMARY_BYTES_MAX
+}
+
+/// Whether a summary leaves out most of very many writers. If the peer had to ask for it, both sides would list them all.
+pub(super) fn spares_much(summary: &SummaryOf, received: &DotSet) -> bool {
+    let listed = summary.received.replica_count() + summary.frontier.replica_count();
+    received.replica_count() > HELLO_SUMMARY_BYTES_MAX.max(16 * listed)
 }
