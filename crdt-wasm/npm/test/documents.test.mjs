@@ -10,7 +10,7 @@ import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
-import { until } from "./wait.mjs";
+import { sleep, until } from "./wait.mjs";
 
 const schema = { body: t.text() };
 const soon = { within: 20_000 };
@@ -24,10 +24,11 @@ function serve(context, state = () => "offline") {
   const server = {
     server: true,
     state,
-    links: { now: 0, most: 0 },
+    links: { now: 0, most: 0, ever: 0 },
     bodyOf: async (id) => (await docOf(id)).snapshot().body,
     start(id, host) {
       const { links } = server;
+      links.ever++;
       links.most = Math.max(links.most, ++links.now);
       void docOf(id).then((doc) => {
         if (server.state(id) !== "open") return host.status({ state: server.state(id) });
@@ -102,6 +103,18 @@ test("edits are found that the catalog had not heard of before a crash", async (
   await doc.edit(() => doc.root.body.update("late")).stored;
   await (await start(context, { store, server })).whenSynced(soon);
   assert.equal(await server.bodyOf("a"), "late");
+});
+
+test("closing a document offline does not try all the others again", async (context) => {
+  // The pause before the next try is longer than this test.
+  context.mock.method(Math, "random", () => 1_000);
+  const server = serve(context);
+  const documents = await start(context, { server });
+  for (const id of "abcdef") {
+    await write(documents, id);
+    await sleep(10);
+  }
+  assert.ok(server.links.ever <= 2 * 6, `${server.links.ever} links`);
 });
 
 test("refused documents do not hold up the others", async (context) => {

@@ -37,6 +37,8 @@ export class Sender {
   readonly #obstacles = new Map<string, Obstacle>();
   #pauseMs = PAUSE_MS;
   #cancel: (() => void) | undefined;
+  /** Whether the next round also takes those whose last try has failed. */
+  #retries = false;
   #isRunning = false;
   #isUrgent = false;
 
@@ -52,26 +54,35 @@ export class Sender {
 
   /** Begins a round after the pause, if anything waits. */
   schedule(): void {
-    if (!this.#isRunning && this.waiting().length > 0) this.#cancel ??= later(() => void this.#round(), this.#pauseMs * (0.5 + Math.random()));
+    if (this.#isRunning || this.#cancel || this.waiting().length === 0) return;
+    this.#cancel = later(() => {
+      [this.#cancel, this.#retries, this.#pauseMs] = [undefined, true, Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)];
+      this.#begin();
+    }, this.#pauseMs * (0.5 + Math.random()));
   }
 
   /** Begins a round at once, and forgets what was in the way of this document, or of all. */
   wake(documentId?: string): void {
-    if (documentId === undefined) this.#obstacles.clear();
-    else this.#obstacles.delete(documentId);
-    this.#pauseMs = PAUSE_MS;
-    if (this.#isRunning) this.#isUrgent = true;
-    else void this.#round();
+    if (documentId === undefined) {
+      this.#obstacles.clear();
+      this.#cancel?.();
+      [this.#cancel, this.#pauseMs] = [undefined, PAUSE_MS];
+    } else this.#obstacles.delete(documentId);
+    this.#begin();
     this.changed();
   }
 
+  #begin(): void {
+    if (this.#isRunning) this.#isUrgent = true;
+    else void this.#round();
+  }
+
   async #round(): Promise<void> {
-    this.#cancel?.();
-    [this.#cancel, this.#isRunning, this.#isUrgent] = [undefined, true, false];
     const [waiting, obstacles] = [new Set(this.waiting()), this.#obstacles];
     for (const documentId of obstacles.keys()) if (!waiting.delete(documentId)) obstacles.delete(documentId);
     // Those that were tried last come last, so none keeps the others from their turn.
-    const queue = [...waiting, ...obstacles.keys()].values();
+    const queue = [...waiting, ...(this.#retries ? obstacles.keys() : [])].values();
+    [this.#isRunning, this.#isUrgent, this.#retries] = [true, false, false];
     const work = async () => {
       for (const documentId of queue) {
         const obstacle = await this.attempt(documentId).catch(() => "failed" as const);
@@ -85,7 +96,7 @@ export class Sender {
     await Promise.all(Array.from({ length: AT_ONCE }, work));
     this.#isRunning = false;
     if (this.#isUrgent) return this.#round();
+    if (obstacles.size === 0) this.#pauseMs = PAUSE_MS;
     this.schedule();
-    this.#pauseMs = obstacles.size > 0 ? Math.min(2 * this.#pauseMs, PAUSE_MS_MAX) : PAUSE_MS;
   }
 }
