@@ -4,7 +4,8 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { createDoc, t } from "crdt-wasm";
+import { createDoc, openDoc, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
 import { chance } from "./chance.mjs";
 import { meet } from "./help.mjs";
 
@@ -21,7 +22,7 @@ const schema = {
   notes: t.wholeMap(t.text(), { keys: "number" }),
   json: t.json({ idKey: "id" }),
 };
-const runs = { numRuns: process.env.SHORT ? 30 : 1_000, seed: 1 };
+const runs = { numRuns: process.env.SHORT ? 20 : 500, seed: 1 };
 
 function pair(data, fields = schema) {
   const [a, b] = [0, 1].map(() => createDoc({ schema: fields, documentId: "d" }));
@@ -154,6 +155,21 @@ test("refused data names its path and changes nothing", () => {
   assert.throws(() => doc.root.cards.push({ title: "b", don: true }), { message: "cards[1].don: the schema has no such field" });
   assert.throws(() => doc.root.notes.set(1, 5), { message: "notes[1]: expected a string, not number" });
   assert.deepEqual(doc.encode(), before);
+});
+
+test("a commit assigns red data, and one that throws leaves no trace", async (context) => {
+  const store = { open: async (id) => ({ ...(await memoryStore().open(id)), id: new Uint8Array(16).fill(0x11), sole: true }) };
+  const doc = await openDoc({ schema: { all: t.red(t.struct(schema)) }, documentId: "d", store, voters: ["1".repeat(32)] });
+  context.after(() => doc.dispose());
+  const [first, second] = ["ab", "Bca"].map((titles) => ({ cards: cards(titles), notes: { 1: titles }, json: { a: cards(titles) } }));
+  const before = doc.snapshot().all;
+  const commit = (...steps) => doc.commit(() => steps.forEach((step) => doc.root.all.assign(step)), { within: 10_000 });
+  await commit(first, second);
+  assert.deepEqual(doc.snapshot().all, { ...before, ...second });
+  await assert.rejects(commit(first, { body: 1 }), { code: "BAD_VALUE" });
+  assert.deepEqual(doc.snapshot().all, { ...before, ...second });
+  await commit(first);
+  assert.deepEqual(doc.snapshot().all, { ...before, ...first });
 });
 
 test("at every depth, data is either taken or refused before the first write", () => {

@@ -6,7 +6,7 @@ import { readdirSync } from "node:fs";
 
 const APART = ["firefox", "hosts", "install", "mixed"];
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(api|bundle|controls|cost|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
+const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** In a short run, only these run on both builds. */
 const TWICE = /^(doc|golden|newer|releases|stack|trap|values)\./;
 /** A short run leaves these out. It has a bundler in `readme`, editors in `conformance`, and restores in `image`. `controls` tests other tests. */

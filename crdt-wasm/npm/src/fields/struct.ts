@@ -103,10 +103,11 @@ function bytesOfKey(struct: AnyType, key: string): Uint8Array {
 
 type Face = new (struct: StructField) => object;
 
-/** One class for all structs of a type: a map may have many of them. */
-const faces = new WeakMap<Schema, Face>();
+/** One class for all structs of a type: a map may have many of them. One schema may serve as a root and as a struct. */
+const [rootFaces, innerFaces] = [new WeakMap<Schema, Face>(), new WeakMap<Schema, Face>()];
 
 function faceOf(fields: Schema, isRoot: boolean): Face {
+  const faces = isRoot ? rootFaces : innerFaces;
   let face = faces.get(fields);
   if (!face) {
     face = makeFace(fields, isRoot);
