@@ -140,6 +140,16 @@ fn an_undone_removal_is_complete_while_another_writer_sweeps() {
 }
 
 #[test]
+fn an_item_comes_back_as_often_as_it_is_removed() {
+    let [mut a, mut b] = User::pair();
+    for _ in 0..3 {
+        a.edit(remove);
+        a.undo();
+        assert_eq!(a.meet(&mut b), "tea:1 a=hi");
+    }
+}
+
+#[test]
 fn an_item_that_is_back_already_is_not_put_back_again() {
     let [mut a, mut b] = User::pair();
     a.edit(remove);

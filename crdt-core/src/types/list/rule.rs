@@ -13,7 +13,7 @@ use super::entry::{ItemEntry, What};
 use super::items::Items;
 use crate::edit::history::Task;
 use crate::types::sequence::{Branch, Name};
-use crate::{Dot, DotRun, DotSet, DotStore, Edit, Removable, Undoing};
+use crate::{COUNTER_MAX, Dot, DotRun, DotSet, DotStore, Edit, Removable, Undoing};
 
 /// The numbers are part of the format.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -102,8 +102,8 @@ impl<M: Removable> Items<M> {
     /// The rivals of every entry of a whole item that is gone. They are the same for all, so an undo puts back all or none:
     /// none if the item is back already, or if its key has another value by now.
     pub(super) fn add_rivals_of_removed(list: Option<&Self>, item: &Name, rivals: &mut DotSet) {
-        // No entry has this rival while the item is there.
-        rivals.insert(item.id());
+        // No entry has this rival while the item is there. It is no dot that is in use, as an undo replaces those by their copies.
+        rivals.insert(Dot::known(item.id().replica(), COUNTER_MAX));
         let Some(list) = list.filter(|_| Rule::of(&item.branch) == Rule::Value) else { return };
         for slot in list.slots_from(0) {
             list.visit_keepers(slot, &mut |dots, _| _ = rivals.insert_dots(dots));
