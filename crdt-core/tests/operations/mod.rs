@@ -86,7 +86,11 @@ fn the_table_has_every_type_and_every_public_method() {
         }
         let module = path.strip_prefix(&root).unwrap().with_extension("");
         let owners = types.iter().filter(|of| of.modules.iter().any(|name| module.starts_with(name)));
-        let rows: Vec<_> = owners.flat_map(|of| &of.operations).filter_map(|row| row.name.split(' ').next()).collect();
+        let rows: Vec<_> = owners
+            .flat_map(|of| &of.operations)
+            .filter_map(|row| row.name.split(' ').next())
+            .flat_map(|names| names.split('/'))
+            .collect();
         for line in fs::read_to_string(&path).unwrap().lines() {
             let Some(name) = line.trim().strip_prefix("pub fn ").and_then(|rest| rest.split(['(', '<']).next()) else {
                 continue;

@@ -23,7 +23,7 @@ pub(super) struct Type {
 }
 
 pub(super) struct Operation {
-    /// The first word is the name of the method.
+    /// The first word is the name of the method, or of several with `/` between them.
     pub(super) name: &'static str,
     pub(super) work: Work,
 }
@@ -318,6 +318,23 @@ pub(super) fn types() -> Vec<Type> {
             ReadAll "data": f.data().count(),
             ReadAll "iter": f.data().filter_map(|item| item.register(())).count(),
             EditAll "clear": f.clear(),
+        }
+        List, list, ["list/whole", "record/list"] {
+            fill: f.insert_whole(any(n, f.len())).register(()).write(n),
+            churn: f.at(any(n, f.len())).register(()).write(n),
+            Edit "insert_whole": f.insert_whole(any(n, f.len())).register(()).write(n),
+            Edit "remove a whole item": f.remove(any(n, f.len())..=any(n, f.len())),
+        }
+        OrMap, map, ["map/whole_map", "record/whole"] {
+            fill: f.insert_whole(n).register(()).write(n),
+            churn: f.insert_whole(n % 100).register(()).write(n),
+            Read "as_whole": f.get(n, Kind::List).unwrap().as_whole(),
+            Edit "insert_whole": f.insert_whole(NEW + n).register(()).write(n),
+            Edit "whole": f.whole(n).unwrap().register(()).write(n),
+            Edit "remove_whole": assert!(f.remove_whole(n)),
+            Typed "get/contains_key/len/is_empty/insert/at/remove": typed::whole_map,
+            ReadAll "iter/keys": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
+            EditAll "clear": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
         }
 
         // Each insert goes between the last two, which makes the longest names.

@@ -1,7 +1,7 @@
 //! The containers of a typed struct, which are not those of a document. Each function fills one, and returns a call of
 //! all its small operations.
 
-use crdt_core::{Causal, Counter, GMap, List, OrMap, Writer};
+use crdt_core::{Causal, Counter, GMap, List, OrMap, WholeMap, Writer};
 
 use super::field::id;
 use super::table::Call;
@@ -21,6 +21,19 @@ pub(super) fn grow_map(size: u64) -> Call {
     Box::new(move |n| {
         assert!(map.get(&n).is_some() && map.contains_key(&n) && map.len() as u64 == size && !map.is_empty());
         let _ = map.edit(&mut writer, |map| map.at(n).add(1));
+    })
+}
+
+pub(super) fn whole_map(size: u64) -> Call {
+    let (mut map, mut writer) = (Causal::<WholeMap<u64, Counter>>::new(), Writer::new(id(0)));
+    let _ = map.edit(&mut writer, |map| (0..size).for_each(|key| drop(map.insert(key))));
+    Box::new(move |n| {
+        assert!(map.get(&n).is_some() && map.contains_key(&n) && map.len() as u64 == size && !map.is_empty());
+        let _ = map.edit(&mut writer, |map| {
+            map.remove(n);
+            map.insert(n).add(1);
+            map.at(n).unwrap().add(1);
+        });
     })
 }
 

@@ -4,8 +4,7 @@ import { test } from "node:test";
 
 import fc from "fast-check";
 
-import { createDoc, openDoc, t } from "crdt-wasm";
-import { memoryStore } from "crdt-wasm/store";
+import { createDoc, t } from "crdt-wasm";
 import { chance } from "./chance.mjs";
 import { meet } from "./help.mjs";
 
@@ -157,19 +156,11 @@ test("refused data names its path and changes nothing", () => {
   assert.deepEqual(doc.encode(), before);
 });
 
-test("a commit assigns red data, and one that throws leaves no trace", async (context) => {
-  const store = { open: async (id) => ({ ...(await memoryStore().open(id)), id: new Uint8Array(16).fill(0x11), sole: true }) };
-  const doc = await openDoc({ schema: { all: t.red(t.struct(schema)) }, documentId: "d", store, voters: ["1".repeat(32)] });
-  context.after(() => doc.dispose());
-  const [first, second] = ["ab", "Bca"].map((titles) => ({ cards: cards(titles), notes: { 1: titles }, json: { a: cards(titles) } }));
-  const before = doc.snapshot().all;
-  const commit = (...steps) => doc.commit(() => steps.forEach((step) => doc.root.all.assign(step)), { within: 10_000 });
-  await commit(first, second);
-  assert.deepEqual(doc.snapshot().all, { ...before, ...second });
-  await assert.rejects(commit(first, { body: 1 }), { code: "BAD_VALUE" });
-  assert.deepEqual(doc.snapshot().all, { ...before, ...second });
-  await commit(first);
-  assert.deepEqual(doc.snapshot().all, { ...before, ...first });
+test("a struct has assign, also if its schema is that of a document, too", () => {
+  pair({});
+  const [{ root }] = pair({ all: { stock: 1 } }, { all: t.struct(schema) });
+  root.all.assign({ body: "x" });
+  assert.deepEqual([root.all.snapshot().body, root.all.stock.value], ["x", 1]);
 });
 
 test("at every depth, data is either taken or refused before the first write", () => {

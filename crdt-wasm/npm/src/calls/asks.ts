@@ -278,7 +278,7 @@ export class Asks {
       const stop = this.#conditions.add(() => {
         if (isShutOut()) resolve(End.NoMajority);
       });
-      // It asks even then: a replica that is the only voter needs nobody.
+      // Without time to wait, no call stays behind.
       const ask = (now: [number, number]) => seam.ask(this.core.doc, utf8(token), 2, -1, isShutOut() ? 0 : within, ...now);
       void this.call("commit", ask, ({ end }) => end).then(resolve, reject).finally(stop);
     });

@@ -21,8 +21,8 @@ import { mergeTexts, splicesBetween } from "./words.js";
 /** So many UTF-16 code units fit one insertion, whatever the characters are. */
 const TEXT_MAX = 40 << 20;
 
-/** The edits of a field; nothing if it needs none. */
-type Plan<F = any> = ((field: F) => unknown) | undefined;
+/** The edits of a field; nothing if it needs none. It is a method's type, so that the plan for one kind counts as a plan for a field. */
+type Plan<F = unknown> = { write(field: F): unknown }["write"] | undefined;
 
 /** What the data was made from, what the field holds now, and the data. `undefined` stands for an empty field. */
 type Versions<V = unknown> = readonly [base: V, now: V, next: V];

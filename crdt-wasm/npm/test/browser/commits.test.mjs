@@ -42,6 +42,20 @@ test("a reader's commit is forbidden", async () => {
   assert.equal(doc.root.owners.has("ada"), false);
 });
 
+test("a commit assigns red data, and one that throws leaves no trace", async () => {
+  const all = t.red(t.struct({ lines: t.wholeList(t.text()), notes: t.wholeMap(t.text()), json: t.json() }));
+  const doc = cluster.keep(createDoc({ schema: { all }, documentId: "assigned", voters: cluster.voters }));
+  connect(doc, webSocket(cluster.relays[0].url));
+  const [first, second] = ["ab", "bca"].map((word) => ({ lines: [...word], notes: { a: word, [word]: "" }, json: { a: [...word].map((x) => ({ x })) } }));
+  const commit = (...steps) => doc.commit(() => steps.forEach((step) => doc.root.all.assign(step)), LONG);
+  await commit(first, second);
+  assert.deepEqual(doc.snapshot().all, second);
+  await assert.rejects(commit(first, { lines: 1 }), { code: "BAD_VALUE" });
+  assert.deepEqual(doc.snapshot().all, second);
+  await commit(first);
+  assert.deepEqual(doc.snapshot().all, first);
+});
+
 test("two tabs and a Node program claim one name at once, and it has one owner", async (context) => {
   const [site, browser] = [await startSite(), await startBrowser()];
   context.after(async () => (await browser.stop(), site.stop()));
