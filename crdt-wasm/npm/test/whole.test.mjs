@@ -71,6 +71,7 @@ async function staysWhole(call, before = (doc) => doc.edit(() => doc.root.other.
 
 const METHODS = {
   edit: ({ doc }) => doc.edit(() => doc.root.other.increment()).stored,
+  assign: ({ doc }) => doc.assign({ other: doc.root.other.value + 1 }),
   undo: ({ doc }) => doc.undo(),
   rights: ({ doc }) => doc.rights(doc.root.seats, 1, soon),
   readAt: ({ doc }) => doc.readAt("eventual", soon, nothing),

@@ -58,6 +58,16 @@ export const FIELDS = {
       list.remove(1);
     },
   },
+  wholeList: { of: (t) => t.lwwRegister(), edit: (list, round) => FIELDS.list.edit(list, round) },
+  wholeMap: {
+    of: (t) => t.text(),
+    edit(map, round) {
+      map.set(`key ${round}`);
+      map.set("shared", `round ${round}`);
+      map.delete("key 1");
+    },
+  },
+  json: { edit: (json, round) => json.assign({ round, shared: { [round]: [null, { a: 0.25 }, []] } }) },
   // Only a commit edits it.
   red: { of: (t) => t.lwwMap(), edit() {} },
 };
