@@ -97,10 +97,29 @@ const cards = (titles) => [...titles].map((title) => ({ title: title.toLowerCase
 
 test("items that are moved or edited keep the concurrent edits of others", () => {
   assert.deepEqual(merged("cards", cards("abcd"), cards("dabc"), cards("abcD")), cards("Dabc"));
-  assert.deepEqual(merged("cards", cards("abc"), cards("axc"), cards("aBc")), cards("aXc"));
-  assert.deepEqual(merged("cards", cards("abc"), cards("Bc"), cards("axc")), cards("Xc"));
+  assert.deepEqual(merged("cards", cards("abc"), cards(["a", "bx", "c"]), cards("aBc")), cards(["a", "Bx", "c"]));
+  assert.deepEqual(merged("cards", cards("abc"), cards("Bc"), cards(["a", "bx", "c"])), cards(["Bx", "c"]));
   const [a] = pair({ cards: cards("abcdef") });
   assert.equal(a.edit(() => a.assign({ cards: cards("bcdefa") })).dots.length, 1);
+});
+
+test("an item that takes the place of another one is a new item", () => {
+  assert.deepEqual(merged("json", { a: ["x", "tag 1"] }, { a: ["x", "tag 2"] }, { a: ["x"] }), { a: ["x", "tag 2"] });
+  assert.deepEqual(merged("cards", cards("x"), cards("a"), cards("b")).map(({ title }) => title).sort(), ["a", "b"]);
+  const [{ root }] = pair({ cards: cards(["a", "theirs"]) });
+  root.cards.assign(cards("a"), { base: cards(["a", "the old one"]) });
+  assert.deepEqual(root.cards.snapshot(), cards(["a", "theirs"]));
+});
+
+test("the late edits of a removed JSON value can be dropped", () => {
+  for (const drop of [(field) => field.deleteIn(["gone"]), (field) => field.assign({ other: 2 })]) {
+    const [a, b] = pair({ json: { gone: {}, other: 1 } });
+    a.root.json.deleteIn(["gone"]);
+    b.root.json.setIn(["gone", "late"], 1);
+    meet(a, b);
+    drop(a.root.json);
+    assert.equal(a.inspect().entries, 1);
+  }
 });
 
 test("with a base, the edits since then stay", () => {
@@ -117,9 +136,9 @@ test("the edit of an item of the base does not land on the item that has taken i
   const [{ root }] = pair({ cards: cards("a") });
   const base = root.cards.snapshot();
   root.cards.remove(0);
-  root.cards.push({ title: "b" });
+  root.cards.push({ title: "a" });
   root.cards.assign(cards("A"), { base });
-  assert.deepEqual(root.cards.snapshot(), cards("b"));
+  assert.deepEqual(root.cards.snapshot(), cards("a"));
 });
 
 test("refused data names its path and changes nothing", () => {
@@ -140,6 +159,7 @@ test("refused data names its path and changes nothing", () => {
     [{ notes: { 1: "\ud800" } }, "notes[1]"],
     [{ names: { a: "x".repeat(600_000) } }, "names.a", "TOO_LARGE"],
     ...[new Date(), new Map(), undefined, 1n, Infinity, () => {}, new Uint8Array(1)].map((bad) => [{ json: { a: [0, bad] } }, "json.a[1]"]),
+    [{ json: { ["k".repeat(1_000)]: "x".repeat(524_280) } }, `json["${"k".repeat(60)}…"]`, "TOO_LARGE"],
     [{ json: [] }, "json"],
     [{ json: circle }, `json${".a".repeat(32)}`],
     [{ visits: 0 }, "visits", "OUT_OF_RANGE"],
@@ -215,6 +235,7 @@ test("JSON is edited by path, tells its changes, and keeps the parts that did no
 
 test("update replaces only the words that differ", () => {
   assert.equal(merged("body", "The cat sat on the mat.", "A cat sat on the rug.", "The cat sat down on the mat."), "A cat sat down on the rug.");
+  assert.match(merged("body", "on Monday", "on Sunday", "on Friday"), /^on (SundayFriday|FridaySunday)$/);
   const below = chance(1);
   const words = Array.from({ length: 10_000 }, () => `w${below(2_000)}`);
   const [doc] = pair({ body: words.join(" ") });

@@ -153,3 +153,37 @@ test("a logout that fails is not reported as done, and the next opening complete
   assert.deepEqual(second.ids.snapshot(), []);
   assert.equal((await second.open({ schema, documentId: "a" })).doc.snapshot().body, "");
 });
+
+test("nothing unsent is deleted, whoever has stored it", async (context) => {
+  const store = memoryStore();
+  const documents = await start(context, { store });
+  await (await documents.open({ schema, documentId: "a" })).close();
+  const direct = await openDoc({ schema, store, documentId: "a" });
+  direct.root.body.update("x");
+  await direct.dispose();
+  const other = await start(context, { store });
+  await write(other, "b");
+  await other.dispose();
+  for (const documentId of "cd") await (await openDoc({ schema, store, documentId, initial: createSeed(schema, { body: "x" }) })).dispose();
+  await (await documents.open({ schema, documentId: "c" })).close();
+  assert.deepEqual(await documents.delete("d"), { done: false, unsent: ["d"] });
+  assert.deepEqual(await documents.logout(), { done: false, unsent: [..."abcd"] });
+  await assert.rejects(documents.logout({ discard: "false" }), { code: "BAD_VALUE" });
+  await assert.rejects(openDocuments({ store, server: "ws://localhost" }), { code: "BAD_VALUE" });
+});
+
+test("a document whose edits can't be stored stays open, and the status says so", async (context) => {
+  const store = memoryStore();
+  let isFull = false;
+  const open = async (id) => {
+    const kept = await store.open(id);
+    return { ...kept, append: (rows) => (isFull && id === "a" ? Promise.reject(new Error("full")) : kept.append(rows)) };
+  };
+  const documents = await start(context, { store: { ...store, open } });
+  const handle = await documents.open({ schema, documentId: "a" });
+  isFull = true;
+  handle.doc.root.body.update("precious");
+  await assert.rejects(handle.close(), { code: "STORAGE" });
+  assert.deepEqual([documents.status.snapshot().storage, await documents.logout()], ["failed", { done: false, unsent: ["a"] }]);
+  assert.equal((await documents.open({ schema, documentId: "a" })).doc.snapshot().body, "precious");
+});

@@ -31,6 +31,17 @@ test("different seeds share no dots, and none is planted in a document that was 
   assert.equal(b.snapshot().body, "y");
 });
 
+test("a seed does not depend on the order of fields or elements, and loses a key to any user", () => {
+  const [tags, notes] = [t.orSet(), t.wholeMap(t.text())];
+  assert.deepEqual(createSeed({ tags, notes }, { tags: [1, 2], notes: { k: "" } }), createSeed({ notes, tags }, { tags: [2, 1], notes: { k: "" } }));
+  for (let round = 0; round < 12; round++) {
+    const doc = createDoc({ schema: { notes } });
+    doc.root.notes.set("k", "user");
+    doc.merge(createSeed({ notes }, { notes: { k: `seed ${round}` } }));
+    assert.deepEqual(doc.snapshot(), { notes: { k: "user" } });
+  }
+});
+
 test("a copy under a new name has all fields and ids, however many have written", async () => {
   for (const writers of [1, 300]) {
     const first = make(createSeed(schema, data));

@@ -38,8 +38,8 @@ use crate::{DotStore, Edit, Removable};
 /// assert!(a.is_empty() && b.is_empty());      // a `List` would have a card without a title
 /// ```
 ///
-/// It is read as a [`List`] is. A field can change from `List` to `WholeList`: the items that it has keep their rule, and new
-/// ones are whole.
+/// It is read as a [`List`] is. A field can change from `List` to `WholeList` once all programs that edit it have a
+/// release with this type. The items that it has keep their rule, and new ones are whole.
 ///
 /// **Cost.** That of a [`List`], with no tombstones. Edits that a removal had not seen stay stored until a replica next inserts,
 /// moves or removes an item.

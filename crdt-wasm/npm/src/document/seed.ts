@@ -7,9 +7,11 @@ import { createDoc, type Doc } from "./doc.js";
 /** `encode` puts one byte and the scope of the document before the state. A frontier may come first. */
 const HEAD_BYTES = 17;
 const FRONTIER = 0xd2;
+/** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
+const LOW_BYTES = 5;
 
 /**
- * Makes starter content that counts once, however many replicas add it. Pass it to {@link plantSeed}, or as `initial`.
+ * Makes starter content that counts once, however many replicas add it. Pass it to {@link plantSeed}.
  *
  * Equal data gives equal bytes in one release of this package. To be safe across releases, make the bytes once and ship them.
  * @throws what `assign` throws.
@@ -17,7 +19,7 @@ const FRONTIER = 0xd2;
 export function createSeed<const S extends Schema>(schema: S, data: Data<S>): Bytes {
   // The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots.
   const draft = written(schema, data, new Uint8Array(16).fill(1));
-  return written(schema, data, answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice());
+  return written(schema, data, answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES));
 }
 
 function written<S extends Schema>(schema: S, data: Data<S>, writer: Uint8Array): Bytes {

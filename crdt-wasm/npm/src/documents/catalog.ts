@@ -43,6 +43,13 @@ export function openCatalog(store: Store): Promise<Catalog> {
   });
 }
 
+/** Takes in what others have stored without telling. */
+export async function reread(catalog: Catalog, store: Store): Promise<void> {
+  if (catalog.inside.keeper?.kept.sole) return;
+  const stored = await open(store);
+  catalog.merge(await stored.encode().finally(() => stored.dispose()));
+}
+
 /** Deletes the documents that the stored catalog names, and that one last. */
 export async function deleteAll(store: Store): Promise<void> {
   const catalog = await open(store);

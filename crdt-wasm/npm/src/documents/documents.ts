@@ -3,13 +3,13 @@ import type { Field } from "../base/field.js";
 import { attempt, disposable, soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { VoterOptions, Within } from "../calls/level.js";
-import { type DocOptions, openDoc } from "../document/doc.js";
+import { type DocOptions, openDoc, type StoredDoc } from "../document/doc.js";
 import type { Hub } from "../document/port.js";
 import type { Status } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import type { Store } from "../store/store.js";
-import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog } from "./catalog.js";
-import { type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
+import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog, reread } from "./catalog.js";
+import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 
@@ -49,6 +49,8 @@ const page = globalThis as { addEventListener?: Listen; removeEventListener?: Li
  */
 export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
   if (typeof options.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
+  const { server } = options;
+  if (server && typeof server !== "function" && typeof server.start !== "function") throw new CrdtError("BAD_VALUE", "server must be a hub, such as webSocket(url)");
   return new Documents(options, await openCatalog(options.store));
 }
 
@@ -122,8 +124,8 @@ export class Documents {
       this.#alive();
       checkName(documentId);
       const { known, inUse, unsent } = this.#catalog.root;
-      if (!known.has(documentId)) return { done: true, unsent: [] };
-      if (!discard) {
+      if (!discards(discard)) {
+        if (!known.has(documentId) && !this.#open.has(documentId)) await (await this.#enrol(documentId, {})).dispose();
         await this.#visit(documentId);
         this.#alive();
         if (this.#unsent().includes(documentId)) return { done: false, unsent: [documentId] };
@@ -141,8 +143,12 @@ export class Documents {
       // A second call has the outcome of the first. It deletes nothing, as the next user may be here by now.
       if (this.#state === "loggedOut") return Promise.resolve(this.#deleting).then(() => ({ done: true, unsent: [] }));
       this.#alive();
-      const { inUse, login, ended } = this.#catalog.root;
-      if (!discard) await this.#check(inUse);
+      const { known, login, ended } = this.#catalog.root;
+      if (!discards(discard)) {
+        // The catalog is only a hint: a program may also edit by `openDoc`.
+        await reread(this.#catalog, this.#options.store);
+        await this.#check(known);
+      }
       this.#alive();
       const unsent = discard ? [] : this.#unsent();
       if (unsent.length > 0) return { done: false, unsent };
@@ -183,17 +189,33 @@ export class Documents {
     return typeof server === "function" ? server(id) : server;
   }
 
-  async #share(id: string, schema: Schema): Promise<Shared> {
-    const [{ known, inUse }, server] = [this.#catalog.root, this.#serverOf(id)];
+  /** Opens a document, and notes that in the catalog. */
+  async #enrol(id: string, schema: Schema, server?: Hub): Promise<StoredDoc<Schema>> {
+    const { known, inUse } = this.#catalog.root;
+    const isNew = !known.has(id);
     // First, so that no crash leaves edits of which the catalog does not know.
     await this.#catalog.edit(() => [known, inUse].forEach((set) => set.add(id))).stored;
     this.#alive();
     const doc = await openDoc({ ...this.#options, schema, documentId: id, links: server ? [server] : [] });
-    const shared = new Shared(doc, () => this.#turns.take(id, async () => (this.#open.get(id)?.isUsed ? undefined : this.#close(id))));
+    if (isNew) countAsUnsent(doc);
+    return doc;
+  }
+
+  async #share(id: string, schema: Schema): Promise<Shared> {
+    const doc = await this.#enrol(id, schema, this.#serverOf(id));
+    const shared = new Shared(doc, () => this.#turns.take(id, () => this.#release(id)));
     this.#open.set(id, shared);
     doc.status.subscribe(this.#changed);
     this.#changed();
     return shared;
+  }
+
+  async #release(id: string): Promise<void> {
+    const shared = this.#open.get(id);
+    if (!shared || shared.isUsed) return;
+    // If this throws, the replica has the only copy of some edits.
+    if (shared.doc.inside.unsaved) await shared.doc.inside.stored();
+    await this.#close(id);
   }
 
   async #close(id: string): Promise<void> {
@@ -311,6 +333,11 @@ export class Documents {
 }
 
 disposable(Documents.prototype, Documents.prototype.dispose, Symbol.asyncDispose);
+
+function discards(discard: unknown): boolean {
+  if (typeof discard !== "boolean") throw new CrdtError("BAD_VALUE", "discard must be true or false");
+  return discard;
+}
 
 function checkName(id: string): void {
   if (typeof id !== "string" || id === "" || id === CATALOG_ID) throw new CrdtError("BAD_VALUE", `documentId must be a string other than "" and "${CATALOG_ID}"`);

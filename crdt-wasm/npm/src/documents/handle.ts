@@ -1,6 +1,6 @@
 import { CrdtError } from "../base/errors.js";
 import type { Within } from "../calls/level.js";
-import type { StoredDoc } from "../document/doc.js";
+import type { Inspection, StoredDoc } from "../document/doc.js";
 import type { Schema } from "../fields/schema.js";
 
 /** One use of a document. All handles of a document share one replica, which is closed with the last of them. */
@@ -14,7 +14,7 @@ export interface DocHandle<S extends Schema> {
    * @throws `NOT_YET` if that did not happen in time, `UNAUTHORIZED` if the server refuses, and `UNAVAILABLE` without a server.
    */
   whenSynced(options: Within): Promise<void>;
-  /** Ends this use. Edits that the server lacks are sent later. @throws as `doc.dispose`. */
+  /** Ends this use. Edits that the server lacks are sent later. @throws `STORAGE` if edits can't be stored. Then the replica stays open. */
   close(): Promise<void>;
 }
 
@@ -28,16 +28,21 @@ export function isSynced({ server }: { readonly server: string }): boolean {
 /** @internal */
 export const hasUnsent = (doc: StoredDoc<Schema>): boolean => doc.status.snapshot().unacked > 0;
 
-/** A copy or an import has other writers, so it would not count as unsent. But it may exist only on this device. */
+/** @internal Counts all that came since then as unsent. A copy or an import has other writers, but may exist only on this device. */
+export function countAsUnsent(doc: StoredDoc<Schema>, before: Inspection["seen"] = {}): void {
+  const { acks, keeper, status } = doc.inside;
+  for (const [writer, runs] of Object.entries(doc.inspect().seen)) if (String(runs) !== String(before[writer])) acks.include(writer);
+  keeper?.storeAcksSoon();
+  keeper?.storeAcks();
+  status.update();
+}
+
 function countMerges(doc: StoredDoc<Schema>): void {
-  const [merge, { acks, keeper, status }] = [doc.merge.bind(doc), doc.inside];
+  const merge = doc.merge.bind(doc);
   doc.merge = (bytes, options) => {
     const before = doc.inspect().seen;
     const merged = merge(bytes, options);
-    for (const [writer, runs] of Object.entries(doc.inspect().seen)) if (String(runs) !== String(before[writer])) acks.include(writer);
-    keeper?.storeAcksSoon();
-    keeper?.storeAcks();
-    status.update();
+    countAsUnsent(doc, before);
     return merged;
   };
 }

@@ -7,7 +7,8 @@ import type { Flag } from "./flag.js";
 import type { Json, JsonValue } from "./json.js";
 import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
-import { keyOf, match, rising } from "./match.js";
+import type { MapField } from "./map.js";
+import { keyOf, match, resembles, rising } from "./match.js";
 import { idsOfSnapshots } from "./order.js";
 import type { LwwRegister } from "./register.js";
 import type { AnyType, AssignOptions, Kind, Schema } from "./schema.js";
@@ -52,6 +53,9 @@ function each<V, R>([base, now, next]: Versions<V>, read: (data: V) => R): Versi
 function all<F>(plans: readonly Plan<F>[]): Plan<F> {
   return plans.some(Boolean) ? (field) => plans.forEach((write) => write?.(field)) : undefined;
 }
+
+/** Edits are made in one order, so that equal data gives equal seeds. */
+const sorted = <T>(items: Iterable<T>, by: (item: T) => Key): T[] => [...items].sort((one, other) => (by(one) < by(other) ? -1 : 1));
 
 const under = (name: Key, write: Plan): Plan<Base<unknown>> => write && ((field) => write(field.child(name)));
 
@@ -99,7 +103,8 @@ function set(at: Spot, versions: Versions): Plan<ValueSet<Value>> {
   const plans: Plan<ValueSet<Value>>[] = [];
   for (const [key, element] of base) if (!next.has(key) && now.has(key)) plans.push((field) => field.delete(element));
   if (plans.length > 0 && at.type.kind === "gSet") throw at.refusal("nothing can be removed from a gSet");
-  for (const [key, element] of next) if (!base.has(key) && !now.has(key)) plans.push((field) => field.add(element));
+  const added = [...next].filter(([key]) => !base.has(key) && !now.has(key));
+  for (const [, element] of sorted(added, ([key]) => `${typeof key} ${String(key)}`)) plans.push((field) => field.add(element));
   return all(plans);
 }
 
@@ -119,7 +124,7 @@ function struct(at: Spot, versions: Versions): Plan<Base<unknown>> {
   const [base, now, next] = each(versions, (data) => at.entries(data));
   for (const name of next.keys()) if (!Object.hasOwn(fields, name)) throw at.below(name).refusal("the schema has no such field");
   const isMeant = ([name, { kind }]: [string, AnyType]) => at.isInList || (kind === "lwwRegister" ? next.has(name) : next.get(name) !== undefined);
-  const meant = Object.entries(fields).filter(isMeant);
+  const meant = sorted(Object.entries(fields).filter(isMeant), ([name, { key = name }]) => key);
   return all(meant.map(([name, type]) => under(name, plan(at.below(name, type), [base.get(name), now.get(name), next.get(name)]))));
 }
 
@@ -133,8 +138,7 @@ function map(at: Spot, versions: Versions): Plan {
     plans.push((field: WholeMap<unknown, unknown, Key>) => field.delete(key));
   }
   const changed = [...next].filter(([key, data]) => !base.has(key) || data !== base.get(key));
-  // Sorted, so that equal data gives equal seeds.
-  for (const [key, data] of changed.sort(([one], [other]) => (one < other ? -1 : 1))) {
+  for (const [key, data] of sorted(changed, ([name]) => name)) {
     const [inner, keys] = [at.below(key), at.type.keys === "number" ? "number" : "string"];
     if (typeof key !== keys) throw inner.expected(`a ${keys} as the key`, key);
     inner.value(key, "key");
@@ -146,7 +150,14 @@ function map(at: Spot, versions: Versions): Plan {
     if (!now.has(key) && whole) plans.push((field: WholeMap<unknown, unknown, Key>) => field.set(key));
     plans.push(write);
   }
+  if (item?.json && versions[1] && plans.some(Boolean)) plans.push(sweep);
   return all(plans);
+}
+
+/** Drops the late edits under keys that were removed from an object of JSON: those keys have a container and no register. */
+function sweep(object: MapField<unknown, unknown>): void {
+  const shown = new Set(object.readKeys());
+  for (const kind of ["map", "list"] as const) for (const key of object.readKeys(kind)) if (!shown.has(key)) object.delete(key);
 }
 
 function entry(at: Spot, key: string, versions: Versions): Plan<LwwMap<Value>> {
@@ -156,7 +167,9 @@ function entry(at: Spot, key: string, versions: Versions): Plan<LwwMap<Value>> {
 
 function list(at: Spot, versions: Versions): Plan<ListField<unknown, unknown>> {
   const [base, now, next] = each(versions, (data) => at.array(data));
-  const [sources, present] = [match(base, next, at.type.idKey), indexesNow(at, versions)];
+  // A scalar has no parts to keep, so another one is another item.
+  const isEdit = (old: unknown, data: unknown) => (typeof old === "object" || at.type.item?.kind === "text") && resembles(old, data);
+  const [sources, present] = [match(base, next, at.type.idKey, isEdit), indexesNow(at, versions)];
   const [kept, staying] = [new Set(sources), rising(sources)];
   const removed = present.filter((is, was) => is >= 0 && !kept.has(was));
   const items = sources

@@ -55,8 +55,10 @@ export class JsonRoot extends MapField<JsonValue, Json> {
   deleteIn(path: readonly (string | number)[]): boolean {
     const around = this.#around(path);
     const place = placeIn(around, path.at(-1));
-    if (!around || place?.tag === undefined) return false;
-    return around instanceof ListField ? around.remove(place.name) : around.delete(place.name as string);
+    if (!around || !place) return false;
+    // A key that is not there may still hold late edits.
+    const wasThere = place.tag !== undefined;
+    return around instanceof ListField ? around.remove(place.name) : around.delete(place.name as string) && wasThere;
   }
 
   /** The container in which a path ends. */

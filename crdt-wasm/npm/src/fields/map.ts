@@ -59,7 +59,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   }
 
   /** @internal */
-  readKeys(): K[] {
+  readKeys(wanted = this.item.kind): K[] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       const keys: K[] = [];
@@ -67,7 +67,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
         const kind = from.byte();
         const key = readValue(from);
         // Other programs may use other keys and kinds: that is kept and passed on, and not shown.
-        if (this.takes(key) && kind === KINDS[this.item.kind]) keys.push(key);
+        if (this.takes(key) && kind === KINDS[wanted]) keys.push(key);
       }
       return keys;
     });

@@ -22,8 +22,8 @@ export function rising(numbers: readonly number[]): Set<number> {
   return found;
 }
 
-/** For each item of `after`, its index in `before`, or −1 if it is new. */
-export function match(before: readonly unknown[], after: readonly unknown[], idKey: string | undefined): number[] {
+/** For each item of `after`, its index in `before`, or −1 if it is new. `isEdit` decides on items that have only their position in common. */
+export function match(before: readonly unknown[], after: readonly unknown[], idKey: string | undefined, isEdit?: typeof resembles): number[] {
   const found = after.map(() => -1);
   if (before.length === 0) return found;
   const [olds, news] = [new Set(before.keys()), new Set(after.keys())];
@@ -61,8 +61,25 @@ export function match(before: readonly unknown[], after: readonly unknown[], idK
   before.forEach((item, was) => traitsOf(item).forEach((trait) => owners.set(trait, owners.has(trait) ? undefined : was)));
   for (const is of news) for (const trait of traitsOf(after[is])) pair(owners.get(trait), is);
   // If not, it still has the same neighbour.
-  for (const is of news) if (found[is - 1] !== -1) pair((found[is - 1] ?? -1) + 1, is);
+  let was = -1;
+  found.forEach((known, is) => {
+    was = known < 0 ? was + 1 : known;
+    if (known < 0 && isEdit?.(before[was], after[is])) pair(was, is);
+  });
   return found;
+}
+
+/** Whether some part of a snapshot is still in the data: a number, or half of a string. */
+export function resembles(old: unknown, data: unknown): boolean {
+  if (typeof old === "string" && typeof data === "string") {
+    const most = Math.min(old.length, data.length);
+    let [head, tail] = [0, 0];
+    while (head < most && old[head] === data[head]) head++;
+    while (tail < most && old.at(-1 - tail) === data.at(-1 - tail)) tail++;
+    return most > 0 && 2 * (head + tail) >= most;
+  }
+  if (!old || !data || typeof old !== "object" || typeof data !== "object") return Boolean(old) && old !== true && old === data;
+  return Object.entries(old).some(([name, part]) => resembles(part, (data as Record<string, unknown>)[name]));
 }
 
 function traitsOf(item: unknown): (string | undefined)[] {

@@ -317,7 +317,7 @@ export const t = {
 
   /**
    * A {@link t.list} in which removing an item wins over editing it, so no part of an item is ever left alone. A `t.list` can become a
-   * `t.wholeList`: the items that it has keep their rule.
+   * `t.wholeList` once all pages have a release with this type. The items that it has keep their rule.
    */
   wholeList: <T extends FieldType<any, any, Removable>>(item: T, options?: ListOptions) =>
     type<ListField<FieldOf<T>, SnapshotOf<T>>, readonly SnapshotOf<T>[], Removable>("list", options, { item, whole: true }),

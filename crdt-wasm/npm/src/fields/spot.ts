@@ -10,6 +10,8 @@ import type { Key } from "./tree.js";
 /** The limits of the seam: steps of a path, levels in a value, and levels of both in the bytes. */
 export const PLACES_MAX = 32;
 const [VALUE_LEVELS_MAX, LEVELS_MAX] = [31, 64];
+/** A write takes at most 512 KiB with its path. This leaves room for the places of list items on that. */
+const ENTRY_BYTES_MAX = 480 << 10;
 
 /** Which container a value of JSON is, if any. */
 export function containerOf(value: unknown): "map" | "list" | undefined {
@@ -56,6 +58,8 @@ export class Spot {
     let value = data as Value;
     try {
       const bytes = encodeValue(value, what);
+      const weight = this.path.reduce((sum: number, step) => sum + 3 * String(step).length, what === "key" ? 0 : bytes.length);
+      if (weight > ENTRY_BYTES_MAX) throw new CrdtError("TOO_LARGE", `with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`);
       if (typeof value === "object") value = decodeValue(bytes);
     } catch (error) {
       throw placed(error, this.path);

@@ -5,8 +5,10 @@ import type { Splice } from "./splice.js";
 /** A part of the old text, and what replaces it. */
 type Piece = readonly [start: number, end: number, text: string];
 
-/** A word, or one other character. In scripts without spaces, each character is a word. */
-const WORDS = /(?:(?![\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}])[\p{L}\p{N}\p{M}]){1,64}|./gsu;
+/** A word is a run of these, or one other character. In scripts without spaces, each character is a word. */
+const LETTER = /(?![\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}])[\p{L}\p{N}\p{M}]/u;
+const WORD_MAX = 64;
+const WORDS = new RegExp(`(?:${LETTER.source}){1,${WORD_MAX}}|.`, "gsu");
 
 /** Each round reads the texts at most once. What still differs after the last one is replaced whole. */
 const ROUNDS = 8;
@@ -41,6 +43,12 @@ function piecesBetween(before: string, after: string, offset = 0, rounds = ROUND
   // Two characters may have one half in common.
   if (head > 0 && isSecondHalf(before, head)) head--;
   if (tail > 0 && isSecondHalf(before, before.length - tail)) tail--;
+  if (head + tail < most) {
+    // A replacement takes whole words. Else two at once could leave a word or a number that nobody wrote, and that looks right.
+    const isLetter = (at: number) => [before, after].some((text) => LETTER.test(text.at(at) ?? ""));
+    for (let left = WORD_MAX; left > 0 && head > 0 && isLetter(head) && isLetter(head - 1); left--) head--;
+    for (let left = WORD_MAX; left > 0 && tail > 0 && isLetter(-1 - tail) && isLetter(-tail); left--) tail--;
+  }
   const [gone, come, start] = [before.slice(head, before.length - tail), after.slice(head, after.length - tail), offset + head];
   const common = rounds > 0 && gone && come ? commonWords(gone, come) : [];
   if (common.length === 0) {
