@@ -4,7 +4,7 @@
 //! `cargo xtask bench journeys [TRACE]`: what users of the package wait for, in Node and Chromium, beside its peers. It also
 //! brings the README's figures up to date; `--readme` does that alone.
 //!
-//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/consistency.md`.
+//! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/performance.md`.
 //!
 //! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/scale.md`.
 //!
