@@ -16,7 +16,7 @@ import { dropLoaded, load, type Progress } from "../store/load.js";
 import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
-import { checkSchema, type Root, type Schema, type Snapshot } from "../fields/schema.js";
+import { type AssignOptions, checkSchema, type Data, type Root, type Schema, type Snapshot } from "../fields/schema.js";
 import { Session } from "../calls/session.js";
 import type { Span } from "../calls/span.js";
 import type { Status } from "./status.js";
@@ -139,6 +139,11 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
     };
   }
 
+  /** The inverse of {@link snapshot}: writes what differs from this plain data, as `assign` of a field does. Fields that it leaves out stay. */
+  assign(data: Data<S>, options: AssignOptions<Snapshot<S>> = {}): void {
+    this.inside.core.root.assign(data, options);
+  }
+
   /**
    * Starts to record the edits that are made here, so that they can be undone. If several histories want an edit, the newest gets it.
    *
@@ -169,7 +174,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @returns what the function returned, once most voters and this replica have stored the commit.
    * @throws what the function throws, and `NOT_YET` if most voters can't be reached or other commits came first until the time was
    * over: nothing has changed, and nothing will. `UNKNOWN` if the commit may still take effect: do not repeat it, ask the error for its
-   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place. After
+   * {@link CrdtError.outcome}. `UNAVAILABLE` without the option `voters`, or after two commits were seen in one place.
+   * `UNAUTHORIZED` if the server has refused this client, or lets it only read. After
    * `DISPOSED`, `STORAGE`, `STORE_STALLED` and `POISONED`, look into the data.
    */
   commit<R>(f: () => R, options: Within): Promise<R> {

@@ -1,8 +1,8 @@
 import { Entries } from "./entries.js";
-import { type MapSnapshot, snapshotOf } from "./snapshot.js";
+import { type MapData, type MapSnapshot, snapshotOf } from "./snapshot.js";
 import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
-import { KINDS } from "./schema.js";
+import { type AssignOptions, KINDS, type Plain } from "./schema.js";
 import { readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../seam/wasm.js";
 
@@ -23,6 +23,11 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
    */
   get(key: K): F {
     return this.entry(key).face as F;
+  }
+
+  /** Writes what differs from this object or `Map`, and removes the keys that it lacks. Refused data changes nothing. */
+  override assign(data: MapData<K, Plain<F>> | MapSnapshot<K, S, L>, options?: AssignOptions<MapSnapshot<K, S, L>>): void {
+    super.assign(data as MapSnapshot<K, S, L>, options);
   }
 
   /** Whether a key exists. */
@@ -54,7 +59,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   }
 
   /** @internal */
-  readKeys(): K[] {
+  readKeys(wanted = this.item.kind): K[] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       const keys: K[] = [];
@@ -62,7 +67,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
         const kind = from.byte();
         const key = readValue(from);
         // Other programs may use other keys and kinds: that is kept and passed on, and not shown.
-        if (this.takes(key) && kind === KINDS[this.item.kind]) keys.push(key);
+        if (this.takes(key) && kind === KINDS[wanted]) keys.push(key);
       }
       return keys;
     });

@@ -12,9 +12,14 @@ const CHANGED_MAX = 256;
 /** For so few ids, the engine's own search is faster than one pass that looks each item up. */
 const SEARCHED_MAX = 4;
 
+/** The ids of the items in each snapshot of a list. By them, `assign` finds the items of an older one. */
+export const idsOfSnapshots = new WeakMap<readonly unknown[], readonly string[]>();
+
 /** What a list held when it was read last, and which items changed since. Reading it again looks only at those. */
 export class Order<V> {
   #ids: string[] = [];
+  /** A copy of the ids, which snapshots share until the order changes. */
+  #shownIds: readonly string[] | undefined;
   #values: V[] = [];
   /** Not there before the first read, and when nobody knows what changed. */
   #changed: Set<string> | undefined;
@@ -43,12 +48,14 @@ export class Order<V> {
       this.forget();
       throw error;
     }
+    idsOfSnapshots.set(this.#shown, (this.#shownIds ??= this.#ids.slice()));
     return this.#shown;
   }
 
   /** @returns whether the values are those that are shown. */
   #readAll(): boolean {
     [this.#ids, this.#values] = this.source.readAll();
+    this.#shownIds = undefined;
     return this.#isShown(0, this.#values.length);
   }
 
@@ -57,6 +64,7 @@ export class Order<V> {
     const [ids, values, { source }] = [this.#ids, this.#values, this];
     const items = Array.from(changed, (id) => ({ id, to: source.indexOf(id) }));
     const isInPlace = items.every(({ id, to }) => ids[to] === id);
+    if (!isInPlace) this.#shownIds = undefined;
     const were = (isInPlace ? items.map(({ to }) => to) : indexesOf(changed, ids)).sort((a, b) => b - a);
     const are = items.filter(({ to }) => to >= 0).sort((a, b) => a.to - b.to);
     for (const from of were) for (const array of [ids, values]) array.splice(from, 1);

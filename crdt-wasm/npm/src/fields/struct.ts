@@ -103,10 +103,11 @@ function bytesOfKey(struct: AnyType, key: string): Uint8Array {
 
 type Face = new (struct: StructField) => object;
 
-/** One class for all structs of a type: a map may have many of them. */
-const faces = new WeakMap<Schema, Face>();
+/** One class for all structs of a type: a map may have many of them. One schema may serve as a root and as a struct. */
+const [rootFaces, innerFaces] = [new WeakMap<Schema, Face>(), new WeakMap<Schema, Face>()];
 
 function faceOf(fields: Schema, isRoot: boolean): Face {
+  const faces = isRoot ? rootFaces : innerFaces;
   let face = faces.get(fields);
   if (!face) {
     face = makeFace(fields, isRoot);
@@ -137,6 +138,7 @@ function makeFace(fields: Schema, isRoot: boolean): Face {
     Face.define("path", (struct): Path => struct.path);
     Face.define("snapshot", (struct) => struct.snapshot);
     Face.define("subscribe", (struct) => struct.subscribe);
+    if (!("assign" in fields)) Face.define("assign", (struct) => struct.assign.bind(struct), false);
     // Of an item of a list. Elsewhere a field may have this name.
     if (!("id" in fields)) Face.define("id", (struct) => struct.id);
     Face.define(START_SNAPSHOT, (struct) => struct[START_SNAPSHOT]);
