@@ -4,8 +4,7 @@
 //! 0xC1 …                                     a bare state, as any Rust program writes it
 //! 0xD0 · scope 16 · state                    a state that says whose it is
 //! 0xD1 · scope 16 · bytes (dots) · delta     what somebody who has seen those dots lacks
-//! 0xD2 · bytes (dots) · 0xD0 … or 0xD1 …     the same with its frontier, where it brings many writers
-//! 0xD3 to 0xDF                               kept for newer versions
+//! 0xD2 to 0xDF                               kept for newer versions
 //! else                                       one frame that stands alone, with records
 //! ```
 
@@ -23,28 +22,14 @@ use crate::unchecked;
 
 const STATE: u8 = 0xD0;
 const SINCE: u8 = 0xD1;
-const FRONTIER: u8 = 0xD2;
 /// The upper half of the first byte of all that crdt-core writes.
 const CORE: u8 = 0xC0;
 
 /// Deltas that may wait for what they build on. Dropping one is safe: it was not acknowledged.
 const WAITING_MAX: usize = 64;
 
-/// Bytes that bring up to this many writers have no frontier, so that every release reads them.
-const UNORDERED_WRITERS_MAX: usize = 256;
-
 impl Doc {
-    /// Without a frontier, the reader's first edit has to name all writers of these dots as its causes.
-    fn write_frontier(&self, brought: &DotSet, out: &mut Out) {
-        let frontier = self.replica.frontier();
-        if brought.replica_count() > UNORDERED_WRITERS_MAX.max(2 * frontier.replica_count()) {
-            out.u8(FRONTIER);
-            out.bytes(&dots_to_bytes(frontier));
-        }
-    }
-
     pub(crate) fn encode(&self, out: &mut Out) {
-        self.write_frontier(self.replica.state().seen(), out);
         out.u8(STATE);
         out.raw(&self.scope().to_bytes());
         out.raw(&self.replica.state().encode());
@@ -54,7 +39,6 @@ impl Doc {
         let state = self.replica.state();
         let seen = dots(version)?.intersection(state.seen());
         let delta = state.delta_since(&seen);
-        self.write_frontier(delta.own(), out);
         out.u8(SINCE);
         out.raw(&self.scope().to_bytes());
         out.bytes(&dots_to_bytes(&seen));
@@ -66,13 +50,12 @@ impl Doc {
     pub(crate) fn merge(&mut self, bytes: &[u8], out: &mut Out) -> Result<(), Code> {
         self.write_events();
         self.has_grown = false;
-        let (frontier, bytes) = split_frontier(bytes)?;
         match bytes.first() {
             None => return Err(Code::BadBytes),
-            Some(first) if first & 0xF0 == CORE => self.merge_state(bytes, &frontier)?,
+            Some(first) if first & 0xF0 == CORE => self.merge_state(bytes)?,
             Some(&STATE) => {
                 let state = self.of_this_scope(bytes)?.rest();
-                self.merge_state(state, &frontier)?;
+                self.merge_state(state)?;
             }
             Some(&SINCE) => {
                 let mut from = self.of_this_scope(bytes)?;
@@ -81,7 +64,7 @@ impl Doc {
                 if !delta.retired().is_subset(&seen) {
                     return Err(Code::BadBytes);
                 }
-                self.merge_since(delta, seen, &frontier)?;
+                self.merge_since(delta, seen)?;
             }
             Some(first) if first & 0xF0 == STATE => return Err(Code::UnsupportedFormat),
             Some(_) => match unchecked::completed(bytes) {
@@ -103,7 +86,7 @@ impl Doc {
         if from.raw(16)? == self.scope().to_bytes() { Ok(from) } else { Err(Code::WrongDocument) }
     }
 
-    fn merge_state(&mut self, bytes: &[u8], frontier: &DotSet) -> Result<(), Code> {
+    fn merge_state(&mut self, bytes: &[u8]) -> Result<(), Code> {
         // Its header says that all of it is known: as a link would, it is left at that.
         if Causal::<Document>::peek_seen(bytes)?.is_subset(self.replica.received()) {
             return Ok(());
@@ -111,9 +94,9 @@ impl Doc {
         let limits = DecodeLimits { seed: self.seed, ..DecodeLimits::of_len(bytes.len()) };
         let state = Causal::<Document>::decode_within(bytes, limits)?;
         if self.replica.state().seen().is_empty() {
-            return self.merge_missing(state.into_delta(), &DotSet::new(), frontier);
+            return self.merge_missing(state.into_delta(), &DotSet::new(), &DotSet::new());
         }
-        self.merge_whole(&state, frontier)
+        self.merge_whole(&state, &DotSet::new())
     }
 
     /// Takes in what other tabs have left in the store.
@@ -145,8 +128,8 @@ impl Doc {
         }
     }
 
-    fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet, frontier: &DotSet) -> Result<(), Code> {
-        if !self.replica.merge_outside_with_frontier(Cow::Borrowed(&delta), &seen, frontier, self.now)? {
+    fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet) -> Result<(), Code> {
+        if !self.replica.merge_outside(&delta, &seen, self.now)? {
             if self.waiting.len() == WAITING_MAX {
                 return Err(Code::TooLarge);
             }
@@ -203,11 +186,4 @@ impl Doc {
             }
         }
     }
-}
-
-/// The frontier that these bytes begin with, or an empty one; and the rest.
-fn split_frontier(bytes: &[u8]) -> Result<(DotSet, &[u8]), Code> {
-    let [FRONTIER, rest @ ..] = bytes else { return Ok((DotSet::new(), bytes)) };
-    let mut from = In::new(rest);
-    Ok((dots(from.bytes()?)?, from.rest()))
 }

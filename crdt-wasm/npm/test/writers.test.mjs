@@ -26,31 +26,20 @@ async function firstDelta(doc) {
   return bytes;
 }
 
-const starts = {
-  encode: () => make(saved.at(-1)),
-  deltaSince: () => make(make(saved.at(-1)).deltaSince(make().version())),
-  async store() {
-    const store = memoryStore();
-    await (await openDoc({ ...options, store, initial: saved.at(-1) })).dispose();
-    return openDoc({ ...options, store });
-  },
-};
+test("the first delta after an opening does not name all earlier writers, and still waits for them", async () => {
+  const store = memoryStore();
+  const earlier = await firstDelta(await openDoc({ ...options, store, initial: saved.at(-1) }));
+  const delta = await firstDelta(await openDoc({ ...options, store }));
+  assert.ok(delta.length <= 1_500, `${delta.length} bytes`);
+  const behind = make(saved.at(-1));
+  assert.deepEqual(behind.merge(delta), { grew: false, waiting: 1 });
+  assert.deepEqual(behind.merge(earlier), { grew: true, waiting: 0 });
+  assert.equal(behind.root.body.length, 6 * saved.length + 2);
+});
 
-for (const [name, start] of Object.entries(starts)) {
-  test(`the first delta does not name all earlier writers, and still waits for them (${name})`, async () => {
-    const delta = await firstDelta(await start());
-    assert.ok(delta.length <= 1_500, `${delta.length} bytes`);
-    const behind = make(saved.at(-2));
-    assert.deepEqual(behind.merge(delta), { grew: false, waiting: 1 });
-    assert.deepEqual(behind.merge(saved.at(-1)), { grew: true, waiting: 0 });
-    assert.equal(behind.root.body.length, 6 * saved.length + 1);
-  });
-}
-
-test("up to 256 writers, the bytes are those that older releases read", () => {
-  assert.deepEqual([saved[255][0], saved[256][0]], [0xd0, 0xd2]);
+test("with any number of writers, equal documents give equal bytes, which older releases read", () => {
+  assert.ok(saved.every((bytes) => bytes[0] === 0xd0));
   assert.deepEqual(make(saved.at(-1)).encode(), saved.at(-1));
-  for (const length of [1, 3, 12, 30]) assert.throws(() => make(saved.at(-1).subarray(0, length)), { code: "BAD_BYTES" });
 });
 
 /** A document with one element from each of these visitors. */

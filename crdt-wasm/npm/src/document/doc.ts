@@ -369,8 +369,6 @@ export class MemoryDoc<S extends Schema> extends Doc<S> {
   /**
    * The whole document as bytes. Replicas with the same edits give the same bytes. Takes time in proportion to the size of the
    * document. The id of this replica is not included.
-   *
-   * With more than 256 writers, the bytes also say which edits are the newest, as far as this replica knows. Compare `version()` then.
    */
   encode(): Bytes {
     return this.inside.export("encode", seam.encode)[0];

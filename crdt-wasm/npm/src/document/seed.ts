@@ -1,12 +1,11 @@
 // Content for new documents. Its bytes name no document, so any document takes them.
-import { type Bytes, hex, Reader, utf8 } from "../base/bytes.js";
+import { type Bytes, hex, utf8 } from "../base/bytes.js";
 import type { Data, Schema } from "../fields/schema.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 
-/** `encode` puts one byte and the scope of the document before the state. A frontier may come first. */
+/** `encode` puts one byte and the scope of the document before the state. */
 const HEAD_BYTES = 17;
-const FRONTIER = 0xd2;
 /** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
 const LOW_BYTES = 5;
 
@@ -59,7 +58,5 @@ export async function copyOf<S extends Schema>(doc: Doc<S>): Promise<Bytes> {
 }
 
 function withoutName(encoded: Bytes): Bytes {
-  const from = new Reader(encoded);
-  const head = from.byte() === FRONTIER ? 5 + from.u32() : 0;
-  return encoded.copyWithin(HEAD_BYTES, 0, head).slice(HEAD_BYTES);
+  return encoded.slice(HEAD_BYTES);
 }
