@@ -176,6 +176,10 @@ impl<S: DotStore> Exchange<S> {
             },
             None => (None, None),
         };
+        // Such a hello can be tiny, and its answer names every writer.
+        if summary.is_none() && !work.link.hellos.admits(work.view.now.steady) {
+            return Step::Goes;
+        }
         let Some(summary) = summary else {
             // Its contents are not read, but for the table that this side knows.
             let summary = self.summary(Plan::Ask, None, true, work);

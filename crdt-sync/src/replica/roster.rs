@@ -304,8 +304,8 @@ impl Roster {
 
     /// The active members with what they have, and what is stable, for the store. That is written every few seconds. So among
     /// very many writers it tells only of the `own` dots, and the first repairs tell the rest again.
-    pub(crate) fn to_store(&self, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
-        let is_much = self.stable.replica_count() > MANY_WRITERS;
+    pub(crate) fn to_store(&self, received: &DotSet, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
+        let is_much = received.replica_count() > MANY_WRITERS;
         let part = |dots: &DotSet| if is_much { dots.intersection(own) } else { dots.clone() };
         (self.active().map(|(replica, known)| (replica, part(known))).collect(), part(&self.stable))
     }

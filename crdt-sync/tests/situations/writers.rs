@@ -141,6 +141,45 @@ fn parts_are_read_as_the_protocol_says_and_bad_ones_are_refused() {
     assert!(matches!(read_parts(&endless), Err(FrameError::TooLarge { .. })));
 }
 
+#[test]
+fn unfinished_parts_share_a_budget_and_a_reader_gets_little_of_it() {
+    let mut net = Net::with(1, |_, mut config| {
+        (config.limits.frame_bytes_max, config.limits.staged_bytes_max) = (1_000, 10_000);
+        config
+    });
+    let (now, server) = (net.now(), &mut net.replicas[0].0);
+    let (config, part) = (server.config().clone(), with_check([&[1, 36, 0, 1][..], &[3; 500]].concat()));
+    let taken = [0, 1, 2].map(|n| {
+        let link = crdt_sync::PeerId(n);
+        server.peer_up(link, LinkKind::Stream, now);
+        if n == 0 {
+            server.limit_to_reading(link, now);
+        }
+        let open =
+            Open { features: Open::LONG_FRAMES, ..Open::new(ReplicaId::from_u128(70 + u128::from(n)), 1, &config) };
+        let open = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits).write(&Message::<Shop>::Open(open));
+        server.handle_message(link, &open, now).unwrap();
+        (0..15).take_while(|_| server.handle_message(link, &part, now).is_ok()).count()
+    });
+    assert_eq!(taken, [2, 15, 5]);
+}
+
+#[test]
+fn a_hello_that_is_repeated_does_not_bring_a_summary_each_time() {
+    let mut net = Net::new(1);
+    let mut stranger = net.stranger(0, 77);
+    let hello = crdt_sync::Hello {
+        repair: crdt_sync::RepairId(5),
+        received_hash: 1,
+        state_hash: 1,
+        summary: None,
+        content_hash: None,
+    };
+    (0..100).for_each(|_| net.say(&mut stranger, Message::Hello(hello.clone())));
+    let answers = net.replicas[0].0.stats().sent_by(Tier::Repair).messages;
+    assert!((1..=20).contains(&answers), "{answers}");
+}
+
 /// A small piece of work, by its number.
 type Work = fn(&mut Net, u64);
 

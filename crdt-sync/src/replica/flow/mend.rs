@@ -223,7 +223,8 @@ impl<S: DotStore> Replica<S> {
     /// Like [`merge_outside`](Self::merge_outside), with the [`frontier`](Self::frontier) of the replica that the delta comes
     /// from. Without it, the next record made here names every writer that the delta brings, in 20 bytes each.
     ///
-    /// A frontier is ignored if it is empty, or has a dot that is not the last of its writer. An owned delta may save a copy.
+    /// The frontier must be complete, so take it after a flush. Tokens and later edits would not cover what it leaves out.
+    /// It is ignored if it is empty, or has a dot that is not the last of its writer. An owned delta may save a copy.
     ///
     /// # Errors
     /// As [`merge_outside`](Self::merge_outside).

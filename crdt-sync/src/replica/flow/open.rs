@@ -140,7 +140,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     pub(super) fn meta(&self) -> Meta {
-        let (acked, stable) = self.roster.to_store(&self.written());
+        let (acked, stable) = self.roster.to_store(self.journal.received(), &self.written());
         let (last, time_hi, clean, marker) = self.journal.to_store(self.identity.writer());
         Meta {
             scope: self.config.scope,

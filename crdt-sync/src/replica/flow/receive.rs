@@ -61,6 +61,10 @@ impl<S: DotStore> Replica<S> {
         }
         let (message, postmark, bytes) = match self.links.read(&mut self.stats, from, frame) {
             Ok(Some(read)) => read,
+            Ok(None) if kind == PART => {
+                let checked = self.links.check_parts(&self.config, self.journal.received(), from);
+                return checked.map_err(|error| self.strike(from, kind, error));
+            }
             Ok(None) => return Ok(()),
             Err(error) => return Err(self.strike(from, kind, error)),
         };

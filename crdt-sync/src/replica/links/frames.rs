@@ -1,10 +1,13 @@
 //! Reads the frames of a link, and counts the bad ones.
 
-use crdt_core::DotStore;
+use crdt_core::{DotSet, DotStore};
 
 use super::Links;
 use crate::terms::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
 use crate::wire::{Message, Stats};
+
+/// About what a summary takes for each writer, at most.
+const WRITER_BYTES: usize = 64;
 
 /// A message, with the postmark of its frame and the length of all its parts.
 type Read<S> = (Message<S>, Option<Opening>, usize);
@@ -27,6 +30,19 @@ impl<S: DotStore> Links<S> {
         stats.received(&message, bytes);
         peer.confirmed |= peer.is_open() && !message.is_greeting();
         Ok(Some((message, peer.reader.postmark, bytes)))
+    }
+
+    /// Bounds the parts that wait for their last one. All links share a budget, and a reader can only name what is here.
+    pub(crate) fn check_parts(&mut self, config: &Config, received: &DotSet, link: PeerId) -> Result<(), FrameError> {
+        let others =
+            self.peers.iter().filter(|(other, _)| **other != link).map(|(_, peer)| peer.reader.unfinished_bytes());
+        let mut allowed = config.limits.staged_bytes_max.saturating_sub(others.sum());
+        let peer = self.peers.get_mut(&link).ok_or(FrameError::Closed)?;
+        if peer.only_reads() {
+            allowed =
+                allowed.min(config.limits.frame_bytes_max.saturating_add(WRITER_BYTES * received.replica_count()));
+        }
+        if peer.reader.unfinished_bytes() > allowed { Err(peer.reader.give_up_parts(allowed)) } else { Ok(()) }
     }
 
     /// Sets whether the peer reads only frames without a check.

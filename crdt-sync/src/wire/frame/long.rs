@@ -67,6 +67,17 @@ impl FrameWriter {
 }
 
 impl FrameReader {
+    /// How many bytes of a message it holds whose last part has not come.
+    pub(crate) fn unfinished_bytes(&self) -> usize {
+        self.parts.len()
+    }
+
+    /// Drops these. Nothing more can be read on this link.
+    pub(crate) fn give_up_parts(&mut self, allowed: usize) -> FrameError {
+        (self.parts, self.out_of_step) = (Vec::new(), true);
+        too_long(allowed)
+    }
+
     /// Takes a part. Returns the message after its last one.
     pub(super) fn read_part<S: DotStore>(&mut self, part: &[u8]) -> Result<Option<Message<S>>, FrameError> {
         let limits = widened(&self.limits);
