@@ -15,6 +15,9 @@ use crate::terms::{Plan, RepairTier, Steady};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf};
 use tell::{fits_hello, spares_much};
 
+/// An honest peer needs two at most, unless its frames come twice.
+const ASKS_MAX: u8 = 8;
+
 /// One repair.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange<S: DotStore> {
@@ -29,6 +32,8 @@ pub(super) struct Exchange<S: DotStore> {
     pub(super) brought: usize,
     /// Whether it counts among those that go on at once.
     pub(super) has_slot: bool,
+    /// How often this side has answered a hello by asking for a summary.
+    asks: u8,
     /// How long it may stay silent.
     idle_max: Duration,
     /// Shared, as it is needed beside what changes.
@@ -97,7 +102,7 @@ impl<S: DotStore> Exchange<S> {
     fn new(id: RepairId, told: Told, phase: Phase<S>, work: &Work<'_, '_, S>) -> Self {
         let opened_here = matches!(phase, Phase::Asked { .. });
         let (now, idle_max, told) = (work.view.now.steady, work.view.idle_max, Arc::new(told));
-        Self { id, started: now, opened_here, heard: now, brought: 0, has_slot: false, idle_max, told, phase }
+        Self { id, started: now, opened_here, heard: now, brought: 0, has_slot: false, asks: 0, idle_max, told, phase }
     }
 
     /// Says hello; `briefly` without a summary, so that the answer is short.
@@ -176,11 +181,12 @@ impl<S: DotStore> Exchange<S> {
             },
             None => (None, None),
         };
-        // Such a hello can be tiny, and its answer names every writer.
-        if summary.is_none() && !work.link.hellos.admits(work.view.now.steady) {
-            return Step::Goes;
-        }
         let Some(summary) = summary else {
+            // Such a hello can be tiny, and its answer names every writer.
+            self.asks += 1;
+            if self.asks > ASKS_MAX {
+                return Step::Cancels(CancelReason::Busy);
+            }
             // Its contents are not read, but for the table that this side knows.
             let summary = self.summary(Plan::Ask, None, true, work);
             work.send(Message::Summary(Box::new(summary)));

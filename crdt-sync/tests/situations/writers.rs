@@ -175,9 +175,11 @@ fn a_hello_that_is_repeated_does_not_bring_a_summary_each_time() {
         summary: None,
         content_hash: None,
     };
-    (0..100).for_each(|_| net.say(&mut stranger, Message::Hello(hello.clone())));
-    let answers = net.replicas[0].0.stats().sent_by(Tier::Repair).messages;
-    assert!((1..=20).contains(&answers), "{answers}");
+    let ends = (1..100).find(|_| {
+        net.say(&mut stranger, Message::Hello(hello.clone()));
+        net.events[0].iter().any(|event| matches!(event, Event::RepairFailed { .. }))
+    });
+    assert_eq!(ends, Some(9));
 }
 
 /// A small piece of work, by its number.
