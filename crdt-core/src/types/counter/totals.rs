@@ -140,7 +140,7 @@ impl<T: Total> Totals<T> {
     /// Changes a replica's total that stands alone.
     #[inline]
     pub(super) fn change_alone<R>(&mut self, replica: ReplicaId, f: impl FnOnce(&mut T) -> R) -> R {
-        // A counter that one replica counts for takes no search: 3 ns instead of 10.
+        // A counter that one replica counts for takes no search.
         if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (replica, 0)) {
             return change(last, &mut self.sum, f);
         }
