@@ -10,6 +10,7 @@
 //! rope.rs     holds the elements, and finds the one at an index
 //! place.rs    chooses a name for what a writer inserts
 //! reserved.rs names that only one writer chooses
+//! middle.rs   ranks for inserts into the middle
 //! copy.rs     chooses a name for a move that an undo puts back
 //! restored.rs text that an undo puts back
 //! renamed.rs  the names of edits that move to another id
@@ -32,6 +33,7 @@ pub(crate) mod columns;
 mod copy;
 mod grouped;
 mod load;
+mod middle;
 mod order;
 mod place;
 mod renamed;

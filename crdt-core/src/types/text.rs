@@ -65,7 +65,8 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// 16 bytes for each run that was typed at one place, and about 100 bytes for each place where somebody started to
 /// type. Encoded: the text, and about 4 bytes for each such place. Sent: the text, its dot, and the name of its place.
 /// In those sessions that made 70 to 300 bytes for a letter. The name grows if each edit goes into the middle of the
-/// one before: to about 500 bytes after a hundred such words, and to 2 to 5 kB after two thousand.
+/// one before: to about 500 bytes after a hundred such words, and to 2 to 5 kB after two thousand. Inserts at `len() / 2`
+/// stop growing: below 1 kB for the words of one writer, and at about 3 kB if writers take turns.
 ///
 /// A character that several writers have put back by an undo takes 72 more bytes of memory for each further writer.
 ///

@@ -38,7 +38,7 @@ impl Name {
                 after = Some(next);
             }
         }
-        let (above, hook) = place_between(&order, before, after, head, 1);
+        let (above, hook) = place_between(&order, before, after, head, 1, None);
         Branch::new(order.branch(above), hook, head)
     }
 }

@@ -12,6 +12,7 @@ use core::cmp::Ordering;
 use core::ops::Range;
 
 use super::branch::{Branch, END, Hook, STEP, Side};
+use super::middle::Middle;
 use super::order::{Order, Point, ROOT};
 use super::reserved::Edge;
 use super::rope::{Gap, Span};
@@ -70,9 +71,10 @@ impl Sequence {
         let after = rope.after(gap).map(|(_, span)| span.first());
         // Whoever clears a line and types it anew, again and again, does not need longer names each time.
         let cleared = after.filter(|after| self.len().len == 0 && order.depth(after.branch) >= NESTED / 2);
+        let middle = Middle::of(elements, len, self.len().len);
         let mut place = cleared
             .and_then(|first| before_all(order, first))
-            .unwrap_or_else(|| place_between(order, before, after, next, len));
+            .unwrap_or_else(|| place_between(order, before, after, next, len, middle));
         let mut misplaced = elements..elements;
         if order.depth(place.0) + 1 >= DEPTH_MAX {
             place = half_way_up(order, place.0);
@@ -152,14 +154,25 @@ fn half_way_up(order: &Order, slot: u32) -> Place {
 pub(super) type Place = (u32, Hook);
 
 /// A place between two neighbours for `len` elements, of which the first has the dot `head`.
-pub(super) fn place_between(order: &Order, before: Point, after: Option<Point>, head: Dot, len: u32) -> Place {
+pub(super) fn place_between(
+    order: &Order,
+    before: Point,
+    after: Option<Point>,
+    head: Dot,
+    len: u32,
+    middle: Option<Middle>,
+) -> Place {
     let plain = plain_place(order, before, after, head);
     let depth = order.depth(plain.0);
     if depth < NESTED {
         return plain;
     }
     let Some(edge) = edge_to_grow(order, before, after, head, depth >= CROWDED) else {
-        return if depth < DEEP { plain } else { climb(order, plain, before, after, head) };
+        return if depth < DEEP {
+            plain
+        } else {
+            climb(order, plain, before, after, head, middle.filter(|_| len == 1))
+        };
     };
     let fits = |place: &Place| is_between(order, place, head, before, after);
     let Point { branch, index } = edge.element;
@@ -168,7 +181,8 @@ pub(super) fn place_between(order: &Order, before: Point, after: Option<Point>, 
     if is_plain_enough {
         return plain;
     }
-    let beside = edge.beside(order, branches_for(len, order.depth(branch)));
+    let branches = branches_for(len, order.depth(branch));
+    let beside = edge.beside(order, branches, head, middle.filter(|_| branches == len));
     beside.filter(fits).or_else(|| edge.below(order).filter(fits)).unwrap_or(plain)
 }
 
@@ -236,7 +250,7 @@ fn is_between(order: &Order, place: &Place, head: Dot, before: Point, after: Opt
 /// A place further up: beside a branch on the way to the root. Of those that lie between the neighbours, the topmost is best.
 ///
 /// This keeps names short. Others can go there, too, so it is only for the first element of a passage.
-fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head: Dot) -> Place {
+fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head: Dot, middle: Option<Middle>) -> Place {
     let is_too_deep = order.depth(place.0) >= 2 * DEEP;
     let (mut found, mut branch) = (None, place.0);
     // Nothing beside a branch that holds both neighbours lies between them.
@@ -253,7 +267,7 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
                 let is_free = left != Some(place.1) && right != Some(place.1);
                 is_free && !place.1.is_reserved() && is_between(order, place, head, before, after)
             };
-            let between = left.zip(right).and_then(|(left, right)| halfway(&left, &right));
+            let between = left.zip(right).and_then(|(left, right)| halfway(&left, &right, middle));
             let beside = [-STEP, STEP].map(|step| Some(Hook { rank: hook.rank.checked_add(step)?, ..*hook }));
             let mut places = beside.into_iter().chain([between]).flatten().map(|hook| (above, hook));
             found = places.find(fits).or(found);
@@ -264,7 +278,8 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
 }
 
 /// Between two branches at one place.
-fn halfway(left: &Hook, right: &Hook) -> Option<Hook> {
+fn halfway(left: &Hook, right: &Hook, middle: Option<Middle>) -> Option<Hook> {
     let rank = (left.rank & right.rank) + ((left.rank ^ right.rank) >> 1);
+    let rank = middle.and_then(|middle| middle.rank([left.rank, right.rank], 1)).unwrap_or(rank);
     ((left.index, left.side) == (right.index, right.side)).then_some(Hook { rank, ..*left })
 }

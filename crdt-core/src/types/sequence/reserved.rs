@@ -6,8 +6,10 @@
 use core::ops::Range;
 
 use super::branch::{Hook, STEP, Side};
+use super::middle::{MARGINS_MAX, Middle, STEP_MIN};
 use super::order::{Order, Point};
 use super::place::Place;
+use crate::Dot;
 
 /// The reserved ranks on the left of an element. Those on the right are their negatives, so both lie nearer to the element
 /// than what others hang there.
@@ -16,14 +18,8 @@ const RESERVED: Range<i64> = FIRST / 2..FIRST + FIRST / 2;
 /// The rank that is taken first. It has room for a million steps on each side.
 const FIRST: i64 = (1 << 21) * STEP;
 
-/// Neighbours stay this far apart, as `renamed.rs` shifts ranks a little.
-const STEP_MIN: u64 = 4;
-
 /// No step divides the room that is left by more, unless more elements come at once.
 const PARTS_MAX: u64 = 256;
-
-/// A [`margin`] gets no smaller once about so many fit its gap.
-const MARGINS_MAX: u64 = 4_096;
 
 impl Hook {
     pub(super) fn is_reserved(&self) -> bool {
@@ -54,7 +50,7 @@ pub(super) struct Edge {
 
 impl Edge {
     /// A place next to the element's branch, if that is a reserved one. It is the first of so many from left to right.
-    pub(super) fn beside(&self, order: &Order, branches: u32) -> Option<Place> {
+    pub(super) fn beside(&self, order: &Order, branches: u32, head: Dot, middle: Option<Middle>) -> Option<Place> {
         let (above, hook) = order.hook(self.element.branch);
         // Others may know the start of a longer branch, and hang something at its end.
         if !hook.is_reserved() || self.element.index > 0 {
@@ -66,12 +62,20 @@ impl Edge {
             // Halving would use up a bit for each letter. Who has typed towards a limit for long will likely go on as long.
             let is_own = own.replica() == limit.head().replica();
             let so_far = if is_own { own.counter().abs_diff(limit.head().counter()) } else { 3 };
+            // The last two came at the same pace as this one. That tells more than the middle does, wherever they are.
+            let is_between_last_two =
+                branches == 1 && is_own && own.replica() == head.replica() && own.counter() + so_far == head.counter();
+            if let Some(middle) = middle.filter(|_| !is_between_last_two && limit.hook().is_reserved())
+                && let Some(rank) = middle.rank([hook.rank, limit.hook().rank], branches)
+            {
+                return Some((above, Hook { rank, ..*hook }));
+            }
             let parts = if branches > 1 { u64::from(branches) + 1 } else { (so_far + 1).clamp(2, PARTS_MAX) };
             let gap = hook.rank.abs_diff(limit.hook().rank);
             let room = Some(gap / parts).filter(|room| *room >= STEP_MIN)?;
             // A power of two takes few bytes.
             step = step.min(1 << room.ilog2());
-            if so_far == 1 && branches == 1 && limit.hook().is_reserved() {
+            if is_between_last_two && limit.hook().is_reserved() {
                 step = (gap - margin(gap, hook.rank | limit.hook().rank)) as i64;
             }
         }
