@@ -118,12 +118,11 @@ fn pn_counter(counter: &mut Edit<'_, PnCounter>, op: &Op<'_>) -> Done {
 }
 
 fn bounded_counter(counter: &mut Edit<'_, BoundedCounter>, op: &Op<'_>) -> Done {
-    let me = counter.replica();
     let done = match *op {
         Op::Add(by) if by < 0 => counter.spend(by.unsigned_abs()),
         Op::Add(by) => counter.mint(by.unsigned_abs()),
         Op::Grant(to, amount) => counter.grant(to, amount),
-        Op::Inherit => counter.inherit(&|id| me.shares_lineage(id)),
+        Op::Inherit => counter.inherit_from_lineage(),
         _ => return Err(Code::Schema),
     };
     match done {

@@ -74,7 +74,7 @@ impl<S: DotStore> Causal<S> {
         is_own: &dyn Fn(ReplicaId) -> bool,
         allow: impl FnOnce(&Delta<S>) -> Result<(), EditError>,
     ) -> Result<Delta<S>, EditError> {
-        self.write_rights(writer, entry, &|counter, me| counter.inherited(me, is_own), allow)
+        self.write_rights(writer, entry, &|counter, me| counter.inherited(me, None, is_own), allow)
     }
 
     fn write_rights(
@@ -88,7 +88,7 @@ impl<S: DotStore> Causal<S> {
         let Some((_, mut entry)) = entry.entries().next() else { return Ok(delta) };
         let Some((counter, row)) = self.held.store.rights_at(&mut entry) else { return Ok(delta) };
         *row = next_row(counter, writer.id())?;
-        let Some(replaced) = counter.replaced_by(writer.id(), row) else { return Ok(delta) };
+        let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);
         replaced.into_iter().for_each(|dot| transaction.root().retire(dot));

@@ -99,7 +99,9 @@ impl<S: DotStore> Checkpoint<S> {
         // This renames no dot that there is, and only asks what an entry is.
         let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), to: replica, later: Vec::new() };
         held.live.among(&own, |dots, place| {
-            if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, None) == Moves::InPart {
+            if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, [None; 2])
+                == Moves::InPart
+            {
                 totals.held.copy_in(dots, &held.store, place);
                 totals.seen.insert_dots(dots);
             }
@@ -158,7 +160,7 @@ impl<S: DotStore> Checkpoint<S> {
         let (old, first) = (self.all_dots(state), dots.first());
         let renaming = Renaming { first, to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
-            let moves = rename::<S>(&mut entry, dot, &renaming, Some(&self.totals));
+            let moves = rename::<S>(&mut entry, dot, &renaming, [Some(&self.totals), Some(state)]);
             S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;
             delta.entries.put(renaming.of(dot).unwrap_or(dot), entry, seed);
         }
@@ -185,9 +187,9 @@ impl<S: DotStore> Checkpoint<S> {
     }
 }
 
-fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: &Renaming, totals: Option<&S>) -> Moves {
+fn rename<S: DotStore>(entry: &mut S::Entry, dot: Dot, renaming: &Renaming, [totals, state]: [Option<&S>; 2]) -> Moves {
     let mut undoing = Undoing::reissuing(dot, renaming.clone());
-    S::undo(entry, totals, None, &mut undoing);
+    S::undo(entry, totals, state, &mut undoing);
     undoing.moves
 }
 

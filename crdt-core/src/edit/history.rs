@@ -194,15 +194,16 @@ impl<S: DotStore> History<S> {
         }
     }
 
-    /// To tell all steps of a stack takes a pass over it. So that waits until there were as many undos as it has steps.
+    /// To tell all steps of a stack takes a pass over it. So that waits until there were as many undos as it has steps,
+    /// and as the last pass had to look at.
     fn note_copies(&mut self, stack: usize, copies: &Copies) {
         if copies.is_empty() {
             return;
         }
         let (steps, untold) = (&mut self.stacks[stack], &mut self.copies[stack]);
-        if untold.appended > steps.len() || !untold.can_append(copies) {
+        if untold.appended > steps.len().max(untold.last_pass) || !untold.can_append(copies) {
             let told = core::mem::take(untold);
-            steps.iter_mut().flatten().for_each(|record| told.follow_in(record));
+            untold.last_pass = steps.iter_mut().flatten().map(|record| told.follow_in(record)).sum();
         }
         untold.append(copies);
     }

@@ -4,10 +4,10 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
-use crdt_core::{Causal, Document, Edit, Kind, Merge, Siblings, Side, Timestamp, Value};
+use crdt_core::{Causal, Document, Edit, Kind, Merge, ReplicaId, Siblings, Side, Timestamp, Value};
 
 use super::field::id;
-use super::typed;
+use super::{pasts, typed};
 
 pub(super) type Change = fn(&mut Edit<'_, Document>, u64);
 pub(super) type Call = Box<dyn FnMut(u64)>;
@@ -103,6 +103,11 @@ macro_rules! table {
 /// Added to a number, it makes an element or key that is not there.
 const NEW: u64 = 1 << 32;
 
+/// Another id of the lineage that makes the edits.
+fn former() -> ReplicaId {
+    ReplicaId::from_u128(u128::from_be_bytes(id(0).to_bytes()) ^ (1 << 64))
+}
+
 fn time(n: u64) -> Timestamp {
     Timestamp::new(n, 0)
 }
@@ -127,6 +132,7 @@ pub(super) fn types() -> Vec<Type> {
             fill: f.increment(1).unwrap(),
             churn: f.increment(1).unwrap(),
             Read "value": f.value(),
+            Typed "value while a delta is overtaken": pasts::overtaken_delta,
             Read "of": f.of(id(n)),
             Edit "increment": f.increment(1).unwrap(),
             Alone "increment alone": f.increment(id(0), n + 1).unwrap(),
@@ -156,10 +162,22 @@ pub(super) fn types() -> Vec<Type> {
             Alone "mint alone": f.mint(id(0), n + 1).unwrap(),
             Alone "grant alone": f.grant(id(0), id(1), n + 1).unwrap(),
             Alone "spend alone": f.spend(id(0), n + 1).unwrap(),
+            Edit "inherit_from_lineage": f.grant(former(), 1).and(f.inherit_from_lineage()).unwrap(),
             ReadAll "holders": f.holders().count(),
             // These have to ask their closure about each id.
             ReadAll "available_to_all": f.available_to_all(&|other| other == id(2)),
             EditAll "inherit": f.inherit(&|other| other == id(2)).unwrap(),
+        }
+        // A bank that grants to each visitor.
+        BoundedCounter, bounded_counter, [] {
+            fill: f.mint(20).and(f.grant(id(NEW + n), 1)).unwrap(),
+            churn: f.spend(1).unwrap(),
+            Read "available to a bank": f.available(id(0)),
+            Read "granted_by a bank": f.granted_by(id(0), id(NEW + n)),
+            Edit "grant to a new visitor": f.grant(id(2 * NEW + n), 1).unwrap(),
+            Edit "grant again": f.grant(id(NEW + 50 + n % 2), 1).unwrap(),
+            Edit "spend at a bank": f.spend(1).unwrap(),
+            Alone "grant alone at a bank": f.grant(id(0), id(1), n + 1).unwrap(),
         }
         Counter, counter, ["counter/exact"] {
             fill: f.add(20 + n as i64 % 2),
@@ -261,6 +279,8 @@ pub(super) fn types() -> Vec<Type> {
             Read "is_empty": f.is_empty(),
             Edit "insert": f.insert(time(n), NEW + n, n),
             Edit "remove": f.remove(time(n), n),
+            Typed "len beside concurrent writes": pasts::crowded_key,
+            Typed "insert and undo above a long step": pasts::long_step,
             ReadAll "iter": f.iter().count(),
         }
         Record, record, ["record/document"] {

@@ -191,11 +191,7 @@ impl<S: DotStore> Rights<S> {
 
     /// How many rights this replica may use. An heir also counts the rights and debts of its former ids.
     fn own_rights(&self, view: &View<'_>, counter: &BoundedCounter) -> u64 {
-        if self.inherits {
-            counter.available_to_all(&|id| self.owns_rights_of(view, id))
-        } else {
-            counter.available(view.id())
-        }
+        if self.inherits { counter.available_to_lineage(view.id()) } else { counter.available(view.id()) }
     }
 
     /// Answers callers whose rights are here or whose time is over, and asks for what others miss.

@@ -13,6 +13,8 @@ pub(super) struct Copies {
     writer: Option<ReplicaId>,
     /// How many undos were appended. Each may have copied a copy.
     pub(super) appended: usize,
+    /// How many sets of dots were told of the copies before these.
+    pub(super) last_pass: usize,
 }
 
 impl Copies {
@@ -60,8 +62,10 @@ impl Copies {
         dots
     }
 
-    pub(super) fn follow_in(&self, record: &mut Record) {
+    /// Returns how many sets of dots that were.
+    pub(super) fn follow_in(&self, record: &mut Record) -> usize {
         self.follow(&mut record.added);
         record.guards.iter_mut().for_each(|(_, rivals)| self.follow(rivals));
+        1 + record.guards.len()
     }
 }

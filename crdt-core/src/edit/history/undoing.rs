@@ -49,7 +49,8 @@ pub(crate) enum Task {
     Remove,
     /// Name the entries that may come into view, or go out of it, when this one comes or goes.
     Reveal,
-    /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits.
+    /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits,
+    /// and `removed` the state with those edits.
     Reissue,
 }
 

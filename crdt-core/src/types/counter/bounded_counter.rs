@@ -1,16 +1,19 @@
 //! The counter that never falls below zero.
 
+mod books;
 mod inherit;
+mod patch;
 mod reclaim;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::totals::{Total, Totals, is_totals};
+use super::totals::{Part, Total, Totals, is_totals};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder};
 use crate::ordered::Ordered;
-use crate::small::BTreeMap;
+use crate::small::{Nested as _, Sort as _};
 use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
+use books::Books;
 
 /// A counter that never falls below zero, although replicas subtract from it without asking each other. Use it for
 /// stock, a balance or a quota.
@@ -47,7 +50,8 @@ use crate::{Dot, Edit, EditError, ReplicaId, Undoing};
 /// ```
 ///
 /// **Cost.** That of a [`GCounter`](crate::GCounter), and 24 bytes for each pair of replicas between which rights were
-/// granted. An edit sends all grants of its replica again, and [`available`](Self::available) looks at them.
+/// granted. An edit sends the grants of its replica again, until it has more than 32 receivers. From then on it sends only
+/// what it changes, and each further receiver takes about 500 bytes of memory.
 ///
 /// **Limits.** The rights of a lost replica are stuck until the replicas agree to [`reclaim`](Edit::reclaim) them. A replica
 /// that has only changed its id can [`inherit`](Edit::inherit) them.
@@ -91,15 +95,21 @@ fn raise(amounts: &mut Amounts, replica: ReplicaId, amount: u64) -> bool {
 }
 
 impl Rights {
-    fn granted_to(&self, replica: ReplicaId) -> u64 {
-        amount_of(&self.granted, replica)
+    /// The grants, and then what was reclaimed.
+    fn transfers(&self) -> impl Iterator<Item = (Part, u64)> {
+        let reclaimed = self.reclaimed.iter().through(|all| all.iter());
+        let granted = self.granted.iter().map(|&(to, amount)| (Part::Granted(to), amount));
+        granted.chain(reclaimed.map(|&(from, amount)| (Part::Reclaimed(from), amount)))
     }
 
-    /// Visits the grants, and then what was reclaimed, as negative amounts.
-    fn each_transfer(&self, visit: &mut dyn FnMut(ReplicaId, i128)) {
-        self.granted.iter().for_each(|(to, amount)| visit(*to, i128::from(*amount)));
-        if let Some(reclaimed) = &self.reclaimed {
-            reclaimed.iter().for_each(|(from, amount)| visit(*from, -i128::from(*amount)));
+    /// Says whether the amount was lower before.
+    fn raise(&mut self, part: Part, amount: u64) -> bool {
+        match part {
+            _ if amount == 0 => false,
+            Part::Up => self.minted.join(&amount),
+            Part::Down => self.spent.join(&amount),
+            Part::Granted(to) => raise(self.amounts_mut(false), to, amount),
+            Part::Reclaimed(from) => raise(self.amounts_mut(true), from, amount),
         }
     }
 
@@ -112,74 +122,47 @@ impl Rights {
     }
 }
 
-/// All rows together.
-#[derive(Clone, Default)]
-pub(super) struct Books {
-    /// What was minted and not spent.
-    balance: i128,
-    /// For each replica, what it was granted minus what was reclaimed from it, unless that is 0.
-    received: BTreeMap<ReplicaId, i128>,
-    /// The rights of all ids of a lineage together, unless they are 0.
-    lineages: BTreeMap<ReplicaId, i128>,
-    /// How many rows have reclaimed something.
-    reclaims: i64,
-}
-
-/// The one id that stands for all of a lineage.
-fn lineage_of(replica: ReplicaId) -> ReplicaId {
-    ReplicaId::from_u128(replica.words().1.into())
-}
-
-fn book(accounts: &mut BTreeMap<ReplicaId, i128>, replica: ReplicaId, amount: i128) {
-    let account = accounts.entry(replica).or_default();
-    *account += amount;
-    if *account == 0 {
-        accounts.remove(&replica);
-    }
-}
-
 impl Total for Rights {
     /// Boxed, as the largest data type decides the size of each node of a document.
     type Sum = Option<Box<Books>>;
 
-    fn add_to(&self, owner: ReplicaId, books: &mut Self::Sum, sign: i128) {
-        let books = books.get_or_insert_default();
-        let mut own = i128::from(self.minted) - i128::from(self.spent);
-        books.balance += sign * own;
-        books.reclaims += sign as i64 * i64::from(self.reclaimed.is_some());
-        self.each_transfer(&mut |replica, amount| {
-            own -= amount;
-            book(&mut books.received, replica, sign * amount);
-            book(&mut books.lineages, lineage_of(replica), sign * amount);
-        });
-        book(&mut books.lineages, lineage_of(owner), sign * own);
+    fn each_part(&self, mut visit: impl FnMut(Part, u64)) {
+        visit(Part::Up, self.minted);
+        visit(Part::Down, self.spent);
+        self.transfers().for_each(|(part, amount)| visit(part, amount));
+    }
+
+    fn amount(&self, part: Part) -> u64 {
+        match part {
+            Part::Up => self.minted,
+            Part::Down => self.spent,
+            Part::Granted(to) => amount_of(&self.granted, to),
+            Part::Reclaimed(from) => self.reclaimed.as_ref().map_or(0, |all| amount_of(all, from)),
+        }
+    }
+
+    fn book(books: &mut Self::Sum, owner: ReplicaId, part: Part, change: i128) {
+        if change != 0 {
+            books.get_or_insert_default().book(owner, part, change);
+        }
     }
 
     fn join(&mut self, other: &Self) -> bool {
-        let mut grew = self.minted.join(&other.minted) | self.spent.join(&other.spent);
-        other.each_transfer(&mut |replica, amount| {
-            grew |= raise(self.amounts_mut(amount < 0), replica, amount.unsigned_abs() as u64);
-        });
+        let mut grew = false;
+        other.each_part(|part, amount| grew |= self.raise(part, amount));
         grew
     }
 
-    fn since(&self, before: &Self, writer: ReplicaId) -> Self {
-        let (minted, spent) = (self.minted.saturating_sub(before.minted), self.spent.saturating_sub(before.spent));
-        let (mut row, mut lacking) =
-            (Self { minted, spent, ..Self::default() }, i128::from(spent) - i128::from(minted));
-        self.each_transfer(&mut |replica, amount| {
-            let earlier = if amount < 0 { before.reclaimed.as_deref() } else { Some(&before.granted) };
-            let more = (amount.unsigned_abs() as u64).saturating_sub(earlier.map_or(0, |all| amount_of(all, replica)));
-            if more > 0 {
-                raise(row.amounts_mut(amount < 0), replica, more);
-                lacking += amount.signum() * i128::from(more);
-            }
-        });
-        // The edits have used rights of the old id. Whoever reclaims the rest of them later must not get these.
-        if lacking > 0 {
-            raise(row.amounts_mut(true), writer, u64::try_from(lacking).unwrap_or(u64::MAX));
-        }
+    fn since(&self, before: &dyn Fn(Part) -> u64) -> Self {
+        let mut row = Self::default();
+        self.each_part(|part, amount| _ = row.raise(part, amount.saturating_sub(before(part))));
         row
+    }
+
+    fn heap_bytes(rows: &mut dyn Iterator<Item = &Self>, books: &Self::Sum) -> usize {
+        let boxed = |amounts: &Amounts| size_of::<Amounts>() + amounts.heap_bytes();
+        let rows = rows.map(|row| row.granted.heap_bytes() + row.reclaimed.as_deref().map_or(0, boxed));
+        rows.sum::<usize>() + books.as_deref().map_or(0, Books::heap_bytes)
     }
 
     fn weigh(&self) -> usize {
@@ -192,14 +175,15 @@ impl Total for Rights {
         to.unsigned(totals.len(), |at| totals[at].spent);
         for rights in totals {
             to.varint(rights.transfer_count() as u64);
-            rights.each_transfer(&mut |replica, amount| {
+            for (part, amount) in rights.transfers() {
+                let (Part::Granted(replica) | Part::Reclaimed(replica)) = part else { continue };
                 // In full: a receiver need not have made an edit, so it may be in no table of ids.
                 to.raw(&replica.to_bytes());
-                if amount < 0 {
+                if let Part::Reclaimed(_) = part {
                     to.varint(0);
                 }
-                to.varint(amount.unsigned_abs() as u64);
-            });
+                to.varint(amount);
+            }
         }
     }
 
@@ -259,46 +243,31 @@ impl BoundedCounter {
 
     /// What a replica got minus what it gave, and whether any rights were reclaimed.
     fn rights_of(&self, replica: ReplicaId) -> (i128, bool) {
-        let (sum, row) = (self.totals.sum(), self.totals.of(replica));
-        let Some(books) = sum.as_deref() else { return (0, false) };
-        let mut rights = books.received.get(&replica).unwrap_or(&0) + i128::from(row.minted) - i128::from(row.spent);
-        row.each_transfer(&mut |_, amount| rights -= amount);
-        (rights, books.reclaims > 0)
+        self.totals.sum().as_deref().map_or((0, false), |books| (books.rights_of(replica), books.reclaimed > 0))
     }
 
     /// Returns the replicas that may spend something, each with how much, ordered by id. After a
     /// [`reclaim`](Edit::reclaim), the sum can be more than the value.
     pub fn holders(&self) -> impl Iterator<Item = (ReplicaId, u64)> {
         let held = |amount: i128| u64::try_from(amount.max(0)).unwrap_or(u64::MAX);
-        self.accounts()
+        self.accounts(None, &|_| true)
             .into_iter()
             .map(move |(replica, amount)| (replica, held(amount)))
             .filter(|(_, amount)| *amount > 0)
     }
 
-    /// What each replica got minus what it gave.
-    fn accounts(&self) -> BTreeMap<ReplicaId, i128> {
-        let mut accounts = BTreeMap::<ReplicaId, i128>::new();
-        self.each_booking(&mut |replica, amount| *accounts.entry(replica).or_default() += amount);
+    /// The rights or debts of the ids that count, by id. With `like`, only its lineage is looked at.
+    fn accounts(&self, like: Option<ReplicaId>, counts: &dyn Fn(ReplicaId) -> bool) -> Vec<(ReplicaId, i128)> {
+        let Some(books) = self.totals.sum() else { return Vec::new() };
+        let mut accounts = books.accounts(like).filter(|(id, _)| counts(*id)).into_vec();
+        accounts.order_by_key(|(id, _)| *id);
         accounts
-    }
-
-    /// Visits all that replicas got, and as negative amounts all that they gave.
-    fn each_booking(&self, book: &mut dyn FnMut(ReplicaId, i128)) {
-        for (owner, row) in self.totals.each() {
-            let mut own = i128::from(row.minted) - i128::from(row.spent);
-            row.each_transfer(&mut |other, amount| {
-                own -= amount;
-                book(other, amount);
-            });
-            book(owner, own);
-        }
     }
 
     /// Returns how many rights one replica has given to another one so far.
     #[must_use]
     pub fn granted_by(&self, from: ReplicaId, to: ReplicaId) -> u64 {
-        self.totals.of(from).granted_to(to)
+        self.totals.amount(from, Part::Granted(to))
     }
 
     /// The dot of some edit of this counter in a causal store.
@@ -306,36 +275,22 @@ impl BoundedCounter {
         self.totals.any_dot()
     }
 
-    /// The dots of the rows that a new row of a replica replaces. `None` if it changes nothing.
-    pub(crate) fn replaced_by(&self, me: ReplicaId, row: &Rights) -> Option<impl IntoIterator<Item = Dot> + use<>> {
-        (*row != self.totals.of(me)).then(|| self.totals.dots_of(me))
-    }
-
-    /// The row of a replica after minting.
+    /// The patch that mints.
     fn minted(&self, me: ReplicaId, amount: u64) -> Result<Rights, EditError> {
-        let mut row = self.totals.of(me);
-        row.minted = row.minted.checked_add(amount).ok_or(EditError::Overflow)?;
-        Ok(row)
+        self.patch(me, &[(Part::Up, amount)])
     }
 
-    /// The row of a replica after spending.
+    /// The patch that spends.
     fn spent(&self, me: ReplicaId, amount: u64) -> Result<Rights, EditError> {
         self.demand(me, amount)?;
-        let mut row = self.totals.of(me);
-        row.spent = row.spent.checked_add(amount).ok_or(EditError::Overflow)?;
-        Ok(row)
+        self.patch(me, &[(Part::Down, amount)])
     }
 
-    /// The row of a replica after granting.
+    /// The patch that grants.
     pub(crate) fn granted(&self, me: ReplicaId, to: ReplicaId, amount: u64) -> Result<Rights, EditError> {
         self.demand(me, amount)?;
-        let mut row = self.totals.of(me);
         // To oneself: nothing moves.
-        if to != me && amount > 0 {
-            let granted = row.granted_to(to).checked_add(amount).ok_or(EditError::Overflow)?;
-            raise(&mut row.granted, to, granted);
-        }
-        Ok(row)
+        self.patch(me, &[(Part::Granted(to), if to == me { 0 } else { amount })])
     }
 
     fn demand(&self, me: ReplicaId, amount: u64) -> Result<(), EditError> {
@@ -347,12 +302,13 @@ impl BoundedCounter {
         Err(EditError::InsufficientRights { here, elsewhere: all.saturating_sub(here) })
     }
 
-    fn set_alone(&mut self, me: ReplicaId, row: Rights) -> Self {
-        if row == self.totals.of(me) {
+    fn set_alone(&mut self, me: ReplicaId, mut row: Rights) -> Self {
+        if self.complete(me, &mut row).is_none() {
             return Self::new();
         }
-        self.totals.change_alone(me, |total| total.clone_from(&row));
-        Self { totals: Totals::single(me, row) }
+        let totals = Totals::single(me, row);
+        self.totals.merge(&totals);
+        Self { totals }
     }
 
     /// Adds `amount` to the value and gives a replica as many rights, on a counter outside a [`Causal`](crate::Causal).
@@ -415,14 +371,12 @@ impl Edit<'_, BoundedCounter> {
 
     fn write(
         &mut self,
-        row: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
+        patch: &dyn Fn(&BoundedCounter, ReplicaId) -> Result<Rights, EditError>,
     ) -> Result<(), EditError> {
-        let me = self.replica();
-        let (row, before, observed) = match self.view() {
-            Some(counter) => (row(counter, me)?, counter.totals.of(me), counter.totals.dots_of(me)),
-            None => (row(&BoundedCounter::new(), me)?, Rights::default(), Default::default()),
-        };
-        if row != before {
+        let (me, empty) = (self.replica(), BoundedCounter::new());
+        let counter = self.view().unwrap_or(&empty);
+        let mut row = patch(counter, me)?;
+        if let Some(observed) = counter.complete(me, &mut row) {
             self.put(row);
             observed.iter().for_each(|dot| self.retire(*dot));
         }
@@ -431,8 +385,8 @@ impl Edit<'_, BoundedCounter> {
 }
 
 is_totals!(BoundedCounter, Rights, {
-    fn undo(row: &mut Rights, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
-        Totals::reissue(row, now.map(|counter| &counter.totals), undoing);
+    fn undo(row: &mut Rights, before: Option<&Self>, after: Option<&Self>, undoing: &mut Undoing) {
+        Self::reissue(row, before, after, undoing);
     }
 
     fn rights_at<'s, 'e>(&'s self, row: &'e mut Rights) -> Option<(&'s Self, &'e mut Rights)> {

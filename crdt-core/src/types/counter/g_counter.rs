@@ -1,6 +1,6 @@
 //! The grow-only counter.
 
-use super::totals::{Totals, is_totals};
+use super::totals::{Part, Totals, is_totals};
 use crate::{Edit, EditError, ReplicaId, Undoing};
 
 /// A counter that only grows.
@@ -54,7 +54,7 @@ impl GCounter {
     /// Returns how much one replica has added.
     #[must_use]
     pub fn of(&self, replica: ReplicaId) -> u64 {
-        self.totals.of(replica)
+        self.totals.amount(replica, Part::Up)
     }
 
     /// Adds `amount` on behalf of a replica, on a counter outside a [`Causal`](crate::Causal). Returns the delta to

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::totals::{Total, Totals, is_totals};
+use super::totals::{Part, Total, Totals, is_totals};
 use crate::codec::{DecodeError, Decoder, Encoder};
 use crate::edit::history::Task;
 use crate::nested::Nested as _;
@@ -60,16 +60,27 @@ impl Total for UpDown {
     type Sum = i128;
 
     #[inline]
-    fn add_to(&self, _: ReplicaId, sum: &mut i128, sign: i128) {
-        *sum += sign * (i128::from(self.up) - i128::from(self.down));
+    fn each_part(&self, mut visit: impl FnMut(Part, u64)) {
+        visit(Part::Up, self.up);
+        visit(Part::Down, self.down);
+    }
+
+    #[inline]
+    fn amount(&self, part: Part) -> u64 {
+        if part == Part::Up { self.up } else { self.down }
+    }
+
+    #[inline]
+    fn book(sum: &mut i128, _: ReplicaId, part: Part, change: i128) {
+        *sum += if part == Part::Up { change } else { -change };
     }
 
     fn join(&mut self, other: &Self) -> bool {
         self.up.join(&other.up) | self.down.join(&other.down)
     }
 
-    fn since(&self, before: &Self, _: ReplicaId) -> Self {
-        Self { up: self.up.saturating_sub(before.up), down: self.down.saturating_sub(before.down) }
+    fn since(&self, before: &dyn Fn(Part) -> u64) -> Self {
+        Self { up: self.up.saturating_sub(before(Part::Up)), down: self.down.saturating_sub(before(Part::Down)) }
     }
 
     fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {

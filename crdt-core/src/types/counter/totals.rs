@@ -1,6 +1,8 @@
 //! Running totals per replica: what counters that only grow are made of.
 
-use alloc::borrow::Cow;
+mod parts;
+
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::codec::{
@@ -11,20 +13,42 @@ use crate::nested::Nested as _;
 use crate::ordered::{At, Ordered};
 use crate::small::SmallVec;
 use crate::{Dot, DotRun, ReplicaId, Undoing};
+pub(super) use parts::Part;
+use parts::Parts;
+
+/// A replica with more rows gets an index. Each edit makes two for a moment.
+const SCANNED_ROWS_MAX: usize = 2;
 
 /// What one replica has counted so far. Written by that replica alone, and only ever growing, part by part.
 pub(super) trait Total: Clone + PartialEq + Default {
     /// What readers ask about all totals together.
     type Sum: Clone + Default;
 
+    /// Visits [`Part::Up`], and its other parts, each with its amount.
+    fn each_part(&self, visit: impl FnMut(Part, u64));
+
+    /// The amount of a part that such totals have.
+    fn amount(&self, part: Part) -> u64;
+
+    /// Notes in a sum that a part has changed by so much.
+    fn book(sum: &mut Self::Sum, owner: ReplicaId, part: Part, change: i128);
+
     /// Adds it to a sum, or with a `sign` of -1 takes it out.
-    fn add_to(&self, owner: ReplicaId, sum: &mut Self::Sum, sign: i128);
+    #[inline]
+    fn add_to(&self, owner: ReplicaId, sum: &mut Self::Sum, sign: i128) {
+        self.each_part(|part, amount| Self::book(sum, owner, part, sign * i128::from(amount)));
+    }
 
     /// Keeps the greater of each part; true iff `self` grew.
     fn join(&mut self, other: &Self) -> bool;
 
-    /// What `writer` has counted since it had `before`, as the total of another replica.
-    fn since(&self, before: &Self, writer: ReplicaId) -> Self;
+    /// What was counted since the parts had these amounts.
+    fn since(&self, before: &dyn Fn(Part) -> u64) -> Self;
+
+    /// The memory that these totals and their sum point to.
+    fn heap_bytes(_totals: &mut dyn Iterator<Item = &Self>, _sum: &Self::Sum) -> usize {
+        0
+    }
 
     /// How many bytes it takes at most beside two numbers.
     fn weigh(&self) -> usize {
@@ -40,8 +64,18 @@ impl Total for u64 {
     type Sum = i128;
 
     #[inline]
-    fn add_to(&self, _: ReplicaId, sum: &mut i128, sign: i128) {
-        *sum += sign * i128::from(*self);
+    fn each_part(&self, mut visit: impl FnMut(Part, u64)) {
+        visit(Part::Up, *self);
+    }
+
+    #[inline]
+    fn amount(&self, _: Part) -> u64 {
+        *self
+    }
+
+    #[inline]
+    fn book(sum: &mut i128, _: ReplicaId, _: Part, change: i128) {
+        *sum += change;
     }
 
     fn join(&mut self, other: &Self) -> bool {
@@ -50,8 +84,8 @@ impl Total for u64 {
         grew
     }
 
-    fn since(&self, before: &Self, _: ReplicaId) -> Self {
-        self.saturating_sub(*before)
+    fn since(&self, before: &dyn Fn(Part) -> u64) -> Self {
+        self.saturating_sub(before(Part::Up))
     }
 
     fn write_column(totals: &[&Self], to: &mut Encoder<'_>) {
@@ -66,16 +100,17 @@ impl Total for u64 {
 /// One row per replica, by id.
 ///
 /// In a causal store each row stands under the dot of the edit that wrote it; an increment replaces its own replica's
-/// row. Where deltas overtake each other a replica may have two rows for a while, of which the greater counts, as totals
-/// only grow. Alone this is a plain lattice, and rows have no dot. A counter that was copied out of a causal store becomes
+/// row. A replica has several rows while deltas overtake each other, and once it has granted rights to many others. Then the
+/// greatest amount of each part counts.
+///
+/// Alone this is a plain lattice, and rows have no dot. A counter that was copied out of a causal store becomes
 /// such a one with the first call for counters that stand alone.
 #[derive(Clone)]
 pub(super) struct Totals<T: Total> {
     rows: Ordered<Row<T>>,
-    /// Of all rows, also of those that do not count.
+    /// Of the amounts that count.
     sum: T::Sum,
-    /// How many more rows there are than replicas.
-    surplus: usize,
+    parts: Option<Box<Parts>>,
 }
 
 #[derive(Clone)]
@@ -95,7 +130,7 @@ impl<T> Row<T> {
 
 impl<T: Total> Default for Totals<T> {
     fn default() -> Self {
-        Self { rows: Ordered::default(), sum: T::Sum::default(), surplus: 0 }
+        Self { rows: Ordered::default(), sum: T::Sum::default(), parts: None }
     }
 }
 
@@ -108,6 +143,15 @@ fn change<T: Total, R>(Row { replica, total, .. }: &mut Row<T>, sum: &mut T::Sum
     result
 }
 
+/// Joins another total into a row, at the cost of the other one.
+#[inline]
+fn join<T: Total>(row: &mut Row<T>, sum: &mut T::Sum, other: &T) -> bool {
+    other.each_part(|part, amount| {
+        T::book(sum, row.replica, part, amount.saturating_sub(row.total.amount(part)).into())
+    });
+    row.total.join(other)
+}
+
 impl<T: Total> Totals<T> {
     pub(super) fn is_empty(&self) -> bool {
         self.rows.is_empty()
@@ -118,8 +162,22 @@ impl<T: Total> Totals<T> {
         self.rows.iter_from(self.position(replica, 0)).take_while(move |row| row.replica == replica)
     }
 
-    fn has(&self, replica: ReplicaId) -> bool {
-        self.rows_of(replica).next().is_some()
+    /// What each row of a replica says.
+    pub(super) fn each_of(&self, replica: ReplicaId) -> impl Iterator<Item = &T> {
+        self.rows_of(replica).map(|row| &row.total)
+    }
+
+    /// The amount that counts, and the counter of the newest row that has it. Both are 0 without a row.
+    pub(super) fn greatest(&self, replica: ReplicaId, part: Part) -> (u64, u64) {
+        match self.parts.as_ref().filter(|parts| parts.has(replica)) {
+            Some(parts) => parts.greatest(replica, part),
+            None => self.rows_of(replica).map(|row| (row.total.amount(part), row.counter)).max(),
+        }
+        .unwrap_or_default()
+    }
+
+    pub(super) fn amount(&self, replica: ReplicaId, part: Part) -> u64 {
+        self.greatest(replica, part).0
     }
 
     /// Where a row is, or would go.
@@ -127,14 +185,9 @@ impl<T: Total> Totals<T> {
         self.rows.find(|row| row.key() < (replica, counter))
     }
 
-    /// The sum over what each replica has counted. It takes a pass over the rows only while a delta is overtaken.
-    pub(super) fn sum(&self) -> Cow<'_, T::Sum> {
-        if self.surplus == 0 {
-            return Cow::Borrowed(&self.sum);
-        }
-        let mut sum = T::Sum::default();
-        self.each().for_each(|(replica, total)| total.add_to(replica, &mut sum, 1));
-        Cow::Owned(sum)
+    /// The sum over what each replica has counted.
+    pub(super) fn sum(&self) -> &T::Sum {
+        &self.sum
     }
 
     /// Changes a replica's total that stands alone.
@@ -163,9 +216,24 @@ impl<T: Total> Totals<T> {
     }
 
     fn insert(&mut self, row: Row<T>) {
-        self.surplus += usize::from(self.has(row.replica));
-        row.total.add_to(row.replica, &mut self.sum, 1);
-        self.rows.insert(self.position(row.replica, row.counter), row);
+        let replica = row.replica;
+        self.book_lead(&row, 1);
+        if let Some(parts) = self.parts.as_mut().filter(|parts| parts.has(replica)) {
+            parts.insert(&row);
+        } else if self.rows_of(replica).count() == SCANNED_ROWS_MAX {
+            let mut parts = self.parts.take().unwrap_or_default();
+            self.rows_of(replica).chain([&row]).for_each(|row| parts.insert(row));
+            self.parts = Some(parts);
+        }
+        self.rows.insert(self.position(replica, row.counter), row);
+    }
+
+    /// Books what a row that is not among the others has more than they have.
+    fn book_lead(&mut self, row: &Row<T>, sign: i128) {
+        row.total.each_part(|part, amount| {
+            let lead = amount.saturating_sub(self.amount(row.replica, part));
+            T::book(&mut self.sum, row.replica, part, sign * i128::from(lead));
+        });
     }
 
     /// The total of one replica alone: what to send after changing it.
@@ -173,7 +241,7 @@ impl<T: Total> Totals<T> {
     pub(super) fn single(replica: ReplicaId, total: T) -> Self {
         let mut sum = T::Sum::default();
         total.add_to(replica, &mut sum, 1);
-        Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, surplus: 0 }
+        Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, parts: None }
     }
 
     /// What a replica has counted.
@@ -185,14 +253,12 @@ impl<T: Total> Totals<T> {
         total
     }
 
-    /// Takes what stays with the old id out of a total that is issued again.
-    pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) {
-        if let Some((dot, renaming)) = undoing.reissue()
-            && dot.replica() == renaming.first.replica()
-        {
-            undoing.moves = Moves::InPart;
-            *total = total.since(&before.map_or_else(T::default, |rows| rows.of(dot.replica())), dot.replica());
-        }
+    /// Takes what stays with the old id out of a total that is issued again. Returns its old dot if it does.
+    pub(super) fn reissue(total: &mut T, before: Option<&Self>, undoing: &mut Undoing) -> Option<Dot> {
+        let (dot, _) = undoing.reissue().filter(|(dot, renaming)| dot.replica() == renaming.first.replica())?;
+        undoing.moves = Moves::InPart;
+        *total = total.since(&|part| before.map_or(0, |rows| rows.amount(dot.replica(), part)));
+        Some(dot)
     }
 
     /// What each replica has counted, by id.
@@ -242,7 +308,7 @@ impl<T: Total> Totals<T> {
                     if mine.key() != (theirs.replica, 0) {
                         break;
                     }
-                    grew |= change(mine, &mut self.sum, |total| total.join(&theirs.total));
+                    grew |= join(mine, &mut self.sum, &theirs.total);
                     matched += 1;
                 }
                 if matched == 0 {
@@ -256,7 +322,11 @@ impl<T: Total> Totals<T> {
     }
 
     fn join_alone(&mut self, row: &Row<T>) -> bool {
-        self.change_alone(row.replica, |total| total.join(&row.total))
+        if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (row.replica, 0)) {
+            return join(last, &mut self.sum, &row.total);
+        }
+        let at = self.find_alone(row.replica);
+        join(self.rows.get_mut(at).expect("the row is there now"), &mut self.sum, &row.total)
     }
 
     pub(super) fn graft(&mut self, dot: Dot, total: T) {
@@ -264,12 +334,16 @@ impl<T: Total> Totals<T> {
     }
 
     pub(super) fn prune(&mut self, dot: Dot) {
-        self.rows.remove(self.position(dot.replica(), dot.counter())).total.add_to(dot.replica(), &mut self.sum, -1);
-        self.surplus -= usize::from(self.has(dot.replica()));
+        let row = self.rows.remove(self.position(dot.replica(), dot.counter()));
+        if let Some(parts) = self.parts.as_mut().filter(|parts| parts.has(row.replica)) {
+            parts.remove(&row);
+        }
+        self.book_lead(&row, -1);
     }
 
-    pub(super) fn entry(&self, dot: Dot) -> T {
-        self.rows.get(self.position(dot.replica(), dot.counter())).map_or_else(T::default, |row| row.total.clone())
+    /// The total under a live dot.
+    pub(super) fn at(&self, dot: Dot) -> Option<&T> {
+        self.rows.get(self.position(dot.replica(), dot.counter())).map(|row| &row.total)
     }
 
     pub(super) fn visit(&self, visit: &mut dyn FnMut(DotRun, ())) {
@@ -277,7 +351,8 @@ impl<T: Total> Totals<T> {
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
-        self.rows.heap_bytes()
+        let parts = self.parts.as_deref().map_or(0, Parts::heap_bytes);
+        self.rows.heap_bytes() + parts + T::heap_bytes(&mut self.rows.iter().map(|row| &row.total), &self.sum)
     }
 
     pub(super) fn encode_many<'s>(stores: impl Iterator<Item = &'s Self> + Clone, to: &mut Encoder<'_>)
@@ -394,7 +469,7 @@ macro_rules! is_totals {
             }
 
             fn entry(&self, dot: $crate::Dot, (): &()) -> Self::Entry {
-                self.totals.entry(dot)
+                self.totals.at(dot).cloned().unwrap_or_default()
             }
 
             fn visit(&self, visit: &mut dyn FnMut($crate::DotRun, ())) {

@@ -4,6 +4,7 @@ use core::borrow::Borrow;
 use core::fmt;
 use core::hash::Hash;
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use crate::change::{Observed, Path, Step};
@@ -52,8 +53,8 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing}
 pub struct LwwMap<K: Element, T: Element> {
     /// Those that no later write has seen, by dot.
     writes: Keyed<K, Ordered<Write<T>>>,
-    /// How many keys have so many concurrent writes that their winner is not looked for at each further one.
-    crowded: u32,
+    /// The slots of keys with so many concurrent writes that their winner is not looked for at each further one.
+    crowded: Option<Box<Ordered<u32>>>,
     /// How many of the other keys have a value.
     present: u32,
 }
@@ -99,7 +100,13 @@ impl<K: Element, T: Element> LwwMap<K, T> {
     fn count(&mut self, slot: u32, sign: i32) {
         let (_, writes) = self.writes.at(slot);
         if writes.iter().nth(COUNTED_WRITES_MAX).is_some() {
-            self.crowded = self.crowded.wrapping_add_signed(sign);
+            let crowded = self.crowded.get_or_insert_default();
+            let at = crowded.find(|other| *other < slot);
+            if sign > 0 {
+                crowded.insert(at, slot);
+            } else {
+                crowded.remove(at);
+            }
         } else if value(writes).is_some() {
             self.present = self.present.wrapping_add_signed(sign);
         }
@@ -115,13 +122,11 @@ impl<K: Element, T: Element> LwwMap<K, T> {
         self.get(key).is_some()
     }
 
-    /// Returns the number of keys that have a value. Takes O(1), unless a key has more than 32 concurrent writes.
+    /// Returns the number of keys that have a value. Looks only at keys that have more than 32 concurrent writes.
     #[must_use]
     pub fn len(&self) -> usize {
-        if self.crowded == 0 {
-            return self.present as usize;
-        }
-        self.writes.slots().filter(|(_, (_, writes))| value(writes).is_some()).count()
+        let crowded = self.crowded.iter().through(|slots| slots.iter());
+        self.present as usize + crowded.filter(|slot| value(&self.writes.at(**slot).1).is_some()).count()
     }
 
     /// Returns whether no key has a value.
@@ -172,7 +177,7 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
     const KIND: Kind = Kind::LwwMap;
 
     fn with_seed(seed: u64) -> Self {
-        Self { writes: Keyed::with_seed(seed), crowded: 0, present: 0 }
+        Self { writes: Keyed::with_seed(seed), crowded: None, present: 0 }
     }
 
     fn is_bottom(&self) -> bool {

@@ -319,7 +319,7 @@ impl<S: DotStore> Replica<S> {
         if self.check_editable().and_then(|()| self.check_window()).is_err() {
             return false;
         }
-        // Each new receiver makes the row longer for ever. Half of the room stays for what this replica has to write itself.
+        // New receivers make the row longer. Half of the room stays for what this replica has to write itself.
         let bytes_max = self.entry_bytes_max().min(self.config.limits.record_bytes_max) / 2;
         let allow = |delta: &Delta<S>| {
             if fits(delta, bytes_max) { Ok(()) } else { Err(crdt_core::EditError::TooLarge) }

@@ -1,46 +1,48 @@
 //! Lets a replica use the rights of its former ids.
 
-use super::{BoundedCounter, Rights, amount_of, lineage_of, raise};
+use alloc::vec::Vec;
+
+use super::{BoundedCounter, Part, Rights};
 use crate::{Edit, EditError, ReplicaId};
 
 impl BoundedCounter {
     /// Returns how much a replica may spend after it has [inherited](Edit::inherit). `is_own` names all of its ids, the present
-    /// one too.
+    /// one too. It is asked about each id that has rights or debts.
     #[must_use]
     pub fn available_to_all(&self, is_own: &dyn Fn(ReplicaId) -> bool) -> u64 {
-        u64::try_from(self.sum_of(is_own).min(self.balance()).max(0)).unwrap_or(u64::MAX)
+        u64::try_from(sum_of(&self.accounts(None, is_own)).min(self.balance()).max(0)).unwrap_or(u64::MAX)
     }
 
     /// Returns [`available_to_all`](Self::available_to_all) for the ids that [share the lineage](ReplicaId::shares_lineage) of
     /// a replica, without a look at each id.
     #[must_use]
     pub fn available_to_lineage(&self, replica: ReplicaId) -> u64 {
-        let rights = self.totals.sum().as_deref().and_then(|books| books.lineages.get(&lineage_of(replica)).copied());
+        let rights = self.totals.sum().as_deref().map(|books| books.rights_of_lineage(replica));
         u64::try_from(rights.unwrap_or(0).min(self.balance()).max(0)).unwrap_or(u64::MAX)
     }
 
-    /// The row of a replica after inheriting.
-    pub(crate) fn inherited(&self, me: ReplicaId, is_own: &dyn Fn(ReplicaId) -> bool) -> Result<Rights, EditError> {
-        let is_former = |replica| replica != me && is_own(replica);
-        let (mut row, mut left) = (self.totals.of(me), self.sum_of(&is_former));
-        for (former, rights) in self.accounts() {
+    /// The patch that inherits. With `like`, only its lineage is looked at.
+    pub(crate) fn inherited(
+        &self,
+        me: ReplicaId,
+        like: Option<ReplicaId>,
+        is_own: &dyn Fn(ReplicaId) -> bool,
+    ) -> Result<Rights, EditError> {
+        let accounts = self.accounts(like, &|id| id != me && is_own(id));
+        let (mut moves, mut left) = (Vec::new(), sum_of(&accounts));
+        for (former, rights) in accounts {
             // Rights and debts that cancel out stay. If several clones moved them at once, they would grow with each move.
             let moved = rights.max(left.min(0)).min(left.max(0));
-            if moved != 0 && is_former(former) {
-                left -= moved;
-                let amounts = row.amounts_mut(moved > 0);
-                let total = u64::try_from(u128::from(amount_of(amounts, former)) + moved.unsigned_abs());
-                raise(amounts, former, total.map_err(|_| EditError::Overflow)?);
-            }
+            left -= moved;
+            let part = if moved > 0 { Part::Reclaimed(former) } else { Part::Granted(former) };
+            moves.push((part, u64::try_from(moved.unsigned_abs()).map_err(|_| EditError::Overflow)?));
         }
-        Ok(row)
+        self.patch(me, &moves)
     }
+}
 
-    fn sum_of(&self, counts: &dyn Fn(ReplicaId) -> bool) -> i128 {
-        let mut sum = 0;
-        self.each_booking(&mut |replica, amount| sum += if counts(replica) { amount } else { 0 });
-        sum
-    }
+fn sum_of(accounts: &[(ReplicaId, i128)]) -> i128 {
+    accounts.iter().map(|(_, rights)| rights).sum()
 }
 
 impl Edit<'_, BoundedCounter> {
@@ -63,19 +65,26 @@ impl Edit<'_, BoundedCounter> {
     /// # Ok::<(), crdt_core::EditError>(())
     /// ```
     ///
-    /// **Cost.** O(n log n) for n rows and grants, and 24 bytes for each id whose rights move.
+    /// **Cost.** One call of `is_own` for each id that has rights or debts, and 24 bytes for each id whose rights move.
     ///
     /// # Errors
     /// [`EditError::Overflow`]. Nothing changes.
     pub fn inherit(&mut self, is_own: &dyn Fn(ReplicaId) -> bool) -> Result<(), EditError> {
-        self.write(&|counter, me| counter.inherited(me, is_own))
+        self.write(&|counter, me| counter.inherited(me, None, is_own))
+    }
+
+    /// [Inherits](Self::inherit) from the ids that [share the lineage](ReplicaId::shares_lineage) of this replica, without a
+    /// look at any other id.
+    ///
+    /// # Errors
+    /// [`EditError::Overflow`]. Nothing changes.
+    pub fn inherit_from_lineage(&mut self) -> Result<(), EditError> {
+        self.write(&|counter, me| counter.inherited(me, Some(me), &|_| true))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec::Vec;
-
     use super::*;
     use crate::{Causal, Delta, Merge, Writer};
 

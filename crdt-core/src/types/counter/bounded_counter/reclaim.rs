@@ -1,6 +1,6 @@
 //! Takes the rights of a lost replica, and gives them to another one.
 
-use super::{BoundedCounter, amount_of, raise};
+use super::{BoundedCounter, Part};
 use crate::{Edit, EditError, ReplicaId};
 
 impl BoundedCounter {
@@ -59,12 +59,7 @@ impl Edit<'_, BoundedCounter> {
             return Ok(0);
         }
         self.write(&|counter, me| {
-            let mut row = counter.totals.of(me);
-            for (amounts, replica) in [(&mut **row.reclaimed.get_or_insert_default(), lost), (&mut row.granted, heir)] {
-                let total = amount_of(amounts, replica).checked_add(amount).ok_or(EditError::Overflow)?;
-                raise(amounts, replica, total);
-            }
-            Ok(row)
+            counter.patch(me, &[(Part::Reclaimed(lost), amount), (Part::Granted(heir), amount)])
         })?;
         Ok(amount)
     }

@@ -1,0 +1,66 @@
+//! Which row an edit writes, and which rows that replaces.
+//!
+//! A replica with few transfers has one row, and writes all of it each time. One with many writes a *patch*: what it has minted
+//! and spent, and only the transfers that change. Every release reads that, as the greatest amount among a replica's rows counts.
+
+use super::{BoundedCounter, Part, Rights, Total, Totals};
+use crate::small::SmallVec;
+use crate::{Dot, EditError, ReplicaId, Undoing};
+
+/// A replica with more transfers writes patches.
+const REPEATED_TRANSFERS_MAX: usize = 32;
+
+impl BoundedCounter {
+    /// The patch that adds these amounts, each to another part.
+    pub(super) fn patch(&self, me: ReplicaId, more: &[(Part, u64)]) -> Result<Rights, EditError> {
+        let [minted, spent] = [Part::Up, Part::Down].map(|part| self.totals.amount(me, part));
+        let mut patch = Rights { minted, spent, ..Rights::default() };
+        for &(part, amount) in more.iter().filter(|(_, amount)| *amount > 0) {
+            patch.raise(part, self.totals.amount(me, part).checked_add(amount).ok_or(EditError::Overflow)?);
+        }
+        Ok(patch)
+    }
+
+    /// Turns a patch into the row to write, and returns the dots of those that it replaces. `None` if it changes nothing.
+    pub(crate) fn complete(&self, me: ReplicaId, row: &mut Rights) -> Option<SmallVec<[Dot; 1]>> {
+        let (mut grows, mut holders) = (false, crate::DotSet::new());
+        row.each_part(|part, amount| {
+            let (before, counter) = self.totals.greatest(me, part);
+            grows |= amount > before;
+            holders.extend(Dot::new(me, counter));
+        });
+        if !grows {
+            return None;
+        }
+        if self.totals.each_of(me).flat_map(Rights::transfers).nth(REPEATED_TRANSFERS_MAX).is_none() {
+            row.join(&self.totals.of(me));
+            return Some(self.totals.dots_of(me));
+        }
+        let is_covered = |old: &Rights| old.transfers().all(|(part, _)| row.amount(part) > 0);
+        Some(holders.to_dots().into_iter().filter(|dot| self.totals.at(*dot).is_some_and(is_covered)).collect())
+    }
+
+    /// Moves a row to another id. `before` has the rows from before the edits that move, and `after` those with them.
+    pub(super) fn reissue(row: &mut Rights, before: Option<&Self>, after: Option<&Self>, undoing: &mut Undoing) {
+        let before = before.map(|counter| &counter.totals);
+        let Some(dot) = Totals::reissue(row, before, undoing) else { return };
+        let writer = dot.replica();
+        let mut all = row.clone();
+        if let Some(Self { totals }) = after {
+            // The newest row settles for all of them.
+            if totals.greatest(writer, Part::Up).1 != dot.counter() {
+                return;
+            }
+            all = totals.of(writer);
+            Totals::reissue(&mut all, before, undoing);
+        }
+        let mut lacking = 0;
+        all.each_part(|part, amount| {
+            lacking += i128::from(amount) * if matches!(part, Part::Down | Part::Granted(_)) { 1 } else { -1 };
+        });
+        // The edits have used rights of the old id. Whoever reclaims the rest of them later must not get these.
+        if lacking > 0 {
+            row.raise(Part::Reclaimed(writer), u64::try_from(lacking).unwrap_or(u64::MAX));
+        }
+    }
+}
