@@ -139,7 +139,13 @@ impl<S: DotStore> Replica<S> {
     /// The active replicas, each with the edits that it is known to have on disk. [`stable`](Self::stable) waits for
     /// them.
     pub fn active(&self) -> impl Iterator<Item = (ReplicaId, &DotSet)> {
-        self.roster.active()
+        self.roster.active().map(|(replica, known)| (replica, known.whole()))
+    }
+
+    /// The [`active`](Self::active) replicas, each with those of these edits that it is known to have on disk. Unlike that, it
+    /// takes neither time nor memory for other writers.
+    pub fn active_among(&self, dots: &DotSet) -> impl Iterator<Item = (ReplicaId, DotSet)> {
+        self.roster.active().map(|(replica, known)| (replica, known.among(dots)))
     }
 
     /// Whether [`stable`](Self::stable) waits for this replica; `None` if the replica is unknown here.

@@ -4,7 +4,7 @@
 //! confirmed counter only grows, so what stores and tabs say is joined by the highest.
 
 use crdt_sync::Replica;
-use crdt_sync::crdt_core::{Document, DotSet, ReplicaId};
+use crdt_sync::crdt_core::{COUNTER_MAX, Document, DotSet, ReplicaId};
 
 use crate::code::Code;
 use crate::convert::{In, Out};
@@ -54,8 +54,10 @@ impl Acks {
         for writer in &mut self.0 {
             writer.last = replica.state().seen().last(writer.id);
             if writer.acked < writer.last {
-                let others = replica.active().filter(|(peer, _)| *peer != writer.id);
-                writer.acked = others.map(|(_, has)| without_gap(has, writer.id)).fold(writer.acked, u64::max);
+                let mut own = DotSet::new();
+                own.insert_run(writer.id, 1, COUNTER_MAX);
+                let others = replica.active_among(&own).filter(|(peer, _)| *peer != writer.id);
+                writer.acked = others.map(|(_, has)| without_gap(&has, writer.id)).fold(writer.acked, u64::max);
             }
         }
     }

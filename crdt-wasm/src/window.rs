@@ -42,12 +42,12 @@ impl Doc {
     fn unconfirmed(&self, window: &Window) -> u64 {
         let own = self.replica.written();
         let lacking = |known: &DotSet| own.difference(known).len();
-        let others = self.replica.active().filter(|(id, _)| *id != self.replica.id());
+        let others = self.replica.active_among(&own).filter(|(id, _)| *id != self.replica.id());
         let Some(voters) = &self.replica.config().voters else {
-            return others.map(|(_, known)| lacking(known)).max().unwrap_or(0);
+            return others.map(|(_, known)| lacking(&known)).max().unwrap_or(0);
         };
         // What linked voters have said counts, too: the store remembers that over a restart.
-        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(has)).into_vec();
+        let mut each: Vec<u64> = others.filter(|(id, _)| voters.contains(*id)).map(|(_, has)| lacking(&has)).into_vec();
         each.extend(self.replica.votes().then_some(0));
         let holds_for_most = |most: &u64| each.iter().filter(|one| *one <= most).count() >= voters.majority();
         each.iter().copied().filter(holds_for_most).fold(lacking(&window.confirmed), u64::min)

@@ -90,8 +90,8 @@ impl<S: DotStore> Replica<S> {
             }
         });
         let me = self.id();
-        let others = self.active().filter(|(id, _)| *id != me);
-        let unshared: DotSet = others.fold(self.written(), |left, (_, known)| left.difference(known));
+        let others = self.roster.active().filter(|(id, _)| *id != me);
+        let unshared: DotSet = others.fold(self.written(), |left, (_, known)| known.lacking(&left));
         Health {
             edits: self.ticket().and_then(|_| self.check_window()),
             linked,

@@ -1,5 +1,8 @@
 //! Who keeps the scope's data, what each is known to have, and who will write no more.
 
+mod known;
+
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use core::time::Duration;
@@ -9,6 +12,8 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 use xxhash_rust::xxh3::xxh3_64;
 
+use self::known::Base;
+pub(crate) use self::known::Known;
 use crate::terms::few::Few;
 use crate::terms::{Limits, Own, Steady};
 
@@ -39,7 +44,7 @@ struct Member {
     /// stable by then.
     repaired: bool,
     heard: Steady,
-    known: DotSet,
+    known: Known,
     /// Runs that it was said to have since those of `known` were counted.
     runs_added: usize,
 }
@@ -49,6 +54,8 @@ struct Member {
 pub(crate) struct Roster {
     /// Boxed, as one that is put in moves all that follow.
     members: Few<ReplicaId, Box<Member>>,
+    /// What members share of what they have, the newest last.
+    bases: Vec<Arc<Base>>,
     retired: BTreeMap<ReplicaId, u64>,
     /// All dots of those.
     retired_dots: Arc<DotSet>,
@@ -95,7 +102,7 @@ impl Roster {
                 standing: Standing::Active,
                 repaired: true,
                 heard: now,
-                known: known.clone(),
+                known: Known::of(known.clone()),
                 runs_added: 0,
             })
         };
@@ -124,7 +131,7 @@ impl Roster {
             return false;
         }
         let joining =
-            Member { standing: Standing::Joining, repaired: false, heard: now, known: DotSet::new(), runs_added: 0 };
+            Member { standing: Standing::Joining, repaired: false, heard: now, known: Known::default(), runs_added: 0 };
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
         true
@@ -139,22 +146,19 @@ impl Roster {
         if self.known_runs + runs > limits.roster_runs_max && self.runs_added > limits.roster_runs_max / 16 {
             self.count_runs();
         }
-        let full = self.known_runs + runs > limits.roster_runs_max;
+        let room = limits.roster_runs_max.saturating_sub(self.known_runs);
         let Some(member) = self.members.get_mut(&replica) else { return false };
-        if full && !has.is_subset(&member.known) {
-            return false;
-        }
-        let news = member.known.union_with(has);
-        if news {
-            self.known_runs += runs;
-            self.runs_added += runs;
-            member.runs_added += runs;
-        }
-        news
+        let Some(runs) = member.known.add(has, &mut self.bases, room) else { return false };
+        self.known_runs += runs;
+        self.runs_added += runs;
+        member.runs_added += runs;
+        true
     }
 
     fn count_runs(&mut self) {
-        self.known_runs = self.members.values().map(|member| member.known.run_count()).sum();
+        self.bases.retain(|base| Arc::strong_count(base) > 1);
+        let own = self.members.values().map(|member| member.known.rest().run_count());
+        self.known_runs = own.chain(self.bases.iter().map(|base| base.runs)).sum();
         self.runs_added = 0;
     }
 
@@ -175,7 +179,7 @@ impl Roster {
     #[cfg(any(test, feature = "sim"))]
     pub(crate) fn believe(&mut self, replica: ReplicaId, has: &DotSet) {
         if let Some(member) = self.members.get_mut(&replica) {
-            member.known.union_with(has);
+            member.known.add(has, &mut self.bases, usize::MAX);
         }
     }
 
@@ -215,7 +219,7 @@ impl Roster {
     pub(crate) fn admit(&mut self) -> bool {
         let mut admitted = false;
         for member in self.members.values_mut() {
-            if member.repaired && member.standing != Standing::Active && self.stable.is_subset(&member.known) {
+            if member.repaired && member.standing != Standing::Active && member.known.has(&self.stable) {
                 member.standing = Standing::Active;
                 admitted = true;
             }
@@ -232,7 +236,7 @@ impl Roster {
                 member.standing = Standing::Dormant;
                 member.repaired = false;
                 // What it had is no longer of use, and would be held for it for ever.
-                member.known = DotSet::new();
+                member.known = Known::default();
                 silent.push(*replica);
             }
         }
@@ -254,26 +258,39 @@ impl Roster {
     /// Only ever an under-estimate, and it never shrinks: a replica counts once it has caught up with all this covers.
     pub(crate) fn advance(&mut self, mine: &DotSet, limits: &Limits) -> bool {
         let crowded = self.known_runs > limits.roster_runs_max / 2;
+        let cut = if crowded {
+            self.bases.iter_mut().filter_map(|base| Base::cut(base, mine)).into_vec()
+        } else {
+            Vec::new()
+        };
         for member in self.members.values_mut() {
             // Claims about what is not here are believed until there are too many of them to keep.
             let is_due = member.runs_added > KNOWN_RUNS_MAX;
             if is_due {
                 member.runs_added = 0;
             }
-            if crowded || is_due && member.known.run_count() > KNOWN_RUNS_MAX {
-                member.known = member.known.intersection(mine);
+            if crowded || is_due && member.known.rest().run_count() > KNOWN_RUNS_MAX {
+                member.known.retain(mine, &cut);
             }
         }
         if crowded {
             self.count_runs();
         }
-        let mut news = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
-        // A crowded roster is gone through anyway, and `is_due` has to allow for that.
-        let unstable = (mine.replica_count() > FEW_WRITERS && !crowded).then(|| news.clone());
-        for member in self.members.values().filter(|member| member.repaired) {
-            news = news.intersection(&member.known);
+        let mut unstable = self.unstable.take().unwrap_or_else(|| mine.difference(&self.stable));
+        // Members without a base first: they have few writers, and leave little to ask the others about.
+        let counted = |has_base| {
+            self.members.values().filter(move |member| member.repaired && member.known.has_base() == has_base)
+        };
+        let mut news = Cow::Borrowed(&unstable);
+        for member in counted(false).chain(counted(true)) {
+            news = Cow::Owned(member.known.among(&news));
         }
-        self.unstable = unstable.map(|unstable| unstable.difference(&news));
+        let news = news.into_owned();
+        // A crowded roster is gone through anyway, and `is_due` has to allow for that.
+        if mine.replica_count() > FEW_WRITERS && !crowded {
+            unstable.subtract(&news);
+            self.unstable = Some(if unstable.is_empty() { DotSet::new() } else { unstable });
+        }
         if news.is_empty() {
             return false;
         }
@@ -306,8 +323,9 @@ impl Roster {
     /// very many writers it tells only of the `own` dots, and the first repairs tell the rest again.
     pub(crate) fn to_store(&self, received: &DotSet, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
         let is_much = received.replica_count() > MANY_WRITERS;
-        let part = |dots: &DotSet| if is_much { dots.intersection(own) } else { dots.clone() };
-        (self.active().map(|(replica, known)| (replica, part(known))).collect(), part(&self.stable))
+        let part = |known: &Known| if is_much { known.among(own) } else { known.to_dot_set() };
+        let stable = if is_much { self.stable.intersection(own) } else { self.stable.clone() };
+        (self.active().map(|(replica, known)| (replica, part(known))).collect(), stable)
     }
 
     pub(crate) fn stable(&self) -> &DotSet {
@@ -315,7 +333,7 @@ impl Roster {
     }
 
     /// The replicas that count, with what they have.
-    pub(crate) fn active(&self) -> impl Iterator<Item = (ReplicaId, &DotSet)> {
+    pub(crate) fn active(&self) -> impl Iterator<Item = (ReplicaId, &Known)> {
         let active = self.members.iter().filter(|(_, member)| member.standing == Standing::Active);
         active.map(|(replica, member)| (*replica, &member.known))
     }
@@ -521,6 +539,6 @@ mod tests {
         roster.heard(A, &upto(A, 5), second(1), &limits);
         roster.caught_up(A, second(1));
         roster.admit();
-        assert!(roster.active().any(|(replica, known)| replica == A && *known == upto(A, 5)));
+        assert!(roster.active().any(|(replica, known)| replica == A && *known.whole() == upto(A, 5)));
     }
 }

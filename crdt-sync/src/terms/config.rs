@@ -203,7 +203,7 @@ pub struct Timing {
     /// The shortest interval between the periodic repairs that this replica opens. Default: 1 s.
     pub repair_every_min: Duration,
     /// The longest interval between periodic repairs. Each interval is random, so that replicas do not synchronise
-    /// their repairs. Default: 10 s.
+    /// their repairs. Default: 10 s. For each 1,024 writers, a stream that has lost nothing sits out one more interval.
     pub repair_every_max: Duration,
     /// The timeout of a repair: without a message for this long, it is cancelled. Default: 30 s.
     pub repair_idle_max: Duration,
@@ -347,6 +347,7 @@ pub struct Limits {
     pub roster_max: usize,
     /// Runs of dots in all tracked acknowledgements together. The default uses up to 16 MiB. Above it, new
     /// acknowledgements are not noted, which is safe: it only delays [`Event::Stable`](crate::Event::Stable).
+    /// Among more than 1,024 writers, most of what replicas have in common counts once.
     pub roster_runs_max: usize,
     /// Retired replicas, at 24 bytes each.
     pub retired_max: usize,

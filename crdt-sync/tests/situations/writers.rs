@@ -4,6 +4,7 @@
 mod instructions;
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use crdt_core::{Causal, DotSet, ReplicaId, Writer};
 use crdt_sync::{
@@ -182,12 +183,66 @@ fn a_hello_that_is_repeated_does_not_bring_a_summary_each_time() {
     assert_eq!(ends, Some(9));
 }
 
+/// Each member took a full list of the writers. Once these filled the roster, nothing became stable any more.
+#[test]
+fn many_members_share_what_they_have_and_hear_only_news_of_each_other() {
+    let mut net = Net::with(5, |_, mut config| {
+        (config.limits.roster_runs_max, config.timing.known_every) = (3_000, Duration::from_secs(1));
+        config
+    });
+    load(&mut net, 0, 1_100);
+    (1..5).for_each(|at| net.link(0, at));
+    let sent = [1, 2].map(|at| {
+        let before = bytes_sent(&net);
+        net.edit(at, |shop| shop.note().write("hello"));
+        net.pass(20_000);
+        for (replica, _) in &net.replicas {
+            assert!(replica.stable() == net.replicas[at].0.received());
+            assert_eq!(replica.active().filter(|(_, has)| *has == replica.received()).count(), 4);
+        }
+        bytes_sent(&net) - before
+    });
+    assert!(sent[1] < 4_000, "{sent:?}");
+}
+
+#[test]
+fn periodic_repairs_get_rarer_on_streams_and_go_on() {
+    let [few, many, lossy] =
+        [(10, LinkKind::Stream), (2_100, LinkKind::Stream), (2_100, LinkKind::Datagram)].map(|(writers, kind)| {
+            let mut net = Net::new(2);
+            (0..2).for_each(|at| load(&mut net, at, writers));
+            net.link_as(kind, 0, 1);
+            net.pass(60_000);
+            net.events[0].iter().filter(|event| matches!(event, Event::Repaired { .. })).count()
+        });
+    assert!(many > 3 && 2 * many < few.min(lossy), "{few}, {many}, {lossy}");
+}
+
+fn load(net: &mut Net, at: usize, writers: u64) {
+    let ((state, frontier), now) = (visited(writers), net.now());
+    net.replicas[at]
+        .0
+        .merge_outside_with_frontier(Cow::Owned(state.to_delta()), &DotSet::new(), &frontier, now)
+        .unwrap();
+    net.drain();
+}
+
 /// A small piece of work, by its number.
 type Work = fn(&mut Net, u64);
 
 fn edit_and_sync(net: &mut Net, n: u64) {
     net.edit(n as usize % 2, |shop| shop.note().write("hello"));
     net.pass(50);
+}
+
+/// The next edit shows the gap.
+fn lose_an_edit(net: &mut Net, _: u64) {
+    for loses_every in [Some(1), None] {
+        net.loses_every = loses_every;
+        edit_and_sync(net, 0);
+    }
+    net.pass(300);
+    assert_eq!(net.replicas[1].0.stats().parked_records, 0);
 }
 
 fn merge_a_visitor(net: &mut Net, at: usize, n: u64) {
@@ -218,7 +273,8 @@ fn an_edit_or_a_merge_costs_what_it_does_with_ten_writers() {
         net
     });
     let mut meter = instructions::Meter::start();
-    let works: [(_, Work); 2] = [("an edit", edit_and_sync), ("a merge", |net, n| merge_a_visitor(net, 2, n))];
+    let works: [(_, Work); 3] =
+        [("an edit", edit_and_sync), ("a gap", lose_an_edit), ("a merge", |net, n| merge_a_visitor(net, 2, n))];
     for (what, work) in works {
         let [few, many] = nets.each_mut().map(|net| {
             let costs = (0..5).map(|n| {

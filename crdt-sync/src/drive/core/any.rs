@@ -25,8 +25,8 @@ macro_rules! any_replica {
 
             fn behind(&self) -> u64 {
                 let own = self.written();
-                let others = self.active().filter(|(other, _)| *other != self.id());
-                others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
+                let others = self.active_among(&own).filter(|(other, _)| *other != self.id());
+                others.map(|(_, has)| own.difference(&has).len()).max().unwrap_or(0)
             }
         }
     };

@@ -4,6 +4,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::{Aim, Calls, Waiting};
+use crate::replica::roster::Known;
 use crate::replica::view::View;
 use crate::terms::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
@@ -16,14 +17,13 @@ impl Calls {
         };
         let (reads, writes) = (is_here(token.map(Token::reads)), is_here(token.map(Token::writes)));
         let is_closed = view.is_closed && view.config.mode == Mode::Causal;
-        let has = |known: &DotSet| view.frontier.is_subset(known);
         let committed = || {
             let voters = view.config.voters.as_ref()?;
             // A voter with later commits may have lost its vote by them.
-            let counts = |known: &DotSet| has(known) && known.last(view.voting.group()) <= view.slot();
+            let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
             let others =
                 view.roster.active().filter(|(id, known)| voters.contains(*id) && !view.is_me(*id) && counts(known));
-            let me = usize::from(view.votes() && has(view.on_disk));
+            let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
             Some(view.voting.is_quorum(others.count() + me))
         };
         Achieved {

@@ -65,19 +65,18 @@ impl Calls {
     /// replica has not that lags most.
     fn unacked(&self, view: &View<'_>) -> u64 {
         let own = view.written().difference(&self.window.confirmed);
-        let lacking = |known: &DotSet| own.difference(known).len();
         let Some(voters) = &view.config.voters else {
             return view
                 .roster
                 .active()
                 .filter(|(id, _)| *id != view.id())
-                .map(|(_, known)| lacking(known))
+                .map(|(_, known)| known.lacking(&own).len())
                 .max()
                 .unwrap_or(0);
         };
         let others = view.roster.active().filter(|(id, _)| voters.contains(*id) && !view.is_me(*id));
-        let mut each: Vec<u64> = others.map(|(_, known)| lacking(known)).into_vec();
-        each.extend(view.votes().then(|| lacking(view.on_disk)));
+        let mut each: Vec<u64> = others.map(|(_, known)| known.lacking(&own).len()).into_vec();
+        each.extend(view.votes().then(|| own.difference(view.on_disk).len()));
         // In causal order whoever has an edit has those before it: what so many voters have is what the last of them has.
         each.order();
         each.get(voters.majority() - 1).copied().unwrap_or_else(|| own.len())

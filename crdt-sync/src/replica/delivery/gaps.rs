@@ -8,11 +8,18 @@ use crate::terms::{Config, Now, PeerId, Steady};
 /// Looks for one gap in a row after which a repair is opened instead of asking on.
 const LOOKS_MAX: usize = 4;
 
+/// If peers name more runs between two looks, the next one goes through all that they have said.
+const CLAIMED_RUNS_MAX: usize = 1_024;
+
 /// Dots that exist elsewhere and are missing here.
 #[derive(Default)]
 pub(crate) struct Gaps {
     /// Dots that peers said to have since it was last looked, as far as they were missing then.
     heard: DotSet,
+    /// At least those that a peer has said to have, and that are missing.
+    claimed: DotSet,
+    /// How many runs were heard of since `claimed` was last cut down. It is incomplete if they are too many.
+    claimed_runs: usize,
     /// Those that were already missing at the last look.
     ripe: DotSet,
     due: Option<Steady>,
@@ -28,9 +35,32 @@ impl Gaps {
     /// These dots exist, and may be missing.
     pub(crate) fn hear(&mut self, dots: &DotSet) {
         self.heard.union_with(dots);
+        self.claimed_runs = self.claimed_runs.saturating_add(dots.run_count());
+        if self.claimed_runs <= CLAIMED_RUNS_MAX {
+            self.claimed.union_with(dots);
+        }
     }
 
-    /// Whether a wait may have to begin. To look at all links costs as much as all peers have said, so it takes a reason.
+    /// These dots are no longer here, and peers may have said to have them.
+    pub(crate) fn withdraw(&mut self, dots: &DotSet) {
+        self.claimed.union_with(dots);
+    }
+
+    /// The missing dots that linked peers have said to have.
+    pub(crate) fn claimed(&mut self, view: &View<'_>) -> &DotSet {
+        let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
+        let missing = core::mem::take(&mut self.claimed).difference(view.received);
+        for acked in view.peers.values().filter(|peer| peer.is_open()).map(|peer| &peer.acked) {
+            self.claimed.union_with(&if is_complete {
+                acked.intersection(&missing)
+            } else {
+                acked.difference(view.received)
+            });
+        }
+        &self.claimed
+    }
+
+    /// Whether a wait may have to begin. To look at all links takes a reason.
     pub(crate) fn take_reason(&mut self, received: &DotSet, has_parked: bool) -> bool {
         let heard = core::mem::take(&mut self.heard);
         self.due.is_none() && (has_parked || !heard.is_subset(received))

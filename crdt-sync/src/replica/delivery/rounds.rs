@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use crate::replica::roster::MANY_WRITERS;
 use crate::terms::schedule::Draw;
 use crate::terms::{Config, Now, PeerId, Steady, Ticket};
 use crate::wire::RepairId;
@@ -12,6 +13,8 @@ const QUIET_ROUNDS: u8 = 10;
 
 pub(crate) struct Rounds {
     repair: Steady,
+    /// Rounds of repair since the last one that could choose any peer.
+    partial_rounds: usize,
     known: Steady,
     /// After so many more rounds of `known`, the places of removed text are forgotten. 0 if they were.
     rounds_to_forget: u8,
@@ -22,7 +25,7 @@ pub(crate) struct Rounds {
 impl Rounds {
     pub(super) fn new(config: &Config, now: Now) -> Self {
         let known = now.steady + config.timing.known_every;
-        Self { repair: now.steady, known, rounds_to_forget: 0, repairing: VecDeque::new() }
+        Self { repair: now.steady, partial_rounds: 0, known, rounds_to_forget: 0, repairing: VecDeque::new() }
     }
 
     pub(super) fn due(&self) -> Steady {
@@ -35,6 +38,13 @@ impl Rounds {
 
     pub(crate) fn plan_repair(&mut self, config: &Config, draw: &mut Draw, now: Now) {
         self.repair = now.steady + draw.between(config.timing.repair_every_min, config.timing.repair_every_max);
+    }
+
+    /// Whether this round may choose a peer that seems to lack nothing. Each repair looks at all writers. So the more there
+    /// are, the rarer such rounds get, and their cost over time stays the same.
+    pub(crate) fn checks_all(&mut self, writers: usize) -> bool {
+        self.partial_rounds = if self.partial_rounds < writers / MANY_WRITERS { self.partial_rounds + 1 } else { 0 };
+        self.partial_rounds == 0
     }
 
     pub(crate) fn is_known_due(&self, now: Now) -> bool {

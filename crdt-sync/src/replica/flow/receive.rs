@@ -392,7 +392,7 @@ impl<S: DotStore> Replica<S> {
         let member = peer.member();
         self.links.note_has(&self.config, self.journal.received(), from, dots);
         if !dots.is_subset(self.journal.received()) {
-            self.delivery.gaps.hear(dots);
+            self.delivery.gaps.hear(&dots.difference(self.journal.received()));
         }
         if let Some(replica) = member {
             self.roster.heard(replica, dots, now.steady, limits);

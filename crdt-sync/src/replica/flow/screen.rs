@@ -298,6 +298,7 @@ impl<S: DotStore> Replica<S> {
         self.journal.withdraw(&replaced, &old);
         self.delivery.outbox.withdraw(&replaced, &old);
         self.delivery.fetches.withdraw(&replaced);
+        self.delivery.gaps.withdraw(&old);
         self.links.withdraw(&old);
         self.roster.withdraw(&old);
         self.rescue.withdraw(&old);

@@ -59,7 +59,7 @@ impl<S: DotStore> Replica<S> {
     ) -> Result<Vec<u8>, SequencerError> {
         let parcel = self.export_since(base, CAUSES_BYTES_MAX, now).ok().map(|(parcel, _)| parcel);
         let parcel = parcel.filter(|parcel| parcel.len() <= CAUSES_BYTES_MAX);
-        let is_shared = || self.active().any(|(id, has)| id != self.id() && record.after.is_subset(has));
+        let is_shared = || self.roster.active().any(|(id, known)| id != self.id() && known.has(&record.after));
         parcel.or_else(|| is_shared().then(Vec::new)).ok_or(SequencerError::CausesUnshared)
     }
 

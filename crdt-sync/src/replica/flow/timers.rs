@@ -6,7 +6,7 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
-use crate::replica::roster::MANY_WRITERS;
+use crate::replica::roster::{Known, MANY_WRITERS};
 use crate::terms::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
@@ -85,8 +85,12 @@ impl<S: DotStore> Replica<S> {
     /// With a random peer now and then: what the pushes lost is found by nothing else.
     fn repair_somebody(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
-        let mut free =
-            self.view().partners(|id, peer| !self.delivery.repairs.is_open(id) && self.view().is_worth_a_repair(peer));
+        let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
+        let mut free = self.view().partners(|id, peer| {
+            (checks_all || !peer.is_in_step())
+                && !self.delivery.repairs.is_open(id)
+                && self.view().is_worth_a_repair(peer)
+        });
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
             free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).into_vec();
@@ -100,11 +104,9 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Dots that are known to exist and are missing here.
-    fn missing(&self) -> DotSet {
+    fn missing(&mut self) -> DotSet {
         let mut exist = self.delivery.inbox.causes();
-        for peer in self.links.peers().values().filter(|peer| peer.is_open()) {
-            exist.union_with(&peer.acked.difference(self.journal.received()));
-        }
+        exist.union_with(self.delivery.gaps.claimed(&view!(self)));
         exist.union_with(&self.needs());
         exist.difference(self.journal.received()).difference(&self.delivery.inbox.dots())
     }
@@ -166,17 +168,17 @@ impl<S: DotStore> Replica<S> {
             return;
         }
         let chosen = partners[self.draw.below(partners.len())];
-        let mut rows: Vec<(ReplicaId, DotSet)> =
-            self.roster.active().map(|(replica, known)| (replica, known.clone())).into_vec();
-        // Each repair tells the peer that, too, and names only the writers that are new.
-        if self.journal.durably_received().replica_count() <= MANY_WRITERS {
-            rows.push((self.id(), self.journal.durably_received().clone()));
-        }
+        // Announcements and repairs tell the peer that, too, and name only the writers that are new.
+        let own = Some(self.journal.durably_received())
+            .filter(|dots| dots.replica_count() <= MANY_WRITERS)
+            .cloned()
+            .map(Known::of);
+        let mut rows = self.roster.active().chain(own.iter().map(|own| (self.id(), own))).into_vec();
         let start = self.draw.below(rows.len());
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.
         rows.rotate_left(start);
-        self.links.retain_untold(chosen, &mut rows, full);
+        let rows = self.links.take_untold(chosen, &rows, full);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));
         }

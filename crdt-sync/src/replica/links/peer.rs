@@ -74,6 +74,8 @@ pub(crate) struct Peer {
     pub(crate) is_too_narrow: bool,
     /// A repair on this link has succeeded.
     pub(crate) is_repaired: bool,
+    /// Whether the last repair did not end well.
+    pub(crate) has_failed_repair: bool,
     /// The last change of the table of retirements that it was told of.
     pub(crate) retirements_told: u64,
     /// A digest of those that it knows, as far as heard.
@@ -102,7 +104,7 @@ pub(crate) struct Peer {
     /// those of many buyers.
     pub(crate) rights: Allowance<256, 10>,
     /// Digests of the rows that were told to it.
-    pub(crate) told: Few<ReplicaId, u64>,
+    pub(crate) told: Few<ReplicaId, (u64, u64)>,
 }
 
 impl Peer {
@@ -130,6 +132,7 @@ impl Peer {
             behind: false,
             is_too_narrow: false,
             is_repaired: false,
+            has_failed_repair: false,
             retirements_told: 0,
             retirements_heard: None,
             repairing: false,
@@ -171,6 +174,11 @@ impl Peer {
                 self.acked_runs = self.acked.run_count().min(runs_max / 2);
             }
         }
+    }
+
+    /// Whether only a fault can have kept an edit from it: it was repaired, and its link has lost nothing since.
+    pub(crate) fn is_in_step(&self) -> bool {
+        self.kind == LinkKind::Stream && self.is_repaired && !self.has_failed_repair && !self.behind
     }
 
     /// It may read here and not write.

@@ -8,7 +8,7 @@ use crdt_core::{DotSet, DotStore, ReplicaId};
 use super::Links;
 use super::peer::WAYS_MAX;
 use crate::replica::journal::LEAF_DELAY;
-use crate::replica::roster::Roster;
+use crate::replica::roster::{Known, Roster};
 use crate::terms::{Config, Event, LinkKind, Now, PeerId, Role};
 
 impl<S: DotStore> Links<S> {
@@ -79,24 +79,30 @@ impl<S: DotStore> Links<S> {
         self.peers.values_mut().for_each(|peer| peer.announce.subtract(dots));
     }
 
-    /// Keeps the rows that the peer was not told yet, as far as they fit so many bytes. They count as told.
-    pub(crate) fn retain_untold(&mut self, link: PeerId, rows: &mut Vec<(ReplicaId, DotSet)>, full: usize) {
-        let Some(peer) = self.peers.get_mut(&link) else { return };
-        let (theirs, mut room) = (peer.member(), full);
-        let mut fits = |known: &DotSet| {
-            let bytes = 24 + 24 * known.run_count();
-            let fits = room == full || bytes <= room;
-            room = room.saturating_sub(bytes);
-            fits
-        };
-        rows.retain(|(replica, known)| {
-            let news = Some(*replica) != theirs && peer.told.get(replica) != Some(&known.digest());
-            let told = news && fits(known);
-            if told {
-                peer.told.insert(*replica, known.digest());
+    /// What the peer was not told yet of these rows, as far as it fits so many bytes. That counts as told.
+    pub(crate) fn take_untold(
+        &mut self,
+        link: PeerId,
+        rows: &[(ReplicaId, &Known)],
+        full: usize,
+    ) -> Vec<(ReplicaId, DotSet)> {
+        let (mut untold, mut room) = (Vec::new(), full);
+        let Some(peer) = self.peers.get_mut(&link) else { return untold };
+        for &(replica, known) in rows {
+            let (told, digests) = (peer.told.get(&replica).copied(), known.digests());
+            if Some(replica) == peer.member() || told == Some(digests) {
+                continue;
             }
-            told
-        });
+            // The peer unites what it hears, and a stream loses nothing.
+            let has_base = peer.kind == LinkKind::Stream && told.is_some_and(|(base, _)| base == digests.0);
+            let bytes = 24 + 24 * if has_base { known.rest().run_count() } else { known.run_count() };
+            if room == full || bytes <= room {
+                peer.told.insert(replica, digests);
+                untold.push((replica, if has_base { known.rest().clone() } else { known.to_dot_set() }));
+            }
+            room = room.saturating_sub(bytes);
+        }
+        untold
     }
 
     pub(crate) fn note_retirements(&mut self, link: PeerId, digest: u64) {
@@ -136,6 +142,7 @@ impl<S: DotStore> Links<S> {
         self.change(link, |peer| {
             peer.repairing = false;
             peer.behind &= !has_succeeded;
+            peer.has_failed_repair = !has_succeeded;
             peer.is_repaired |= has_succeeded;
             core::mem::take(&mut peer.repair_bytes)
         })

@@ -1,0 +1,150 @@
+//! What one member is known to have. Among many writers that is nearly the same for all members, so they share it.
+
+use std::sync::{Arc, OnceLock};
+
+use crdt_core::{DotSet, ReplicaId};
+
+use super::MANY_WRITERS;
+
+#[derive(Default)]
+pub(crate) struct Known {
+    base: Option<Arc<Base>>,
+    /// The dots that are not in the base.
+    rest: DotSet,
+    /// Both together, once an application has asked for that.
+    whole: OnceLock<DotSet>,
+}
+
+/// What some member had at one time.
+pub(super) struct Base {
+    dots: DotSet,
+    digest: u64,
+    pub(super) runs: usize,
+}
+
+impl Known {
+    pub(crate) fn of(dots: DotSet) -> Self {
+        Self { rest: dots, ..Self::default() }
+    }
+
+    /// Those of these dots that it lacks, at their cost.
+    pub(crate) fn lacking(&self, dots: &DotSet) -> DotSet {
+        match &self.base {
+            Some(base) => dots.difference(&base.dots).difference(&self.rest),
+            None => dots.difference(&self.rest),
+        }
+    }
+
+    /// Those of these dots that it has, at their cost.
+    pub(crate) fn among(&self, dots: &DotSet) -> DotSet {
+        let mut both = dots.intersection(&self.rest);
+        if let Some(base) = &self.base {
+            both.union_with(&dots.intersection(&base.dots));
+        }
+        both
+    }
+
+    pub(crate) fn has(&self, dots: &DotSet) -> bool {
+        if self.base.is_none() { dots.is_subset(&self.rest) } else { self.lacking(dots).is_empty() }
+    }
+
+    pub(crate) fn last(&self, writer: ReplicaId) -> u64 {
+        self.base.as_ref().map_or(0, |base| base.dots.last(writer)).max(self.rest.last(writer))
+    }
+
+    pub(super) fn has_base(&self) -> bool {
+        self.base.is_some()
+    }
+
+    pub(crate) fn rest(&self) -> &DotSet {
+        &self.rest
+    }
+
+    /// The digests of the base, or 0, and of the rest.
+    pub(crate) fn digests(&self) -> (u64, u64) {
+        (self.base.as_ref().map_or(0, |base| base.digest), self.rest.digest())
+    }
+
+    /// At least as many as it has.
+    pub(crate) fn run_count(&self) -> usize {
+        self.run_count_of_base() + self.rest.run_count()
+    }
+
+    pub(crate) fn to_dot_set(&self) -> DotSet {
+        let Some(base) = &self.base else { return self.rest.clone() };
+        let mut all = base.dots.clone();
+        all.union_with(&self.rest);
+        all
+    }
+
+    /// This takes the memory that sharing saves.
+    pub(crate) fn whole(&self) -> &DotSet {
+        if self.base.is_none() { &self.rest } else { self.whole.get_or_init(|| self.to_dot_set()) }
+    }
+
+    /// Adds dots, if that takes no more runs than there is `room` for. Returns how many it took, if there was news.
+    pub(super) fn add(&mut self, dots: &DotSet, bases: &mut Vec<Arc<Base>>, room: usize) -> Option<usize> {
+        let lacking = self.base.is_some().then(|| self.lacking(dots));
+        let dots = lacking.as_ref().unwrap_or(dots);
+        let runs = dots.run_count();
+        // Without room, only a long list is worth a look at all writers.
+        let writers = dots.replica_count() + if runs <= room { self.rest.replica_count() } else { 0 };
+        let may_have_base = dots.replica_count() > MANY_WRITERS || self.run_count_of_base() + writers <= room;
+        if writers > MANY_WRITERS && may_have_base && !dots.is_subset(&self.rest) {
+            return self.rebase(dots, bases, room);
+        }
+        if runs > room {
+            return None;
+        }
+        if let Some(whole) = self.whole.get_mut() {
+            whole.union_with(dots);
+        }
+        self.rest.union_with(dots).then_some(runs)
+    }
+
+    fn run_count_of_base(&self) -> usize {
+        self.base.as_ref().map_or(0, |base| base.runs)
+    }
+
+    /// Goes on from a recent base that leaves a short rest, or else from a new one.
+    fn rebase(&mut self, more: &DotSet, bases: &mut Vec<Arc<Base>>, room: usize) -> Option<usize> {
+        let mut dots = self.to_dot_set();
+        dots.union_with(more);
+        let within = bases.iter().rev().take(BASES_TRIED_MAX).filter(|base| base.dots.is_subset(&dots));
+        let mut rests = within.map(|base| (base.clone(), dots.difference(&base.dots)));
+        let shared = rests.find(|(_, rest)| rest.replica_count() <= MANY_WRITERS * 3 / 4);
+        let runs = Some(shared.as_ref().map_or(&dots, |(_, rest)| rest).run_count()).filter(|runs| *runs <= room)?;
+        let (base, rest) = shared.unwrap_or_else(|| {
+            let base = Base::of(dots);
+            bases.push(base.clone());
+            (base, DotSet::new())
+        });
+        *self = Self { base: Some(base), ..Self::of(rest) };
+        Some(runs)
+    }
+
+    /// Forgets what is not among these dots. `cut` has the bases that were too large, each with what is left of it.
+    pub(super) fn retain(&mut self, dots: &DotSet, cut: &[[Arc<Base>; 2]]) {
+        if let Some(base) = &mut self.base
+            && let Some([_, left]) = cut.iter().find(|[old, _]| Arc::ptr_eq(base, old))
+        {
+            *base = left.clone();
+        }
+        (self.rest, self.whole) = (self.rest.intersection(dots), OnceLock::new());
+    }
+}
+
+impl Base {
+    fn of(dots: DotSet) -> Arc<Self> {
+        Arc::new(Self { digest: dots.digest(), runs: dots.run_count(), dots })
+    }
+
+    /// Replaces a base that is not within these dots. Returns the old one and the new one.
+    pub(super) fn cut(base: &mut Arc<Self>, dots: &DotSet) -> Option<[Arc<Self>; 2]> {
+        let left = (!base.dots.is_subset(dots)).then(|| Self::of(base.dots.intersection(dots)))?;
+        Some([core::mem::replace(base, left.clone()), left])
+    }
+}
+
+/// Each try may take a look at all writers.
+const BASES_TRIED_MAX: usize = 4;
