@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { AXES, measure } from "./growth/measure.mjs";
-import { createDoc, t } from "./growth/meter.mjs";
+import { createDoc, t, takeInstructions } from "./growth/meter.mjs";
 import { MODIFIERS, TABLE } from "./growth/table.mjs";
 
 const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 1_000));
@@ -40,7 +40,7 @@ test("the table has every type, and every public member of its field", () => {
 });
 
 const RUNS = Object.keys(AXES).map((axis) => [axis, true]);
-// Where nobody listens, fields are read anew until one of them has 1,000 items. So this takes the long form.
+// Where nobody listens, fields are read anew until that adds up to 1,000 items. So this takes the long form.
 if (N >= 1_000) RUNS.push(["size", false]);
 
 for (const [axis, isHeard] of RUNS) {
@@ -59,3 +59,18 @@ for (const [axis, isHeard] of RUNS) {
     assert.ok(grown.length === 0, `from ${N} to ${10 * N}:\n${grown.join("\n")}`);
   });
 }
+
+test("where nobody listens, a list of some hundred items is not read anew after each arrival", () => {
+  const [few, many] = [50, 500].map((length) => {
+    const [here, there] = [0, 1].map(() => createDoc({ schema: { cards: TABLE.list.type }, documentId: "d" }));
+    for (let title = 0; title < length; title++) here.root.cards.push({ title });
+    for (let title = 0; title < 25; title++) {
+      here.root.cards.push({ title });
+      there.merge(here.deltaSince(there.version()));
+      takeInstructions();
+      assert.equal(there.root.cards.snapshot().at(-1).title, title);
+    }
+    return takeInstructions();
+  });
+  assert.ok(many <= FLAT * few, `${few} to ${many}`);
+});

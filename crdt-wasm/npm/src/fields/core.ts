@@ -53,6 +53,8 @@ const NO_KEY = new Uint8Array();
 
 /** Lists, sets and maps of values with as many items are not read again for each change. */
 const LARGE = 1_000;
+/** Fewer items are quickly read again. */
+const FEW = 32;
 
 /** What Rust reports of edits; see `set_changes` in SEAM.md. */
 const enum Report {
@@ -108,6 +110,7 @@ export class Core {
   readonly #changes = new Listeners<[Batch]>();
   #telling: Telling | undefined;
   #isLarge = false;
+  #itemsRead = 0;
   /** Whether a field may keep something that it has read. Until then, no field has to know where others edit. */
   #remembers = false;
   #report = Report.Nothing;
@@ -308,9 +311,11 @@ export class Core {
     return this.#telltale && this.#take(from, origin, true);
   }
 
-  /** So much was read at once: from now on it is told what changes, as to read all of it again would cost more. */
+  /** So much was read at once. When such reads add up, it is told what changes, as to read all of it again would cost more. */
   wasRead(items: number): void {
-    if (items < LARGE || this.#isLarge) return;
+    if (items < FEW || this.#isLarge) return;
+    this.#itemsRead += items;
+    if (this.#itemsRead < LARGE) return;
     this.#isLarge = true;
     this.listen();
   }

@@ -59,7 +59,7 @@ export async function measure(rows, axis, n, isHeard) {
   pair.here.onDelta((bytes) => pair.sent.push(bytes));
   if (isHeard) for (const doc of [pair.here, pair.there]) doc.onChange(() => {});
   const all = rows.flatMap(([name, row]) => Object.entries(row.operations).map(([member, operation]) => ({ name, member, row, run: operation, ...operation })));
-  const costs = new Map(wholeDocument(pair.there));
+  const costs = new Map([...wholeDocument(pair.there), visitorMerged(pair.there, rows)]);
   for (const operation of all.sort((a, b) => Boolean(a.empties) - Boolean(b.empties))) {
     const counts = {};
     const note = (what, count) => (counts[what] = Math.min(counts[what] ?? Infinity, count));
@@ -87,6 +87,24 @@ function* wholeDocument(source) {
     yield [name, { counts: { instructions: takeInstructions(), "blocks of JavaScript": takeBlocks() }, mayGrow: true }];
   }
   doc.dispose();
+}
+
+/** The whole state of a new writer, which has made one edit. */
+function visitorMerged(source, [[name, row]]) {
+  const { schema, documentId } = source.inside;
+  const hub = createDoc({ schema, documentId, initial: source.encode() });
+  const rounds = times(ROUNDS, () => {
+    const visitor = createDoc({ schema, documentId });
+    (row.grow ?? row.churn)(visitor.root[name], 0);
+    const bytes = visitor.encode();
+    visitor.dispose();
+    takeBlocks();
+    takeInstructions();
+    assert.ok(hub.merge(bytes).grew);
+    return { instructions: takeInstructions(), "blocks of JavaScript": takeBlocks() };
+  });
+  hub.dispose();
+  return ["merge of a visitor", { counts: rounds.sort((a, b) => a.instructions - b.instructions)[0] }];
 }
 
 async function round({ here, there, history, sent }, { name, row, before, run }, note, countsBlocks) {
