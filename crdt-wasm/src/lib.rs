@@ -25,6 +25,7 @@ mod seam;
 mod table;
 mod unchecked;
 mod unsent;
+mod visits;
 mod whole;
 mod window;
 

@@ -19,6 +19,7 @@ use crate::convert::{In, Out};
 use crate::replica::Doc;
 use crate::rows::{Stored, dots, dots_to_bytes};
 use crate::unchecked;
+use crate::visits::frontier_of;
 
 const STATE: u8 = 0xD0;
 const SINCE: u8 = 0xD1;
@@ -93,10 +94,11 @@ impl Doc {
         }
         let limits = DecodeLimits { seed: self.seed, ..DecodeLimits::of_len(bytes.len()) };
         let state = Causal::<Document>::decode_within(bytes, limits)?;
+        let frontier = frontier_of(state.seen());
         if self.replica.state().seen().is_empty() {
-            return self.merge_missing(state.into_delta(), &DotSet::new(), &DotSet::new());
+            return self.merge_missing(state.into_delta(), &DotSet::new(), &frontier);
         }
-        self.merge_whole(&state, &DotSet::new())
+        self.merge_whole(&state, &frontier)
     }
 
     /// Takes in what other tabs have left in the store.
@@ -129,7 +131,9 @@ impl Doc {
     }
 
     fn merge_since(&mut self, delta: Delta<Document>, seen: DotSet) -> Result<(), Code> {
-        if !self.replica.merge_outside(&delta, &seen, self.now)? {
+        let mut all = seen.clone();
+        all.union_with(delta.own());
+        if !self.replica.merge_outside_with_frontier(Cow::Borrowed(&delta), &seen, &frontier_of(&all), self.now)? {
             if self.waiting.len() == WAITING_MAX {
                 return Err(Code::TooLarge);
             }

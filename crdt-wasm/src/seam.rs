@@ -167,6 +167,16 @@ pub fn replica(doc: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| Ok(out.id(doc.replica.id()))))
 }
 
+/// A new id that says what this document has now. Nothing if a random one will do.
+#[wasm_bindgen]
+pub fn id_after(doc: u32) -> Vec<u8> {
+    bytes(|out| {
+        let id = with(doc, |doc| Ok(crate::visits::id_after(doc.replica.received(), doc.replica.id())))?;
+        id.into_iter().for_each(|id| out.id(id));
+        Ok(())
+    })
+}
+
 /// Goes on under another id.
 #[wasm_bindgen]
 pub fn adopt(doc: u32, id: &[u8], next: f64, steady: f64, wall: f64) -> f64 {

@@ -24,6 +24,7 @@ export function load_drop(load: number): number;
 export function dispose(doc: number): number;
 export function scope_of(name: Uint8Array): Bytes;
 export function replica(doc: number): Bytes;
+export function id_after(doc: number): Bytes;
 export function adopt(doc: number, id: Uint8Array, next: number, steady: number, wall: number): number;
 export function set_deltas(doc: number, on: number): number;
 

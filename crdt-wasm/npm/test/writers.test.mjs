@@ -6,6 +6,8 @@ import { connect, createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
 
+import { chance } from "./chance.mjs";
+
 const options = { schema: { body: t.text(), visits: t.orSet() }, documentId: "d" };
 const make = (initial) => createDoc({ ...options, initial });
 
@@ -35,6 +37,52 @@ test("the first delta after an opening does not name all earlier writers, and st
   assert.deepEqual(behind.merge(delta), { grew: false, waiting: 1 });
   assert.deepEqual(behind.merge(earlier), { grew: true, waiting: 0 });
   assert.equal(behind.root.body.length, 6 * saved.length + 2);
+});
+
+const starts = {
+  encode: () => make(saved.at(-1)),
+  deltaSince: () => make(make(saved.at(-1)).deltaSince(make().version())),
+  "a merge": () => {
+    const doc = make(saved[100]);
+    doc.merge(saved.at(-1));
+    return doc;
+  },
+};
+
+for (const [name, start] of Object.entries(starts)) {
+  test(`so it is with the first delta after ${name}`, async () => {
+    const delta = await firstDelta(start());
+    assert.ok(delta.length <= 1_500, `${delta.length} bytes`);
+    const behind = make(saved.at(-2));
+    assert.deepEqual(behind.merge(delta), { grew: false, waiting: 1 });
+    assert.deepEqual(behind.merge(saved.at(-1)), { grew: true, waiting: 0 });
+    assert.equal(behind.root.body.length, 6 * saved.length + 1);
+  });
+}
+
+test("where visits overlap, first deltas are short, and no edit shows before all that its writer had", async () => {
+  const [below, hub, open, edits, firsts] = [chance(7), make(saved[99]), [], [], []];
+  while (edits.length < 150) {
+    const isNew = open.length === 0 || below(3) === 0;
+    if (isNew) open.push(make(hub.encode()));
+    const visit = open.at(isNew ? -1 : below(open.length));
+    const [had, sent] = [[...visit.root.visits], new Promise((got) => visit.onDelta(got))];
+    visit.root.visits.add(edits.length);
+    const bytes = await sent;
+    edits.push({ had, bytes });
+    if (isNew) firsts.push(bytes.length);
+    hub.merge(bytes);
+    if (below(2) === 0) open.shift().dispose();
+  }
+  assert.ok(firsts.every((length) => length < 500) && firsts.some((length) => length > firsts[0] + 30), `${firsts}`);
+  const reader = make(saved[99]);
+  for (const [lost, { bytes }] of edits.entries()) {
+    const early = make(reader.encode());
+    for (const later of edits.slice(lost + 1, lost + 10)) early.merge(later.bytes);
+    for (const shown of early.root.visits) assert.ok(!edits[shown].had.includes(lost), `${shown} before ${lost}`);
+    early.dispose();
+    assert.deepEqual(reader.merge(bytes), { grew: true, waiting: 0 });
+  }
 });
 
 test("with any number of writers, equal documents give equal bytes, which older releases read", () => {

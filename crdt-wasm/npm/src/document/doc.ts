@@ -472,6 +472,8 @@ export function createDoc<const S extends Schema>({ schema, documentId = newDocu
   const doc = new MemoryDoc<S>(inside);
   try {
     startFrom(inside, schema, initial);
+    const id = initial && answerOf(seam.id_after(inside.machine.doc));
+    if (id && !id.done) inside.machine.adopt(id.raw(16).slice(), 1);
   } catch (error) {
     doc.dispose();
     throw error;

@@ -140,3 +140,27 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   }
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
+
+test(`a page of ${RELEASE} reads the grants to many visitors, and waits for the causes of a short first delta`, async () => {
+  const make = ({ createDoc, t }, initial) => {
+    docs.push(createDoc({ schema: { stock: t.boundedCounter() }, documentId, initial }));
+    return docs.at(-1);
+  };
+  const [bank, page] = [make(today), make(old)];
+  bank.root.stock.increment(100);
+  for (let n = 1; n <= 40; n++) for (const to of [String(n).padStart(32, "0"), page.replicaId]) assert.ok(bank.root.stock.grant(to, 1));
+  assert.ok(bank.root.stock.tryDecrement(5));
+  page.merge(bank.encode());
+  assert.deepEqual([page.root.stock.value, page.root.stock.rights, page.encode()], [95, 40, bank.encode()]);
+  if (RELEASE === UNCHECKED) return;
+
+  let [saved, visit, sent] = [undefined, bank, undefined];
+  for (let n = 0; n < 40; n++) {
+    if (saved) page.merge(saved);
+    const next = (visit = make(today, (saved = visit.encode())));
+    sent = new Promise((got) => next.onDelta(got));
+    next.root.stock.increment(1);
+  }
+  assert.ok((await sent).length < 200);
+  assert.deepEqual([page.merge(await sent).waiting, page.merge(saved).waiting, page.root.stock.value], [1, 0, 135]);
+});
