@@ -280,6 +280,8 @@ fn climb(order: &Order, place: Place, before: Point, after: Option<Point>, head:
 /// Between two branches at one place.
 fn halfway(left: &Hook, right: &Hook, middle: Option<Middle>) -> Option<Hook> {
     let rank = (left.rank & right.rank) + ((left.rank ^ right.rank) >> 1);
+    // One insert into the middle is no pattern yet.
+    let middle = middle.filter(|_| left.rank.abs_diff(right.rank) < STEP.unsigned_abs());
     let rank = middle.and_then(|middle| middle.rank([left.rank, right.rank], 1)).unwrap_or(rank);
     ((left.index, left.side) == (right.index, right.side)).then_some(Hook { rank, ..*left })
 }
