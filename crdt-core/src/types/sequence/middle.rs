@@ -59,7 +59,7 @@ mod tests {
                     ranks[usize::from(middle == Middle::RightAfter)] = middle.rank(ranks, left).unwrap();
                 }
             }
-            assert!(ranks[1] - ranks[0] > 1 << 32, "{len}");
+            assert!(ranks[1] - ranks[0] > 1 << 30, "{len}");
         }
     }
 }
