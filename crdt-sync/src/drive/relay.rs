@@ -43,8 +43,11 @@
 
 mod access;
 mod allowance;
+mod annex;
+mod api;
 mod backup;
 mod blocking;
+mod burial;
 mod claims;
 mod clients;
 mod config;
@@ -56,8 +59,10 @@ mod hook;
 mod kept;
 mod keys;
 mod mistakes;
+mod notice;
 mod peers;
 mod presence;
+mod receipts;
 mod rooms;
 mod shelf;
 mod signed;
@@ -169,7 +174,7 @@ impl Relay {
         let file = |error| RelayConfigError::File(config.data.clone(), error);
         std::fs::create_dir_all(&config.data).map_err(file)?;
         let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
-        let rooms = Arc::new(Rooms::default());
+        let rooms = Arc::clone(&shelf.annexes.rooms);
         let (open_max, peers, electorate) = (
             config.documents_open_max,
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),

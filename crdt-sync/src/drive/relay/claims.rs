@@ -36,6 +36,10 @@ pub(super) struct Claims {
 }
 
 impl Claims {
+    pub(super) fn named(name: String) -> Self {
+        Self { name: Some(name), ..Self::default() }
+    }
+
     pub(super) fn decode(bytes: &[u8]) -> io::Result<Self> {
         Ok(serde_json::from_slice(bytes)?)
     }

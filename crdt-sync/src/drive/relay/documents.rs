@@ -239,6 +239,28 @@ impl Documents {
             .expect("opening a store does not panic")
     }
 
+    /// Closes a document whoever is in it, and does blocking work before anybody can open it again.
+    pub(super) async fn while_closed<R: Send + 'static>(
+        &self,
+        document: ScopeId,
+        work: impl FnOnce() -> R + Send + 'static,
+    ) -> Option<R> {
+        let table = Arc::clone(&self.0);
+        let task = async move {
+            let place = table.places(|places| Some(Arc::clone(places.as_mut()?.entry(document).or_default())))?;
+            let mut locked = place.0.lock().await;
+            if let Some(opened) = locked.take() {
+                drop(end(opened).await);
+            }
+            let answer = table.opening.run(work).await.ok();
+            drop(locked);
+            drop(place);
+            table.forget_empty(document);
+            answer
+        };
+        tokio::spawn(crate::drive::core::aside::task(task)).await.ok()?
+    }
+
     /// How many are open.
     pub(super) fn len(&self) -> usize {
         self.0.places(|places| places.as_ref().map_or(0, BTreeMap::len))

@@ -65,6 +65,13 @@ impl Rooms {
         pass: &Pass,
         places: usize,
     ) -> Result<Place, Farewell> {
+        let failed = |error: crate::terms::StorageError| {
+            super::store_failed(document, &error.into());
+            Farewell::STORE_FAILED
+        };
+        if shelf.is_buried(document).map_err(failed)? {
+            return Err(Farewell::DELETED);
+        }
         let shared = self.room(shelf, document)?;
         let mut room = lock(&shared);
         if !names.all(|name| room.claims.claim_name(name)) {

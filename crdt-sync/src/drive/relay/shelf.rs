@@ -10,15 +10,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crdt_core::DotSet;
 
+use super::annex::{Annex, Annexes};
 use super::claims::Claims;
 use super::store::document::Shelved;
 use super::store::files::{self, Files};
-use super::store::sqlite::{Sqlite, file};
+use super::store::sqlite::{Sqlite, file, room};
 use super::store::{Archive, Done, Stored, wait};
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::storage::parts::remove_if_there;
-use crate::storage::{Batch, Loaded, LogRecord, Meta, Snapshot, Stage, Storage};
+use crate::storage::{Batch, Loaded, LogRecord, Meta, RedbStorage, Snapshot, Stage, Storage};
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
 pub(super) struct Shelf {
@@ -34,6 +35,7 @@ pub(super) struct Shelf {
     /// Documents that have a file of an earlier release.
     unmigrated: Watch<BTreeSet<ScopeId>>,
     migrating: Mutex<()>,
+    pub(super) annexes: Arc<Annexes>,
 }
 
 impl Shelf {
@@ -48,6 +50,7 @@ impl Shelf {
             has_failed: AtomicBool::new(false),
             promised: Mutex::default(),
             migrating: Mutex::default(),
+            annexes: Arc::default(),
         })
     }
 
@@ -74,7 +77,7 @@ impl Shelf {
     }
 
     /// Asks the archive. If there is none yet, none is made, and the answer is the default.
-    fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Archive>) -> Stored<T>) -> Result<T, StorageError> {
+    pub(super) fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Archive>) -> Stored<T>) -> Result<T, StorageError> {
         let is_open = self.archive.lock().unwrap_or_else(PoisonError::into_inner).is_some();
         if is_open || self.named(file::exists(&self.path))? {
             self.named(self.archive().and_then(f))
@@ -124,12 +127,35 @@ impl Shelf {
         Ok(())
     }
 
-    /// The store of a document; none if it would be one too many.
+    pub(super) fn is_buried(&self, document: ScopeId) -> Result<bool, StorageError> {
+        self.ask(|archive| Ok(archive.tombstones(document, 1)? == [document]))
+    }
+
+    /// Deletes a closed document for good, with the files that earlier releases had of it.
+    pub(super) fn bury(&self, document: ScopeId, due: Option<Vec<u8>>) -> Result<(), StorageError> {
+        let (files, archive) = (Files::of(&self.folder, document), self.named(self.archive())?);
+        let alone = self.migrating.lock().unwrap_or_else(PoisonError::into_inner);
+        if files.is_unmigrated() {
+            RedbStorage::delete(&files.store)?;
+        }
+        files.delete_remains()?;
+        self.unmigrated.update(|all| all.remove(&document));
+        drop(alone);
+        self.named(wait(|done| archive.bury(document, due, done)))?;
+        // Free pages and the write-ahead log still have its bytes.
+        if self.path.exists() { self.named(room::shrink(&self.path)) } else { Ok(()) }
+    }
+
+    /// The store of a document; none if it would be one too many, or is buried.
     pub(super) fn take(self: &Arc<Self>, document: ScopeId) -> Result<Option<Store>, StorageError> {
         self.migrate(document)?;
         let shelved = self.ask(|archive| Shelved::hold(archive, document))?;
-        let mut store = Store { shelved, document, said: None, room: None, shelf: Arc::clone(self) };
+        let annex = self.annexes.open(document);
+        let mut store = Store { shelved, annex, document, said: None, room: None, shelf: Arc::clone(self) };
         if store.shelved.is_none() {
+            if self.is_buried(document)? {
+                return Ok(None);
+            }
             // A marker without its store says that one is missing.
             let old = Files::of(&self.folder, document).store;
             if file::exists(&old).map_err(|fault| StorageError::from(fault).at(&old))? {
@@ -177,6 +203,7 @@ impl Shelf {
 pub(super) struct Store {
     /// `None` while there is nothing to keep but who writes.
     shelved: Option<Shelved>,
+    annex: Annex,
     document: ScopeId,
     /// Who writes, until then.
     said: Option<Meta>,
@@ -195,8 +222,9 @@ fn is_worth_keeping(batch: &Batch) -> bool {
 
 impl Store {
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
+        let along = self.annex.write(&mut batches, self.shelved.is_none());
         if let Some(shelved) = &mut self.shelved {
-            return shelved.commit(batches, done);
+            return shelved.commit(batches, along, done);
         }
         // Without it, the first write has failed.
         let Some(room) = self.room.take() else { return done(Err(StorageFault::Poisoned)) };
@@ -211,7 +239,7 @@ impl Store {
             done(created);
         });
         match self.shelf.archive() {
-            Ok(archive) => self.shelved = Some(Shelved::create(archive, self.document, batches, done)),
+            Ok(archive) => self.shelved = Some(Shelved::create(archive, self.document, batches, along, done)),
             Err(fault) => done(Err(fault)),
         }
     }
@@ -235,7 +263,9 @@ impl disk::Store for Store {
 
 impl Storage for Store {
     fn load(&mut self) -> Result<Loaded, StorageError> {
-        self.shelf.named(self.shelved.as_mut().map_or_else(|| Ok(Loaded::default()), Shelved::load))
+        self.shelf
+            .named(self.shelved.as_mut().map_or_else(|| Ok(Loaded::default()), Shelved::load))
+            .map(|loaded| self.annex.load(loaded))
     }
 
     fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {

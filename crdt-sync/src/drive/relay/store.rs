@@ -18,6 +18,7 @@ pub(super) mod sqlite;
 mod tests;
 
 use std::ops::Range;
+use std::time::SystemTime;
 
 use crate::terms::{ScopeId, StorageFault};
 
@@ -38,11 +39,11 @@ pub(super) trait Archive: Send + Sync {
     /// Makes the caller the only writer of a document, if there is one.
     fn hold(&self, document: ScopeId, done: Done<Option<Held>>);
 
-    /// Adds a document and holds it. Fails with `InUse` if it exists.
-    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, done: Done<()>);
+    /// Adds a document and holds it. Fails with `InUse` if it exists, or has a tombstone.
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, along: Along, done: Done<()>);
 
     /// Adds entries to a document that the caller holds. The first of them gets the number `first`.
-    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, done: Done<()>);
+    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, along: Along, done: Done<()>);
 
     fn release(&self, document: ScopeId);
 
@@ -54,11 +55,44 @@ pub(super) trait Archive: Send + Sync {
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>);
 
+    /// The documents whose names begin with `prefix`, ordered by the bytes of name and id. The name is the one in the claims, or
+    /// else the empty one.
+    fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>>;
+
+    /// Deletes all of a document that nobody holds, and leaves a tombstone, also if there was no such document. `due` replaces
+    /// its webhook. If it has a tombstone already, nothing changes.
+    fn bury(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>);
+
+    /// The buried documents in order, from this id on.
+    fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>>;
+
+    /// The webhooks that this relay has to deliver, in the order of their documents.
+    fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>>;
+
+    /// Forgets the webhook of a document, unless another one has replaced it.
+    fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>);
+
     /// Whether a flush has failed. It is never tried again: all holds have ended, and the archive has to be opened anew.
     fn has_failed(&self) -> bool;
 
     /// Writes what waits, and frees the archive for another relay.
     fn close(&self);
+}
+
+/// What is stored atomically with some entries. `None` leaves what is there.
+#[derive(Default)]
+pub(super) struct Along {
+    /// Only for a new document.
+    pub(super) claims: Option<Vec<u8>>,
+    /// The webhook that is due. A document has at most one.
+    pub(super) due: Option<Vec<u8>>,
+}
+
+pub(super) struct Listed {
+    pub(super) id: ScopeId,
+    pub(super) name: String,
+    /// The stored bytes, and a time at or after the last change. `None` if the document is too damaged to tell.
+    pub(super) size_and_time: Option<(u64, SystemTime)>,
 }
 
 pub(super) struct Held {

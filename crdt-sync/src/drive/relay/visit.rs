@@ -79,6 +79,7 @@ impl Relay {
         peer: IpAddr,
         settings: watch::Receiver<Arc<Settings>>,
     ) -> io::Result<()> {
+        let Some(stream) = self.serve_http(stream, &seat, peer).await? else { return Ok(()) };
         let (now, mut asked) = (settings.borrow().clone(), Asked::default());
         let check = door::check(&now.config, &self.peers, peer, &mut asked);
         let greeting = accept_hdr_async_with_config(Ear::new(stream), check, Some(websocket::bounds(&self.limits)));

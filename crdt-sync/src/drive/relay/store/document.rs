@@ -9,7 +9,7 @@ use crdt_core::DotSet;
 
 use super::content::{Content, PIECE_BYTES, Replay};
 use super::entry::Entry;
-use super::{Archive, Done, Held, Stored, Trust, Write, wait};
+use super::{Along, Archive, Done, Held, Stored, Trust, Write, wait};
 use crate::drive::core::watch::Watch;
 use crate::storage::parts::write_backup;
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot};
@@ -69,11 +69,12 @@ impl Shelved {
         archive: Arc<dyn Archive>,
         id: ScopeId,
         batches: Vec<Batch>,
+        along: Along,
         done: Done<()>,
     ) -> Self {
         let mut new = Self::new(archive, id, 0..0, None);
         let entries = new.number(batches.into_iter().map(Entry::of));
-        new.archive.create(id, entries, Trust::Newest, new.take_off(done));
+        new.archive.create(id, entries, Trust::Newest, along, new.take_off(done));
         new
     }
 
@@ -98,10 +99,10 @@ impl Shelved {
     }
 
     /// Returns without waiting for the flush.
-    pub(in crate::drive::relay) fn commit(&mut self, batches: Vec<Batch>, done: Done<()>) {
+    pub(in crate::drive::relay) fn commit(&mut self, batches: Vec<Batch>, along: Along, done: Done<()>) {
         let verdict = self.verdict.take_if(|_| batches.iter().any(|batch| batch.meta.is_some()));
         let kind = verdict.map_or(Write::Append, |(_, epoch)| Write::Opening { epoch });
-        self.append(batches.into_iter().map(Entry::of), kind, done);
+        self.append(batches.into_iter().map(Entry::of), kind, along, done);
     }
 
     pub(in crate::drive::relay) fn cursor(&self) -> Option<Vec<u8>> {
@@ -110,7 +111,12 @@ impl Shelved {
 
     /// Nobody waits for a cursor. If it can't be written, the next commit fails.
     pub(in crate::drive::relay) fn set_cursor(&mut self, cursor: &[u8]) {
-        self.append([Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }], Write::Append, Box::new(drop));
+        self.append(
+            [Entry { cursor: Some(cursor.to_vec()), ..Entry::default() }],
+            Write::Append,
+            Along::default(),
+            Box::new(drop),
+        );
     }
 
     /// Reads only the entries that mention these records. If they are too many, the oldest are taken.
@@ -158,11 +164,11 @@ impl Shelved {
         if flight == Some(Flight::Landed) { Ok(()) } else { Err(StorageFault::Poisoned) }
     }
 
-    fn append(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, done: Done<()>) {
+    fn append(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, along: Along, done: Done<()>) {
         if let Err(fault) = self.settle() {
             return done(Err(fault));
         }
-        self.write(entries, kind, done);
+        self.write(entries, kind, along, done);
         self.fold_above(UNFOLDED_BYTES_MIN);
     }
 
@@ -177,7 +183,7 @@ impl Shelved {
         match self.content() {
             Ok(content) => {
                 (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
-                self.write(content.folded(), Write::Fold, Box::new(drop));
+                self.write(content.folded(), Write::Fold, Along::default(), Box::new(drop));
             }
             Err(error) => {
                 tracing::error!(document = %self.id, %error, "a document can't be read back");
@@ -186,9 +192,9 @@ impl Shelved {
         }
     }
 
-    fn write(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, done: Done<()>) {
+    fn write(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, along: Along, done: Done<()>) {
         let (first, entries) = (self.numbers.end, self.number(entries));
-        self.archive.write(self.id, first, entries, kind, self.take_off(done));
+        self.archive.write(self.id, first, entries, kind, along, self.take_off(done));
     }
 
     fn number(&mut self, entries: impl IntoIterator<Item = Entry>) -> Vec<Vec<u8>> {
@@ -238,7 +244,9 @@ impl Outline {
 
 /// The backup of one document's node is a store for one node.
 impl Snapshot for Content {
-    fn save(self: Box<Self>, to: &Path) -> Result<(), StorageError> {
+    fn save(mut self: Box<Self>, to: &Path) -> Result<(), StorageError> {
+        // These rows are the receipts of patches, which a node would take for its feed.
+        self.loaded.feed.clear();
         write_backup(self.folded().map(|entry| entry.batch), to)
     }
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::content::{Content, Replay};
-use super::{Archive, Trust, wait};
+use super::{Along, Archive, Trust, wait};
 use crate::storage::RedbStorage;
 use crate::storage::parts::{Unnamed, forget_memo, remove_if_there, sync_folder_of};
 use crate::terms::{ScopeId, StorageError};
@@ -68,7 +68,7 @@ impl Files {
         }
         let entries = content.encode();
         if !archive.has(self.id)? {
-            wait(|done| archive.create(self.id, entries.clone(), trust, done))?;
+            wait(|done| archive.create(self.id, entries.clone(), trust, Along::default(), done))?;
         }
         let (held, mut copy) = (wait(|done| archive.hold(self.id, done))?, Replay::default());
         let read = archive.read(self.id, held.map_or(0..0, |held| held.numbers), &mut |_, bytes| copy.take(bytes));

@@ -3,6 +3,7 @@
 //! One thread writes, and all changes that wait share its next flush. Reads run on the threads that ask. Other processes may read
 //! the file meanwhile, and change documents that the relay does not hold.
 
+mod catalog;
 pub(in crate::drive::relay) mod file;
 pub(in crate::drive::relay) mod room;
 mod rows;
@@ -16,7 +17,7 @@ use std::thread::{self, JoinHandle};
 
 use self::tables::{Tables, Tails};
 use self::writer::{Change, Job, Queue, Writer};
-use super::{Archive, Done, Each, Held, Stored, Trust, Write};
+use super::{Along, Archive, Done, Each, Held, Listed, Stored, Trust, Write};
 use crate::drive::core::watch::Watch;
 use crate::terms::{ScopeId, StorageFault};
 
@@ -45,14 +46,18 @@ impl Sqlite {
         Ok(answer)
     }
 
-    fn submit(&self, document: ScopeId, change: Change, done: Done<Option<Held>>) {
-        if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, done })) {
+    fn submit(&self, document: ScopeId, change: Change, along: Along, done: Done<Option<Held>>) {
+        if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, along, done })) {
             (refused.done)(Err(StorageFault::Poisoned));
         }
     }
 
     fn change(&self, document: ScopeId, change: Change, done: Done<()>) {
-        self.submit(document, change, Box::new(|outcome| done(outcome.map(drop))));
+        self.change_with(document, change, Along::default(), done);
+    }
+
+    fn change_with(&self, document: ScopeId, change: Change, along: Along, done: Done<()>) {
+        self.submit(document, change, along, Box::new(|outcome| done(outcome.map(drop))));
     }
 }
 
@@ -66,19 +71,19 @@ impl Archive for Sqlite {
     }
 
     fn hold(&self, document: ScopeId, done: Done<Option<Held>>) {
-        self.submit(document, Change::Hold, done);
+        self.submit(document, Change::Hold, Along::default(), done);
     }
 
-    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, done: Done<()>) {
-        self.change(document, Change::Create(entries, trust), done);
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, along: Along, done: Done<()>) {
+        self.change_with(document, Change::Create(entries, trust), along, done);
     }
 
-    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, done: Done<()>) {
-        self.change(document, Change::Write(first, entries, kind), done);
+    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, along: Along, done: Done<()>) {
+        self.change_with(document, Change::Write(first, entries, kind), along, done);
     }
 
     fn release(&self, document: ScopeId) {
-        self.submit(document, Change::Release, Box::new(drop));
+        self.change(document, Change::Release, Box::new(drop));
     }
 
     fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
@@ -93,6 +98,30 @@ impl Archive for Sqlite {
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
         self.change(document, Change::Claims(claims), done);
+    }
+
+    fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {
+        let tails = self.tails.read(Clone::clone);
+        self.look(|tables| tables.list(prefix, after, limit, &tails))
+    }
+
+    fn bury(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
+        self.change(document, Change::Bury(due), done);
+    }
+
+    fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
+        self.look(|tables| {
+            let (found, whole) = tables.tombstones_from(from, limit);
+            whole.map(|()| found)
+        })
+    }
+
+    fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
+        self.look(|tables| tables.due(after, limit))
+    }
+
+    fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
+        self.change(document, Change::Delivered(due), done);
     }
 
     fn has_failed(&self) -> bool {

@@ -280,9 +280,9 @@ fn a_store_that_is_in_use_newer_cut_or_gone_is_refused() {
     assert!(matches!(refusal().fault(), StorageFault::InUse));
     stores[2].commit(&[edit(4, 50_000)]).unwrap();
     drop(stores);
-    folder.sql("PRAGMA user_version = 2");
+    folder.sql("PRAGMA user_version = 3");
     assert!(refusal().to_string().contains("newer") && folder.config().rebuild().is_err());
-    folder.sql("PRAGMA user_version = 1");
+    folder.sql("PRAGMA user_version = 2");
     fs::File::options().write(true).open(folder.file()).unwrap().set_len(100_000).unwrap();
     assert!(matches!(refusal().fault(), StorageFault::Damaged(_)));
     assert!(folder.config().rebuild().unwrap().unwrap().damaged.contains(&id(2)));

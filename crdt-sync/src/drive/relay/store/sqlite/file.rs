@@ -17,9 +17,9 @@ use crate::storage::parts::{Unnamed, Witness, remove_if_there};
 use crate::terms::StorageFault;
 
 const APPLICATION: i32 = i32::from_be_bytes(*b"crdt");
-const VERSION: i32 = 1;
+pub(super) const VERSION: i32 = 2;
 
-/// A flush writes some pages whole, however little has changed in them. So they are small.
+/// Format 1, to which [`Tables::upgrade`] adds. A flush writes some pages whole, however little has changed in them. So they are small.
 const SCHEMA: &str = "
     PRAGMA page_size = 2048;
     PRAGMA auto_vacuum = INCREMENTAL;
@@ -55,10 +55,12 @@ pub(in crate::drive::relay) fn make<R, E: From<StorageFault>>(
 ) -> Result<(Unnamed, R), E> {
     let new = Unnamed::beside(beside);
     let connection = Connection::open(new.path()).map_err(fault)?;
-    let names = format!("{SCHEMA} PRAGMA application_id = {APPLICATION}; PRAGMA user_version = {VERSION};");
+    let names = format!("{SCHEMA} PRAGMA application_id = {APPLICATION}; PRAGMA user_version = 1;");
     connection.execute_batch(&names).map_err(fault)?;
     connection.execute("INSERT INTO state VALUES (?)", [State::new().encode(&[])]).map_err(fault)?;
     connection.execute_batch("COMMIT").map_err(fault)?;
+    let tables = Tables::write(&connection)?;
+    tables.upgrade().and_then(|()| tables.commit())?;
     Ok((new, fill(&connection)?))
 }
 
@@ -97,7 +99,7 @@ fn connect_with(path: &Path, first: &str) -> Stored<Connected> {
     connection.busy_timeout(BUSY_MAX).and_then(|()| connection.execute_batch(first)).map_err(fault)?;
     let number = |name| connection.pragma_query_value(None, name, |row| row.get::<_, i32>(0)).map_err(fault);
     match (number("application_id")?, number("user_version")?) {
-        (APPLICATION, VERSION) => {}
+        (APPLICATION, 1..=VERSION) => {}
         (APPLICATION, version) => return Err(StorageFault::newer(format_args!("format {version} of a relay's store"))),
         _ => return Err(StorageFault::Foreign("it is not the store of a relay".to_owned())),
     }

@@ -23,7 +23,7 @@ pub(in crate::drive::relay) struct Tables<'c> {
 }
 
 /// Where the journal has entries of each document.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::drive::relay) struct Tails {
     rows: BTreeMap<ScopeId, Vec<Journaled>>,
     pub(super) bytes: usize,
@@ -48,7 +48,7 @@ impl Tails {
 }
 
 /// A value of another type fails its checksum like any other damage.
-fn blob<'r>(row: &'r Row<'_>, column: usize) -> &'r [u8] {
+pub(super) fn blob<'r>(row: &'r Row<'_>, column: usize) -> &'r [u8] {
     row.get_ref(column).ok().and_then(|value| value.as_blob().ok()).unwrap_or_default()
 }
 
@@ -83,7 +83,12 @@ impl<'c> Tables<'c> {
         self.run("COMMIT", &[])
     }
 
-    fn query(&self, sql: &str, values: &[&dyn ToSql], each: &mut dyn FnMut(&Row<'_>) -> Stored<()>) -> Stored<()> {
+    pub(super) fn query(
+        &self,
+        sql: &str,
+        values: &[&dyn ToSql],
+        each: &mut dyn FnMut(&Row<'_>) -> Stored<()>,
+    ) -> Stored<()> {
         let mut statement = self.connection.prepare_cached(sql).map_err(fault)?;
         let mut rows = statement.query(values).map_err(fault)?;
         while let Some(row) = rows.next().map_err(fault)? {
@@ -92,11 +97,11 @@ impl<'c> Tables<'c> {
         Ok(())
     }
 
-    fn run(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<()> {
+    pub(super) fn run(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<()> {
         self.query(sql, values, &mut |_| Ok(()))
     }
 
-    fn one(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<Vec<u8>>> {
+    pub(super) fn one(&self, sql: &str, values: &[&dyn ToSql]) -> Stored<Option<Vec<u8>>> {
         let mut found = None;
         self.query(sql, values, &mut |row| {
             found = Some(blob(row, 0).to_vec());
@@ -285,6 +290,7 @@ impl Tables<'_> {
 
     pub(in crate::drive::relay) fn set_claims(&self, document: ScopeId, claims: Option<&[u8]>) -> Stored<()> {
         let key = document.to_bytes();
+        self.rename(document, claims)?;
         match claims {
             Some(claims) => self.run("REPLACE INTO claims VALUES (?, ?)", &[&key, &rows::seal(&key, claims)]),
             None => self.run("DELETE FROM claims WHERE document = ?", &[&key]),
@@ -299,6 +305,7 @@ impl Tables<'_> {
         trust: Trust,
     ) -> Stored<Head> {
         self.state.documents += 1;
+        self.add_name(document)?;
         self.fold(document, Head { epoch: self.state.epoch_for(trust), ..Head::default() }, 0, entries)
     }
 
@@ -376,7 +383,12 @@ impl Tables<'_> {
             Err(StorageFault::Damaged(_)) => drop(file::lock(path)?),
             Err(fault) => return Err(fault),
         }
+        self.erase(document)
+    }
+
+    pub(super) fn erase(&mut self, document: ScopeId) -> Stored<()> {
         self.sweep()?;
+        self.remove_name(document)?;
         self.state.documents = self.state.documents.saturating_sub(1);
         self.run("DELETE FROM chunks WHERE document = ?", &[&document.to_bytes()])?;
         self.run("DELETE FROM heads WHERE document = ?", &[&document.to_bytes()])

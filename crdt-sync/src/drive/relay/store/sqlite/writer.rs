@@ -11,7 +11,7 @@ use super::rows::Head;
 use super::tables::{Tables, Tails};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::drive::relay::store::{Done, Held, Stored, Trust, Write};
+use crate::drive::relay::store::{Along, Done, Held, Stored, Trust, Write};
 use crate::storage::parts::Witness;
 use crate::terms::{ScopeId, StorageFault};
 
@@ -28,11 +28,14 @@ pub(super) enum Change {
     Write(u64, Vec<Vec<u8>>, Write),
     Claims(Vec<u8>),
     Release,
+    Bury(Option<Vec<u8>>),
+    Delivered(Vec<u8>),
 }
 
 pub(super) struct Job {
     pub(super) document: ScopeId,
     pub(super) change: Change,
+    pub(super) along: Along,
     pub(super) done: Done<Option<Held>>,
 }
 
@@ -76,6 +79,7 @@ impl Writer {
         }
         tables.state.judge(trust);
         tables.sweep()?;
+        tables.upgrade()?;
         // The verdict is durable before the new marker wipes out the evidence.
         tables.commit()?;
         let marker = u64::from_le_bytes(random()).max(1);
@@ -126,7 +130,7 @@ impl Writer {
         if jobs.iter().any(|job| matches!(job.change, Change::Hold)) && self.witness.has_clock_jumped() {
             tables.state.judge(Trust::Doubted);
         }
-        let answers = jobs.iter().map(|job| self.apply(&mut tables, job)).collect::<Stored<_>>()?;
+        let answers = jobs.iter().map(|job| self.apply_all(&mut tables, job)).collect::<Stored<_>>()?;
         let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX);
         if is_full {
             tables.sweep()?;
@@ -141,10 +145,25 @@ impl Writer {
         Ok(answers)
     }
 
+    fn apply_all(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
+        let (answer, Along { claims, due }) = (self.apply(tables, job)?, &job.along);
+        if answer.is_ok() {
+            claims.iter().try_for_each(|claims| tables.set_claims(job.document, Some(claims)))?;
+            due.iter().try_for_each(|due| tables.set_due(job.document, Some(due)))?;
+        }
+        Ok(answer)
+    }
+
     /// The outer error ends the transaction. The inner one refuses this job, which has then changed nothing.
     fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
-        if let Change::Write(first, entries, Write::Append) = change {
-            return self.append(tables, document, *first, entries).map(|()| Ok(None));
+        match change {
+            Change::Write(first, entries, Write::Append) => {
+                return self.append(tables, document, *first, entries).map(|()| Ok(None));
+            }
+            Change::Bury(due) => return tables.bury(document, due.as_deref()).map(|()| Ok(None)),
+            Change::Delivered(due) => return tables.delivered(document, due).map(|()| Ok(None)),
+            Change::Create(..) if tables.is_buried(document)? => return Ok(Err(StorageFault::InUse)),
+            _ => {}
         }
         let head = match tables.head(document) {
             Err(fault @ StorageFault::Damaged(_)) => return Ok(Err(fault)),
@@ -157,7 +176,7 @@ impl Writer {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
             }
             (Change::Create(..), Some(_)) | (Change::Write(..), None) => return Ok(Err(StorageFault::InUse)),
-            (_, None) => {}
+            (_, None) | (Change::Bury(_) | Change::Delivered(_), _) => {}
             (Change::Hold, Some(head)) => {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
                 let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);

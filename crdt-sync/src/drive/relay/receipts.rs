@@ -1,0 +1,80 @@
+//! The idempotency keys of the patches that a document has taken.
+//!
+//! A receipt is stored in the batch that has its edit, so a crash keeps both or neither. The replicas of a relay have no change
+//! feed, so receipts use its rows:
+//!
+//! ```text
+//! row := hash of the key (16 bytes) · hash of the patch (16) · seconds since 1970 (8, the lowest first)
+//! ```
+
+use std::collections::{BTreeMap, HashMap};
+
+use crdt_core::Dot;
+
+use crate::storage::{Batch, Loaded};
+
+/// A new receipt displaces those beyond these limits.
+const KEPT_SECONDS: u64 = 24 * 3_600;
+const KEPT_MAX: usize = 10_000;
+
+pub(super) type Hash = [u8; 16];
+
+#[derive(Clone, Copy)]
+pub(super) struct Receipt {
+    pub(super) key: Hash,
+    pub(super) patch: Hash,
+    pub(super) seconds: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Receipts {
+    patches: HashMap<Hash, Hash>,
+    rows: BTreeMap<u64, Receipt>,
+    /// Each waits for the batch with this dot.
+    unwritten: Vec<(Dot, Receipt)>,
+}
+
+impl Receipts {
+    pub(super) fn patch_of(&self, key: &Hash) -> Option<Hash> {
+        self.patches.get(key).copied()
+    }
+
+    /// Call this under the same lock of the node as the edit.
+    pub(super) fn add(&mut self, edit: Dot, receipt: Receipt) {
+        self.patches.insert(receipt.key, receipt.patch);
+        self.unwritten.push((edit, receipt));
+    }
+
+    pub(super) fn load(&mut self, loaded: &mut Loaded) {
+        let rows = std::mem::take(&mut loaded.feed).into_iter();
+        self.rows = rows.filter_map(|(number, row)| Some((number, Receipt::decode(&row)?))).collect();
+        self.patches.extend(self.rows.values().map(|receipt| (receipt.key, receipt.patch)));
+    }
+
+    pub(super) fn write(&mut self, batch: &mut Batch) {
+        for (_, new) in self.unwritten.extract_if(.., |(dot, _)| batch.received.contains(*dot)) {
+            let number = self.rows.last_key_value().map_or(0, |(last, _)| last + 1);
+            self.rows.insert(number, new);
+            batch.feed.insert(number, Some(new.encode()));
+            while let Some((&number, &old)) = self.rows.first_key_value()
+                && (self.rows.len() > KEPT_MAX || old.seconds + KEPT_SECONDS < new.seconds)
+            {
+                self.rows.remove(&number);
+                self.patches.remove(&old.key);
+                batch.feed.insert(number, None);
+            }
+        }
+    }
+}
+
+impl Receipt {
+    fn encode(&self) -> Vec<u8> {
+        [&self.key[..], &self.patch, &self.seconds.to_le_bytes()].concat()
+    }
+
+    fn decode(row: &[u8]) -> Option<Self> {
+        let (&key, rest) = row.split_first_chunk()?;
+        let (&patch, rest) = rest.split_first_chunk()?;
+        Some(Self { key, patch, seconds: u64::from_le_bytes(*rest.first_chunk()?) })
+    }
+}
