@@ -39,6 +39,8 @@
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
+//! | `crdt_relay_requests` | counter | `status` |
+//! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
 //! | `crdt_relay_stores_failed`, `crdt_relay_flushes` | counter | |
 
 mod access;
@@ -54,10 +56,12 @@ mod config;
 mod documents;
 mod door;
 mod engine;
+mod environment;
 mod farewell;
 mod hook;
 mod kept;
 mod keys;
+mod lag;
 mod mistakes;
 mod notice;
 mod peers;
@@ -70,6 +74,7 @@ mod store;
 mod visit;
 mod vitals;
 mod voters;
+mod webhook;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -83,7 +88,8 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-pub use backup::{Rebuilt, Restored};
+pub use api::RelayApi;
+pub use backup::{BackedUp, Rebuilt, Restored};
 pub use config::{
     ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayConfig, RelayConfigError, RelayHook, RelayLimits,
     RelayLog, RelayPeer, RelayTls, SignedTokens, TokenAlgorithm, Tokens,
@@ -91,6 +97,7 @@ pub use config::{
 pub use documents::Guest;
 pub use engine::RelayEngine;
 pub use kept::KeptDocument;
+pub use webhook::RelayWebhook;
 
 use self::access::Rules;
 use self::blocking::Blocking;
@@ -119,6 +126,7 @@ pub struct Relay {
     peers: Arc<peers::Peers>,
     shelf: Arc<Shelf>,
     rooms: Arc<Rooms>,
+    api: api::Api,
     /// Reads what was claimed in a document.
     reading: Blocking,
     clients: Arc<Clients>,
@@ -131,6 +139,7 @@ pub struct Relay {
 struct Settings {
     config: RelayConfig,
     rules: Rules,
+    webhook: Option<Arc<webhook::Webhook>>,
     tls: Option<TlsAcceptor>,
 }
 
@@ -143,7 +152,8 @@ impl Settings {
             let acceptor = server_tls(&read(&tls.certificate)?, &read(&tls.key)?);
             acceptor.map_err(|error| RelayConfigError::File(tls.certificate.clone(), error))
         });
-        Ok(Arc::new(Self { tls: tls.transpose()?, rules: Rules::new(&config)?, config }))
+        let webhook = config.webhook.as_ref().map(webhook::Webhook::new).transpose()?;
+        Ok(Arc::new(Self { webhook, tls: tls.transpose()?, rules: Rules::new(&config)?, config }))
     }
 }
 
@@ -174,6 +184,7 @@ impl Relay {
         let file = |error| RelayConfigError::File(config.data.clone(), error);
         std::fs::create_dir_all(&config.data).map_err(file)?;
         let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
+        shelf.annexes.follow(config);
         let rooms = Arc::clone(&shelf.annexes.rooms);
         let (open_max, peers, electorate) = (
             config.documents_open_max,
@@ -187,6 +198,7 @@ impl Relay {
             peers,
             shelf,
             rooms,
+            api: api::Api::new(),
             reading: Blocking::new(2),
             clients: Clients::new(),
             limits: Limits::default(),
@@ -232,6 +244,7 @@ impl Relay {
             );
         }
         self.peers.set(new.config.peers.clone());
+        self.shelf.annexes.follow(&new.config);
         self.settings.send_replace(new);
         Ok(())
     }
@@ -247,6 +260,8 @@ impl Relay {
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
             let _migrating = Service::spawn(Arc::clone(&relay).migrate());
+            let _reporting = Service::spawn(Arc::clone(&relay).deliver_webhooks());
+            let _sampling = Service::spawn(Arc::clone(&relay).take_samples());
             relay.accept(listener).await;
         })
     }
@@ -370,6 +385,8 @@ impl Relay {
     /// # Errors
     /// If too many documents are open or stored, or the store of this one can't be opened.
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
+        // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
+        let _place = self.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
         self.documents.enter(ScopeId::named(name), Who::Client).await?.ok_or(NodeError::Closed)
     }
 
@@ -406,6 +423,8 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
+    describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
+    describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
     describe_counter!("crdt_relay_entered", Unit::Count, "Clients that entered a document.");
     describe_counter!("crdt_relay_refused", Unit::Count, "Connections that were refused or ended by the relay.");
     describe_counter!("crdt_relay_stores_failed", Unit::Count, "Stores that failed.");

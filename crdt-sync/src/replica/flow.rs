@@ -39,6 +39,8 @@ mod carry;
 mod commit;
 mod connect;
 mod edit;
+#[cfg(feature = "relay")]
+mod guest;
 #[cfg(feature = "drive")]
 mod hint;
 mod ids;

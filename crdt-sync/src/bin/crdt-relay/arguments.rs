@@ -24,6 +24,8 @@ DOCUMENT is the name or the id of a document.
 Without CONFIG.toml, the relay listens on 127.0.0.1:8787, stores documents in ./crdt-relay-data, and accepts every
 client on this computer.
 
+Each setting has an environment variable, which overrides the file: CRDT_RELAY__ADDRESS, CRDT_RELAY__LOG__LEVEL, …
+
 Signals: SIGTERM and SIGINT shut the relay down properly. SIGHUP reloads tokens, certificates and limits.";
 
 pub(crate) fn grammar() -> Command {

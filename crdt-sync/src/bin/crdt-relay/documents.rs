@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::time::SystemTime;
 
 use crdt_sync::drive::NodeError;
-use crdt_sync::drive::relay::{KeptDocument, Rebuilt, RelayConfig, Restored};
+use crdt_sync::drive::relay::{BackedUp, KeptDocument, Rebuilt, RelayConfig, Restored};
 use crdt_sync::{Rescued, StorageError, StorageFault};
 
 use crate::output::say;
@@ -52,8 +52,8 @@ pub(crate) fn check(config: &RelayConfig, called: Option<&str>) -> Outcome {
     let documents =
         called.map_or_else(|| kept(config), |called| find(config, called).map(|document| vec![document]))?;
     let (mut good, mut damaged, mut unread) = (0, 0, 0);
-    for document in documents {
-        match document.check() {
+    for (document, checked) in documents.iter().zip(config.check_documents(&documents)?) {
+        match checked {
             Ok(()) => good += 1,
             Err(error) if is_in_use(&error) => say!("{}: not checked: {IN_USE}", document.id)?,
             Err(error) if matches!(error.fault(), StorageFault::Foreign(_)) => {
@@ -98,11 +98,19 @@ pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outc
 }
 
 pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
-    Ok(say!("{} documents written to {to}", config.backup(to)?)?)
+    let BackedUp { written, left_out, .. } = config.backup_intact(to)?;
+    say!("{written} documents written to {to}")?;
+    for (id, error) in &left_out {
+        say!("{id} was left out: {error}")?;
+    }
+    if left_out.is_empty() { Ok(()) } else { Err(format!("the backup lacks {} documents", left_out.len()).into()) }
 }
 
 pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {
-    let Restored { added, present, .. } = config.restore(from, called)?;
+    let Restored { added, present, deleted, .. } = config.restore(from, called)?;
+    if deleted > 0 {
+        say!("{deleted} documents were deleted for good, and stay so")?;
+    }
     Ok(say!("{added} documents restored; {present} are there already, and were left as they are")?)
 }
 

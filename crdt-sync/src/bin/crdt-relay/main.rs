@@ -29,7 +29,10 @@ const THREADS_MAX: usize = 1 << 20;
 
 fn main() -> std::io::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().max_blocking_threads(THREADS_MAX).build()?;
-    Ok(runtime.block_on(command()))
+    let code = runtime.block_on(command());
+    // All is stored by now. A webhook that hangs is sent again after the next start.
+    runtime.shutdown_timeout(std::time::Duration::from_secs(2));
+    Ok(code)
 }
 
 async fn command() -> ExitCode {
@@ -78,7 +81,7 @@ fn path<'a>(given: &'a ArgMatches, name: &str) -> Option<&'a Path> {
 }
 
 fn read(file: Option<&Path>) -> Result<RelayConfig, RelayConfigError> {
-    file.map_or_else(|| Ok(RelayConfig::default()), RelayConfig::read)
+    RelayConfig::load(file)
 }
 
 fn check(file: Option<&Path>) -> Result<(), Box<dyn Error>> {

@@ -12,7 +12,7 @@ use super::signed::{Signed, Unfit};
 use crate::terms::ScopeId;
 
 /// What somebody may do in a document.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Access {
     Read,
@@ -37,8 +37,10 @@ pub(super) struct Pass {
     pub(super) access: Access,
     /// Who it is, where a signed token or the hook says so.
     pub(super) user: Option<String>,
-    /// The name under which a signed token opens the document.
+    /// The name under which a signed token or a prefix opens the document.
     pub(super) name: Option<String>,
+    /// The token names only a prefix, so the client has chosen the rest of the name.
+    pub(super) by_prefix: bool,
     pub(super) until: Option<SystemTime>,
     /// The hook gave it.
     pub(super) asked: bool,
@@ -47,8 +49,18 @@ pub(super) struct Pass {
 }
 
 impl Pass {
-    fn listed(access: Access) -> Self {
-        Self { access, user: None, name: None, until: None, asked: false, is_relay: false }
+    pub(super) fn listed(access: Access) -> Self {
+        Self { access, user: None, name: None, by_prefix: false, until: None, asked: false, is_relay: false }
+    }
+}
+
+impl DocumentAccess {
+    fn of(&self, token: &str) -> Option<Access> {
+        if self.tokens.contain(token) {
+            Some(Access::Write)
+        } else {
+            self.readers.contain(token).then_some(Access::Read)
+        }
     }
 }
 
@@ -60,6 +72,8 @@ pub(super) fn moment(seconds: f64) -> Option<SystemTime> {
 /// The rules of one configuration.
 pub(super) struct Rules {
     documents: HashMap<ScopeId, (String, DocumentAccess)>,
+    prefixes: Vec<(String, DocumentAccess)>,
+    wildcards: bool,
     /// Whether unlisted documents are open to all clients, and whether they are to local ones.
     others: bool,
     others_if_local: bool,
@@ -80,6 +94,8 @@ impl Rules {
         let named = |(name, access): (&String, &DocumentAccess)| (ScopeId::named(name), (name.clone(), access.clone()));
         Ok(Self {
             documents: config.documents.iter().map(named).collect(),
+            prefixes: config.prefixes().map(|(prefix, access)| (prefix.to_owned(), access.clone())).collect(),
+            wildcards: config.wildcards,
             others: config.others == Some(true),
             others_if_local: config.allows_others(),
             signed: config.signed_tokens.as_ref().map(Signed::new).transpose()?,
@@ -94,28 +110,47 @@ impl Rules {
         self.documents.get(&document).map(|(name, _)| name.as_str())
     }
 
-    fn judge(&self, document: ScopeId, token: Option<&str>, is_local: bool) -> Verdict {
+    /// The tables of the prefixes that a name has.
+    fn above(&self, name: Option<&str>) -> impl Iterator<Item = &DocumentAccess> {
+        self.prefixes
+            .iter()
+            .filter(move |(prefix, _)| name.is_some_and(|name| name.starts_with(prefix)))
+            .map(|(_, access)| access)
+    }
+
+    /// Whether a token opens all documents with this prefix.
+    pub(super) fn may_list(&self, prefix: &str, token: &str) -> bool {
+        self.servers.contain(token)
+            || self.above(Some(prefix)).any(|access| access.of(token).is_some())
+            || self.signed.as_ref().is_some_and(|signed| signed.covers(token, Some(prefix).filter(|_| self.wildcards)))
+    }
+
+    fn judge(&self, document: ScopeId, name: Option<&str>, token: Option<&str>, is_local: bool) -> Verdict {
         if let Ok(pass) = self.admit_relay(token) {
             return Verdict::Known(Ok(pass));
         }
         if token.is_some_and(|token| self.servers.contain(token)) {
             return Verdict::Known(Ok(Pass::listed(Access::Serve)));
         }
+        let name = self.name_of(document).or(name).filter(|name| self.wildcards && ScopeId::named(name) == document);
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
             // That a document has a name here does not open it to those whom the application's own server may refuse.
             Some((_, access)) if access.tokens.is_empty() && access.readers.is_empty() => {
-                (self.signed.is_none() && self.hook.is_none()).then_some(Access::Write)
+                (self.signed.is_none() && self.hook.is_none() && self.above(name).next().is_none())
+                    .then_some(Access::Write)
             }
-            Some((_, access)) => token.and_then(|token| {
-                let reads = access.readers.contain(token).then_some(Access::Read);
-                if access.tokens.contain(token) { Some(Access::Write) } else { reads }
-            }),
+            Some((_, access)) => token.and_then(|token| access.of(token)),
         };
+        if let Some(access) =
+            self.above(name).filter_map(|access| access.of(token?)).max().filter(|access| Some(*access) > listed)
+        {
+            return Verdict::Known(Ok(Pass { name: name.map(str::to_owned), by_prefix: true, ..Pass::listed(access) }));
+        }
         if let Some(access) = listed {
             return Verdict::Known(Ok(Pass::listed(access)));
         }
-        let signed = self.signed.as_ref().zip(token).map(|(signed, token)| signed.read(token, document));
+        let signed = self.signed.as_ref().zip(token).map(|(signed, token)| signed.read(token, document, name));
         match signed {
             Some(Ok(pass)) => return Verdict::Known(Ok(pass)),
             Some(Err(Unfit::Expired)) => return Verdict::Known(Err(Farewell::EXPIRED)),
@@ -137,7 +172,10 @@ impl Rules {
 
     /// What whoever shows this token may do.
     pub(super) async fn admit(&self, question: Question) -> Result<Pass, Farewell> {
-        match (self.judge(question.scope, question.token.as_deref(), question.is_local), &self.hook) {
+        match (
+            self.judge(question.scope, question.name.as_deref(), question.token.as_deref(), question.is_local),
+            &self.hook,
+        ) {
             (Verdict::Known(known), _) => known,
             (Verdict::AskHook, Some(hook)) => hook.ask(question).await,
             (Verdict::AskHook, None) => Err(Farewell::UNAUTHORIZED),
@@ -146,7 +184,7 @@ impl Rules {
 
     /// Whether these rules still give what others gave before. What the hook said stays for as long as there is one.
     pub(super) fn still_give(&self, pass: &Pass, document: ScopeId, token: Option<&str>, is_local: bool) -> bool {
-        match self.judge(document, token, is_local) {
+        match self.judge(document, pass.name.as_deref(), token, is_local) {
             Verdict::Known(now) => now.as_ref() == Ok(pass),
             Verdict::AskHook => pass.asked,
         }
@@ -162,7 +200,7 @@ mod tests {
     }
 
     fn access(rules: &Rules, document: &str, token: Option<&str>) -> Option<Access> {
-        match rules.judge(ScopeId::named(document), token, true) {
+        match rules.judge(ScopeId::named(document), None, token, true) {
             Verdict::Known(pass) => pass.ok().map(|pass| pass.access),
             Verdict::AskHook => panic!("there is no hook"),
         }
@@ -191,7 +229,7 @@ mod tests {
     #[test]
     fn a_listed_document_without_tokens_is_left_to_the_hook() {
         let rules = rules("[hook]\nurl = 'http://127.0.0.1:1/'\n[documents.a]");
-        assert!(matches!(rules.judge(ScopeId::named("a"), None, true), Verdict::AskHook));
+        assert!(matches!(rules.judge(ScopeId::named("a"), None, None, true), Verdict::AskHook));
     }
 
     #[test]

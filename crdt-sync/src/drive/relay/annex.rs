@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use crdt_core::DotSet;
 
 use super::claims::Claims;
+use super::lag::Lag;
 use super::notice::Notice;
 use super::receipts::Receipts;
 use super::rooms::Rooms;
@@ -19,6 +20,7 @@ use crate::terms::ScopeId;
 #[derive(Default)]
 pub(super) struct Annexes {
     pub(super) rooms: Arc<Rooms>,
+    pub(super) store_lag: Lag,
     pub(super) has_webhook: AtomicBool,
     receipts: Watch<HashMap<ScopeId, Arc<Watch<Receipts>>>>,
 }
@@ -32,6 +34,10 @@ pub(super) struct Annex {
 }
 
 impl Annexes {
+    pub(super) fn follow(&self, config: &super::RelayConfig) {
+        self.has_webhook.store(config.webhook.is_some(), Ordering::SeqCst);
+    }
+
     pub(super) fn open(self: &Arc<Self>, document: ScopeId) -> Annex {
         let receipts = Arc::default();
         self.receipts.update(|all| all.insert(document, Arc::clone(&receipts)));

@@ -12,8 +12,18 @@ use super::store::sqlite::file;
 use super::store::sqlite::tables::{Tables, Tails};
 use super::store::{Stored, Trust};
 use crate::storage::RedbStorage;
-use crate::storage::parts::free_name;
+use crate::storage::parts::{Unnamed, free_name};
 use crate::terms::{ScopeId, StorageError, StorageFault};
+
+/// The result of [`RelayConfig::backup_intact`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct BackedUp {
+    /// The number of documents in the backup.
+    pub written: usize,
+    /// The documents that it lacks, and why they could not be read.
+    pub left_out: BTreeMap<ScopeId, StorageError>,
+}
 
 /// The result of [`RelayConfig::restore`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -23,6 +33,8 @@ pub struct Restored {
     pub added: usize,
     /// The number of documents that the data folder has already. They were left as they are.
     pub present: usize,
+    /// The number of documents that were deleted for good since. They stay deleted.
+    pub deleted: usize,
 }
 
 /// The result of [`RelayConfig::rebuild`].
@@ -68,7 +80,22 @@ impl RelayConfig {
     /// # Errors
     /// If a file of that name exists or can't be written, or a document is damaged.
     pub fn backup(&self, to: impl AsRef<Path>) -> Result<usize, StorageError> {
-        let (path, to) = (file::path_in(&self.data), to.as_ref());
+        let (new, BackedUp { written, left_out }) = self.copy_beside(to.as_ref())?;
+        left_out.into_values().next().map_or(Ok(()), Err)?;
+        new.take_name(to.as_ref()).map(|()| written).map_err(at(to.as_ref()))
+    }
+
+    /// Like [`backup`](Self::backup), but a document that can't be read is left out, and does not cost the others their backup.
+    ///
+    /// # Errors
+    /// If a file of that name exists or can't be written, or what the documents share is damaged.
+    pub fn backup_intact(&self, to: impl AsRef<Path>) -> Result<BackedUp, StorageError> {
+        let (new, backed_up) = self.copy_beside(to.as_ref())?;
+        new.take_name(to.as_ref()).map(|()| backed_up).map_err(at(to.as_ref()))
+    }
+
+    fn copy_beside(&self, to: &Path) -> Result<(Unnamed, BackedUp), StorageError> {
+        let path = file::path_in(&self.data);
         if to.exists() {
             return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
         }
@@ -89,17 +116,22 @@ impl RelayConfig {
                         if backup.head(document)?.is_some() {
                             backup.remove(document, to).map_err(at(to))?;
                         }
-                        Moved::read(store, tails, document)?.write(&mut backup, document).map_err(at(to))?;
+                        match Moved::read(store, tails, document) {
+                            Ok(copy) => copy.write(&mut backup, document).map_err(at(to))?,
+                            Err(fault) => _ = unread.insert(document, at(&path)(fault)),
+                        }
+                    }
+                    for document in whole(store.tombstones())? {
+                        backup.bury(document, None).map_err(at(to))?;
                     }
                     Ok(())
                 })?;
             }
             let count = backup.state.documents as usize;
             backup.commit()?;
-            unread.into_values().next().map_or(Ok(count), Err)
+            Ok::<_, StorageError>(BackedUp { written: count, left_out: unread })
         });
-        let (new, count) = made.map_err(at(to))?;
-        new.take_name(to).map(|()| count).map_err(at(to))
+        made.map_err(at(to))
     }
 
     /// Adds the documents of a backup that the data folder lacks: all, or only the one with this name or id. The relay may run
@@ -109,7 +141,7 @@ impl RelayConfig {
     ///
     /// # Errors
     /// If the backup is damaged or lacks that document, or the store can't be written. Each document is restored whole or not at
-    /// all, so you can call this again.
+    /// all, so you can call this again. A damaged one does not stop the others.
     pub fn restore(&self, from: impl AsRef<Path>, only: Option<&str>) -> Result<Restored, StorageError> {
         let path = file::path_in(&self.data);
         look(from.as_ref(), |backup, tails| {
@@ -124,12 +156,23 @@ impl RelayConfig {
             }
             std::fs::create_dir_all(&self.data).map_err(at(&self.data))?;
             let (connection, mut restored) = (file::connect_or_make(&path).map_err(at(&path))?, Restored::default());
+            if only.is_none() {
+                add_tombstones(&connection, &self.data, &whole(backup.tombstones())?).map_err(at(&path))?;
+            }
+            let mut damage = None;
             for document in documents {
-                let (copy, start) = (Moved::read(backup, tails, document)?, std::time::Instant::now());
+                let Ok(copy) = Moved::read(backup, tails, document).map_err(|fault| damage = Some(fault)) else {
+                    continue;
+                };
+                let start = std::time::Instant::now();
                 let mut add = || {
                     let mut store = Tables::write(&connection)?;
                     if Files::of(&self.data, document).is_unmigrated() || store.head(document)?.is_some() {
                         restored.present += 1;
+                        return Ok(());
+                    }
+                    if store.is_buried(document)? {
+                        restored.deleted += 1;
                         return Ok(());
                     }
                     restored.added += 1;
@@ -139,7 +182,7 @@ impl RelayConfig {
                 // SQLite has no queue of writers. A running relay gets its turn only if the store is free when it looks.
                 std::thread::sleep(start.elapsed());
             }
-            Ok(restored)
+            damage.map_or(Ok(restored), |fault| Err(fault.into()))
         })
     }
 
@@ -151,7 +194,7 @@ impl RelayConfig {
         let path = file::path_in(&self.data);
         if file::exists(&path).map_err(at(&path))? {
             file::check_newest(&path).map_err(at(&path))?;
-            look(&path, |store, _| Ok(store.check_pages()?))
+            look(&path, |store, _| Ok(store.check_pages().and(store.tombstones().1)?))
         } else {
             Ok(())
         }
@@ -172,6 +215,20 @@ impl RelayConfig {
         let path = file::path_in(&self.data);
         rebuild(&path).map(Some).map_err(at(&path))
     }
+}
+
+/// A document that the data folder has stays.
+fn add_tombstones(connection: &file::Connected, folder: &Path, documents: &[ScopeId]) -> Stored<()> {
+    let mut store = Tables::write(connection)?;
+    if !documents.is_empty() && !store.is_upgraded()? {
+        file::lock(&file::path_in(folder)).and_then(|_alone| store.upgrade())?;
+    }
+    for &document in documents {
+        if !Files::of(folder, document).is_unmigrated() && matches!(store.head(document), Ok(None)) {
+            store.bury(document, None)?;
+        }
+    }
+    store.commit()
 }
 
 /// What was found, if that is all.
@@ -199,6 +256,13 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
             };
             Moved { entries: content.encode(), claims: old.claims(document).unwrap_or(None) }
                 .write(&mut new, document)?;
+        }
+        old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {
+            None => new.bury(document, None),
+            Some(_) => Ok(()),
+        })?;
+        for (document, due) in old.due(None, usize::MAX).unwrap_or_default() {
+            new.set_due(document, Some(&due))?;
         }
         rebuilt.copied = new.state.documents as usize - rebuilt.damaged.len();
         rebuilt.lost = had.map(|had| had.saturating_sub(new.state.documents) as usize);

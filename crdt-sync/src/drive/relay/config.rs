@@ -12,8 +12,10 @@ use ipnet::IpNet;
 use serde::Deserialize;
 use serde::de::Error as _;
 
+use super::api::RelayApi;
 use super::engine::{Engine, RelayEngine};
 use super::voters;
+use super::webhook::RelayWebhook;
 use crate::terms::Voters;
 
 /// The configuration of a relay, usually read from a TOML file. Every setting has a default. `RELAY.md` in this crate's
@@ -62,6 +64,13 @@ pub struct RelayConfig {
     /// clients on this computer that come through no proxy, and only if `address` is a loopback address and neither
     /// `signed_tokens` nor `hook` is set.
     pub others: Option<bool>,
+    /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
+    /// Default: false.
+    pub wildcards: bool,
+    /// The HTTP API and the status page. Default: off.
+    pub api: Option<RelayApi>,
+    /// Where changes of documents are reported. Default: nowhere.
+    pub webhook: Option<RelayWebhook>,
     /// How to verify tokens that your own server signs. Such a token expires, and names the documents that it opens.
     pub signed_tokens: Option<SignedTokens>,
     /// An HTTP endpoint of your own server that decides about access.
@@ -437,6 +446,9 @@ impl Default for RelayConfig {
             tls: None,
             documents: BTreeMap::new(),
             others: None,
+            wildcards: false,
+            api: None,
+            webhook: None,
             signed_tokens: None,
             hook: None,
             peers: Vec::new(),
@@ -475,16 +487,24 @@ impl RelayConfig {
     /// # Errors
     /// If the file can't be read, and as [`parse`](Self::parse).
     pub fn read(path: &Path) -> Result<Self, RelayConfigError> {
+        Self::read_with(path, &Self::parse)
+    }
+
+    pub(super) fn read_with(
+        path: &Path,
+        parse: &dyn Fn(&str) -> Result<Self, RelayConfigError>,
+    ) -> Result<Self, RelayConfigError> {
         let text = std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?;
         if text.trim_start_matches('\u{feff}').trim().is_empty() {
             return Err(RelayConfigError::Text(format!("{} is empty; for the defaults, name no file", path.display())));
         }
         let mut config =
-            Self::parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
+            parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut files = vec![&mut config.data];
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
+        files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
         for file in files {
@@ -501,7 +521,8 @@ impl RelayConfig {
     /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
-        if self.documents.is_empty() && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
+        let is_listed = !self.documents.is_empty() || self.api.as_ref().is_some_and(|api| !api.admins.is_empty());
+        if !is_listed && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
             return no("nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
                 .to_owned());
         }
@@ -556,14 +577,22 @@ impl RelayConfig {
         }
     }
 
+    /// The tables of `documents` that stand for a prefix.
+    pub(super) fn prefixes(&self) -> impl Iterator<Item = (&str, &DocumentAccess)> {
+        self.documents
+            .iter()
+            .filter(|_| self.wildcards)
+            .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
+    }
+
     pub(super) fn allows_others(&self) -> bool {
-        let decides = self.signed_tokens.is_some() || self.hook.is_some();
+        let decides = self.signed_tokens.is_some() || self.hook.is_some() || self.prefixes().next().is_some();
         self.others.unwrap_or(self.address.ip().is_loopback() && !decides)
     }
 }
 
 /// An error message without the text that it is about.
-fn without_value(message: &str) -> String {
+pub(super) fn without_value(message: &str) -> String {
     let Some((before, rest)) = message.split_once("string \"") else { return message.trim_end().to_owned() };
     let after = rest.rsplit_once("\", expected").map_or("", |(_, after)| after);
     format!("{before}text, expected{after}").trim_end().to_owned()

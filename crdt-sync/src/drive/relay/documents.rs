@@ -261,6 +261,17 @@ impl Documents {
         tokio::spawn(crate::drive::core::aside::task(task)).await.ok()?
     }
 
+    /// Some of the open nodes, from this id on and around.
+    pub(super) fn sample(&self, from: ScopeId, count: usize) -> Vec<Arc<crate::drive::core::Driver>> {
+        self.0.places(|places| {
+            let around = places.iter().flat_map(|places| places.range(from..).chain(places.range(..from)));
+            around
+                .filter_map(|(_, place)| Some(place.0.try_lock().ok()?.as_ref()?.node.core.driver()))
+                .take(count)
+                .collect()
+        })
+    }
+
     /// How many are open.
     pub(super) fn len(&self) -> usize {
         self.0.places(|places| places.as_ref().map_or(0, BTreeMap::len))

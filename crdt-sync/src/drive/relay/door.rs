@@ -15,7 +15,7 @@ use crate::drive::net::websocket::echo_protocol;
 use crate::terms::ScopeId;
 
 /// A request with one of these has come through a proxy.
-const OF_PROXIES: [&str; 6] =
+pub(super) const OF_PROXIES: [&str; 6] =
     ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
@@ -99,7 +99,7 @@ pub(super) fn check<'a>(
 
 /// Each proxy adds who connected to it, so the last one that is no proxy of ours is the client. What stands before it may
 /// be made up.
-fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Option<IpAddr> {
+pub(super) fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Option<IpAddr> {
     let is_proxy = |address: &IpAddr| proxies.iter().any(|proxy| proxy.contains(*address));
     if !is_proxy(&peer) {
         return None;

@@ -80,24 +80,7 @@ enum Answered {
 
 impl Hook {
     pub(super) fn new(config: &RelayHook) -> Result<Self, RelayConfigError> {
-        let roots = match &config.authority {
-            None => RootCerts::WebPki,
-            Some(path) => RootCerts::Specific(Arc::new(
-                authority(path).map_err(|error| RelayConfigError::File(path.clone(), error))?,
-            )),
-        };
-        let tls = TlsConfig::builder()
-            .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))
-            .root_certs(roots)
-            .build();
-        let agent = Agent::config_builder()
-            .tls_config(tls)
-            .proxy(Proxy::try_from_env().filter(|_| !is_on_this_computer(&config.url)))
-            .timeout_global(Some(ANSWER_WITHIN))
-            .http_status_as_error(false)
-            .max_redirects(0)
-            .build()
-            .new_agent();
+        let agent = agent(&config.url, config.authority.as_deref(), ANSWER_WITHIN)?;
         Ok(Self { agent, url: config.url.as_str().into(), questions: Semaphore::new(QUESTIONS_MAX) })
     }
 
@@ -114,6 +97,29 @@ impl Hook {
             }
         }
     }
+}
+
+/// A client for a server of the application.
+pub(super) fn agent(url: &str, trusted: Option<&std::path::Path>, within: Duration) -> Result<Agent, RelayConfigError> {
+    let roots = match trusted {
+        None => RootCerts::WebPki,
+        Some(path) => RootCerts::Specific(Arc::new(
+            authority(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?,
+        )),
+    };
+    let tls = TlsConfig::builder()
+        .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))
+        .root_certs(roots)
+        .build();
+    let agent = Agent::config_builder()
+        .tls_config(tls)
+        .proxy(Proxy::try_from_env().filter(|_| !is_on_this_computer(url)))
+        .timeout_global(Some(within))
+        .http_status_as_error(false)
+        .max_redirects(0)
+        .build()
+        .new_agent();
+    Ok(agent)
 }
 
 fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, String> {
@@ -142,11 +148,19 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         User::Name(name) => name,
         User::Number(number) => number.to_string(),
     });
-    Ok(Some(Pass { access, user, name: None, until: answer.expires.and_then(moment), asked: true, is_relay: false }))
+    Ok(Some(Pass {
+        access,
+        user,
+        name: None,
+        by_prefix: false,
+        until: answer.expires.and_then(moment),
+        asked: true,
+        is_relay: false,
+    }))
 }
 
 /// A proxy would reach its own computer instead.
-fn is_on_this_computer(url: &str) -> bool {
+pub(super) fn is_on_this_computer(url: &str) -> bool {
     let url = url.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
     host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())

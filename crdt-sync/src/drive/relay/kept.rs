@@ -73,6 +73,28 @@ impl RelayConfig {
         kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
         Ok(kept)
     }
+
+    /// [Checks](KeptDocument::check) many documents of this data folder, and reads what they share only once.
+    ///
+    /// # Errors
+    /// If what they share is damaged. Otherwise each document has a result, in the same order.
+    pub fn check_documents(&self, documents: &[KeptDocument]) -> Result<Vec<Result<(), StorageError>>, StorageError> {
+        // These first: one that the relay migrates meanwhile is in the store by then.
+        let of_files: Vec<_> = documents.iter().map(|document| document.own_file().map(RedbStorage::check)).collect();
+        if of_files.iter().all(Option::is_some) {
+            return Ok(of_files.into_iter().flatten().collect());
+        }
+        let path = file::path_in(&self.data);
+        file::check_newest(&path).map_err(at(&path))?;
+        look(&path, |store, tails| {
+            let check = |id| store.replay(id, tails).and(store.claims(id)).map(drop).map_err(at(&path));
+            Ok(documents
+                .iter()
+                .zip(of_files)
+                .map(|(document, own)| own.unwrap_or_else(|| check(document.id)))
+                .collect())
+        })
+    }
 }
 
 /// Makes an error name this file, unless it names one.

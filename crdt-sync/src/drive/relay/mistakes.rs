@@ -19,6 +19,30 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     if has_placeholder(&config.servers) || config.servers.iter().any(|token| token.len() < 16) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
     }
+    if let Some(api) = &config.api {
+        if has_placeholder(&api.admins) || api.admins.iter().any(|token| token.len() < 16) {
+            return Some(
+                "a token of `admins` can delete every document: make one with `openssl rand -hex 32`".to_owned(),
+            );
+        }
+        if api.body_bytes_max == 0 {
+            return Some("a limit must not be 0".to_owned());
+        }
+    }
+    if config.wildcards && config.engine.is_some() {
+        return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
+    }
+    for (prefix, access) in config.prefixes() {
+        if config.others == Some(true) {
+            return Some(format!("with `others = true`, a client that names no document would get past \"{prefix}*\""));
+        }
+        if access.voters.is_some() || access.tokens.is_empty() && access.readers.is_empty() {
+            return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
+        }
+    }
+    if let Some(Err(why)) = config.webhook.as_ref().map(super::RelayWebhook::keys) {
+        return Some(why.to_owned());
+    }
     let documents =
         config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
     let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));
@@ -30,9 +54,14 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
 pub(super) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
     let is_open = |config: &RelayConfig, name: &str| {
         let Some(listed) = config.documents.get(name) else { return config.allows_others() };
-        listed.tokens.is_empty() && listed.readers.is_empty() && config.signed_tokens.is_none() && config.hook.is_none()
+        !config.prefixes().any(|(prefix, _)| name.starts_with(prefix))
+            && listed.tokens.is_empty()
+            && listed.readers.is_empty()
+            && config.signed_tokens.is_none()
+            && config.hook.is_none()
     };
-    old.documents.keys().find(|name| is_open(new, name) && !is_open(old, name))
+    let is_bare = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
+    old.documents.keys().find(|name| is_bare(name) || is_open(new, name) && !is_open(old, name))
 }
 
 fn is_host_and_port(address: &str) -> bool {

@@ -44,6 +44,16 @@ impl Rooms {
         lock(lock(&self.rooms).get(&document)?).claims.name().map(str::to_owned)
     }
 
+    /// The documents with clients: id, name, writers and readers.
+    pub(super) fn census(&self) -> Vec<(ScopeId, Option<String>, usize, usize)> {
+        let all = lock(&self.rooms).clone();
+        let count = |(document, room): (ScopeId, Arc<Mutex<Room>>)| {
+            let Room { claims, readers, writers } = &*lock(&room);
+            (readers + writers > 0).then(|| (document, claims.name().map(str::to_owned), *writers, *readers))
+        };
+        all.into_iter().filter_map(count).collect()
+    }
+
     fn room(&self, shelf: &Shelf, document: ScopeId) -> Result<Arc<Mutex<Room>>, Farewell> {
         if let Some(room) = lock(&self.rooms).get(&document) {
             return Ok(Arc::clone(room));
@@ -73,7 +83,13 @@ impl Rooms {
             return Err(Farewell::DELETED);
         }
         let shared = self.room(shelf, document)?;
+        let is_stored = pass.by_prefix && shelf.has(document).map_err(failed)?;
         let mut room = lock(&shared);
+        // Whoever may choose names could find one with the id of any document. Only its own name tells them apart.
+        if pass.by_prefix && room.claims.name().is_none() && (room.readers + room.writers > 0 || is_stored) {
+            tracing::warn!(%document, "a prefix does not open a document whose name is unknown: read it once by name as an admin");
+            return Err(Farewell::UNAUTHORIZED);
+        }
         if !names.all(|name| room.claims.claim_name(name)) {
             tracing::warn!(%document, "a document with another name has the same id");
             return Err(Farewell::UNAUTHORIZED);

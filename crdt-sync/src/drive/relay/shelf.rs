@@ -222,6 +222,7 @@ fn is_worth_keeping(batch: &Batch) -> bool {
 
 impl Store {
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
+        let done = self.shelf.annexes.store_lag.of(done);
         let along = self.annex.write(&mut batches, self.shelved.is_none());
         if let Some(shelved) = &mut self.shelved {
             return shelved.commit(batches, along, done);

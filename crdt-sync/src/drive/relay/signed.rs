@@ -41,13 +41,20 @@ enum Names {
 }
 
 impl Names {
-    /// The one that opens a document. `*` stands for every document.
-    fn find(self, document: ScopeId) -> Option<String> {
-        let is_it = |name: &String| name == "*" || ScopeId::named(name) == document;
+    fn all(&self) -> &[String] {
         match self {
-            Self::One(name) => Some(name).filter(is_it),
-            Self::More(names) => names.into_iter().find(is_it),
+            Self::One(name) => std::slice::from_ref(name),
+            Self::More(names) => names,
         }
+    }
+
+    /// The one that opens a document. `*` stands for every document.
+    fn find(&self, document: ScopeId) -> Option<&str> {
+        self.all().iter().map(String::as_str).find(|name| *name == "*" || ScopeId::named(name) == document)
+    }
+
+    fn have_prefix_of(&self, name: &str) -> bool {
+        self.all().iter().filter_map(|pattern| pattern.strip_suffix('*')).any(|prefix| name.starts_with(prefix))
     }
 }
 
@@ -87,8 +94,8 @@ impl Signed {
         Ok(Self { keys, validation })
     }
 
-    /// What a token may do in a document.
-    pub(super) fn read(&self, token: &str, document: ScopeId) -> Result<Pass, Unfit> {
+    /// What a token may do in a document. Its prefixes count only if the name is given.
+    pub(super) fn read(&self, token: &str, document: ScopeId, name: Option<&str>) -> Result<Pass, Unfit> {
         let claims = match self.verify(token) {
             Ok(claims) => claims,
             Err(error) if matches!(error.kind(), ErrorKind::ExpiredSignature) => return Err(Unfit::Expired),
@@ -96,9 +103,16 @@ impl Signed {
             // It goes to the log, and may quote a header of any length.
             Err(error) => return Err(Unfit::Invalid(error.to_string().chars().take(200).collect())),
         };
-        let name = Some(claims.documents.find(document).ok_or(Unfit::OtherDocument)?).filter(|name| name != "*");
+        let exact = claims.documents.find(document);
+        let name = exact.or(name.filter(|name| claims.documents.have_prefix_of(name))).ok_or(Unfit::OtherDocument)?;
+        let (name, by_prefix) = ((name != "*").then(|| name.to_owned()), exact.is_none());
         let until = moment(claims.exp).and_then(|end| end.checked_add(LEEWAY));
-        Ok(Pass { access: claims.access, user: claims.sub, name, until, asked: false, is_relay: false })
+        Ok(Pass { access: claims.access, user: claims.sub, name, by_prefix, until, asked: false, is_relay: false })
+    }
+
+    /// Whether a token opens all documents, or all with this prefix.
+    pub(super) fn covers(&self, token: &str, prefix: Option<&str>) -> bool {
+        self.verify(token).is_ok_and(|claims| claims.documents.have_prefix_of(prefix.unwrap_or_default()))
     }
 
     fn verify(&self, token: &str) -> Result<Claims, TokenError> {
@@ -244,16 +258,19 @@ gwIDAQAB
         ];
         for (algorithm, key, token, access) in &cases {
             let checks = signed(*algorithm, key).unwrap();
-            let pass = checks.read(token, ScopeId::named("board")).unwrap();
+            let pass = checks.read(token, ScopeId::named("board"), None).unwrap();
             assert_eq!((pass.access, pass.user.as_deref()), (*access, Some("alice")), "{algorithm:?}");
             assert_eq!(pass.until, Some(UNIX_EPOCH + Duration::from_secs(IN_9999) + LEEWAY));
-            assert_eq!(checks.read(token, ScopeId::named("other")), Err(Unfit::OtherDocument));
+            assert_eq!(checks.read(token, ScopeId::named("other"), None), Err(Unfit::OtherDocument));
             // One letter of the claims, and all tokens that others signed.
             let (head, rest) = token.split_once('.').unwrap();
             let forged = format!("{head}.{}{}", if rest.starts_with('e') { "f" } else { "e" }, &rest[1..]);
             let others = cases.iter().filter(|(other, ..)| other != algorithm).map(|(.., token, _)| token);
             for wrong in others.chain([&forged, &String::new(), &"a.b.c".to_owned()]) {
-                assert!(matches!(checks.read(wrong, ScopeId::named("board")), Err(Unfit::Invalid(_))), "{algorithm:?}");
+                assert!(
+                    matches!(checks.read(wrong, ScopeId::named("board"), None), Err(Unfit::Invalid(_))),
+                    "{algorithm:?}"
+                );
             }
         }
     }
@@ -261,7 +278,8 @@ gwIDAQAB
     #[test]
     fn what_a_token_leaves_out_opens_nothing() {
         let checks = signed(TokenAlgorithm::HS256, SECRET).unwrap();
-        let read = |claims: &str| checks.read(&token("HS256", claims, by_secret(SECRET)), ScopeId::named("board"));
+        let read =
+            |claims: &str| checks.read(&token("HS256", claims, by_secret(SECRET)), ScopeId::named("board"), None);
         assert!(read(r#"{"exp":253402300799,"documents":"*","access":"write"}"#).is_ok());
         assert_eq!(read(r#"{"exp":1000000000,"documents":"*","access":"write"}"#), Err(Unfit::Expired));
         let unfit = [
@@ -274,13 +292,13 @@ gwIDAQAB
             assert!(matches!(read(claims), Err(Unfit::Invalid(_))), "{claims}");
         }
         let unsigned = token("none", r#"{"exp":253402300799,"documents":"*","access":"write"}"#, |_| Vec::new());
-        assert!(matches!(checks.read(&unsigned, ScopeId::named("board")), Err(Unfit::Invalid(_))));
+        assert!(matches!(checks.read(&unsigned, ScopeId::named("board"), None), Err(Unfit::Invalid(_))));
     }
 
     #[test]
     fn each_key_of_a_file_opens_documents() {
         let claims = r#"{"exp":253402300799,"documents":"board","access":"read"}"#;
-        let opens = |checks: &Signed, token: &str| checks.read(token, ScopeId::named("board")).is_ok();
+        let opens = |checks: &Signed, token: &str| checks.read(token, ScopeId::named("board"), None).is_ok();
         let keys = [(); 3].map(|()| KeyPair::generate_for(&PKCS_ED25519).unwrap());
         let tokens = keys.each_ref().map(|key| {
             let pair = Ed25519KeyPair::from_pkcs8_maybe_unchecked(&key.serialize_der()).unwrap();

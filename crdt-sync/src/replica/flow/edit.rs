@@ -347,7 +347,7 @@ impl<S: DotStore> Replica<S> {
 }
 
 /// Why an edit was undone.
-enum Refusal<E> {
+pub(super) enum Refusal<E> {
     Limit(EditError),
     Closure(E),
 }
@@ -378,7 +378,7 @@ fn fits_exactly<S: DotStore>(mut delta: Delta<S>, bytes_max: usize) -> bool {
 }
 
 /// The run of dots that a local edit made; none if it changed nothing.
-fn own_of<S: DotStore>(delta: &Delta<S>) -> Option<Own> {
+pub(super) fn own_of<S: DotStore>(delta: &Delta<S>) -> Option<Own> {
     debug_assert!(delta.own().run_count() <= 1, "one edit takes its dots in one run");
     let (replica, first, last) = delta.own().only_run()?;
     Some(Own { replica, first, last })

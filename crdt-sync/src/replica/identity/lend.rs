@@ -49,6 +49,18 @@ impl Identity {
         loan
     }
 
+    /// The ids that were given back, with their last counters, for an edit that is made here in one step.
+    #[cfg(feature = "relay")]
+    pub(crate) fn spare_ids(&self, seen: &DotSet, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
+        let back = self.lent.iter().filter_map(move |(id, last)| Some((*id, (*last)?.max(seen.last(*id)))));
+        back.filter(move |(id, last)| is_within(*id, *last, received))
+    }
+
+    #[cfg(feature = "relay")]
+    pub(crate) fn note_spare(&mut self, replica: ReplicaId, last: u64) {
+        self.lent.insert(replica, Some(last));
+    }
+
     pub(super) fn note_out(&mut self, replica: ReplicaId, now: Now) {
         self.lent.insert(replica, None);
         self.lent_heard.insert(replica, now.steady);

@@ -64,11 +64,9 @@ impl Relay {
                     count_refused(Farewell::SILENT.why);
                     return Ok(None);
                 }
-                () = closing.wait_for(|closing| *closing).map(drop), if !is_closing => {
-                    is_closing = true;
-                    Pin::new(&mut connection).graceful_shutdown();
-                }
+                () = closing.wait_for(|closing| *closing).map(drop), if !is_closing => is_closing = true,
             }
+            Pin::new(&mut connection).graceful_shutdown();
         };
         // A client that still sends a refused body would lose the answer if the socket were closed at once.
         let mut stream = connection.into_parts().io.into_inner();

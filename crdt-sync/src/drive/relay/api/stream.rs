@@ -3,12 +3,11 @@
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-const STALLED_AFTER: Duration = Duration::from_secs(60);
+use crate::drive::net::WRITE_WITHIN;
 
 pub(in crate::drive::relay) trait Socket: AsyncRead + AsyncWrite + Unpin + Send {}
 
@@ -68,7 +67,7 @@ impl<'s> Impatient<'s> {
             self.stalled = None;
             return polled;
         }
-        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(STALLED_AFTER)));
+        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(WRITE_WITHIN)));
         stalled.as_mut().poll(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
 }

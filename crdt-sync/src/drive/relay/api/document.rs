@@ -1,0 +1,208 @@
+//! Carries out a request about one document.
+
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+use std::time::{Duration, UNIX_EPOCH};
+
+use crdt_core::Document;
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use serde_json::json;
+use tokio::sync::Notify;
+
+use super::patch::Patch;
+use super::reply::Reply;
+use super::request::{Action, DocumentRequest, hash};
+use super::schema::{self, Fields};
+use crate::drive::core::random::fresh_id;
+use crate::drive::core::watch::Watch;
+use crate::drive::node::reading::ReadError;
+use crate::drive::node::session::{Session, WriteError};
+use crate::drive::relay::access::{Access, Pass};
+use crate::drive::relay::documents::Who;
+use crate::drive::relay::farewell::Farewell;
+use crate::drive::relay::receipts::{Receipt, Receipts};
+use crate::drive::relay::rooms::Place;
+use crate::drive::relay::{Guest, Relay};
+use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
+
+type Outcome = Result<Reply, Reply>;
+
+impl Relay {
+    /// Every request about one document comes here.
+    pub(in crate::drive::relay) async fn about_document(&self, request: DocumentRequest) -> Reply {
+        self.carry_out(request).await.unwrap_or_else(|problem| problem)
+    }
+
+    async fn carry_out(&self, request: DocumentRequest) -> Outcome {
+        let (id, DocumentRequest { name, by_prefix, session, within_ms, action, .. }) = (request.document(), request);
+        let token = session.map_or(Ok(Token::new(id)), |token| token.parse()).map_err(bad_session)?;
+        let within = Duration::from_millis(within_ms.into());
+        let place = self.claim(id, name.clone(), by_prefix).await;
+        match action {
+            Action::Delete if matches!(place, Err(Farewell::UNAUTHORIZED)) => Err(Farewell::UNAUTHORIZED.into()),
+            // Also one that is damaged, or whose deletion was cut short.
+            Action::Delete => Ok(self.bury(id, name).await.map(|()| Reply::DONE)?),
+            Action::Read { level, age_ms, schema } => {
+                let (_place, level) = (place?, self::level(level.as_deref(), age_ms)?);
+                let (schema, shelf) = (schema.as_deref().map(schema::parse).transpose()?, Arc::clone(&self.shelf));
+                let may_come = self.documents.has(id) || self.shares_documents() || token != Token::new(id);
+                if !may_come && !self.reading.run(move || shelf.has(id)).await.map_err(Reply::unavailable)?? {
+                    return Err(not_found());
+                }
+                in_session(self.guest(id).await?, token, move |session| read(session, level, within, schema).boxed())
+                    .await
+            }
+            Action::Patch { body, key, majority } => {
+                let (_place, patch) = (place?, Patch::parse(&body)?);
+                let seconds = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+                let receipt = key.map(|key| Receipt { key, patch: hash(&body), seconds });
+                let guest = self.guest(id).await?;
+                // These are of another opening only if the guest's node is closed, and then it takes no edit.
+                let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
+                let write = Write { patch, receipt, receipts, majority, within };
+                in_session(guest, token, move |session| write.run(session).boxed()).await
+            }
+        }
+    }
+
+    /// Whether other relays may have a document that this one's store lacks.
+    pub(super) fn shares_documents(&self) -> bool {
+        let config = &self.settings.borrow().config;
+        !config.peers.is_empty() || config.engine.is_some()
+    }
+
+    /// Gives a document its name, or checks that name. It takes no place from a client.
+    pub(in crate::drive::relay) async fn claim(
+        &self,
+        id: ScopeId,
+        name: Option<String>,
+        by_prefix: bool,
+    ) -> Result<Place, Farewell> {
+        let (rooms, shelf) = (Arc::clone(&self.rooms), Arc::clone(&self.shelf));
+        let pass = Pass { by_prefix, ..Pass::listed(Access::Serve) };
+        self.reading
+            .run(move || rooms.enter(&shelf, id, name.iter(), &pass, 0))
+            .await
+            .unwrap_or(Err(Farewell::STORE_FAILED))
+    }
+
+    async fn guest(&self, id: ScopeId) -> Result<Guest, Reply> {
+        Ok(self.documents.enter(id, Who::Client).await?.ok_or(Farewell::FULL)?)
+    }
+}
+
+fn level(names: Option<&str>, age_ms: Option<u32>) -> Result<Level, Reply> {
+    let unknown = "`level` must be eventual, session, bounded, quorum, linearizable, committed or stable";
+    let least = age_ms.map_or(Level::eventual(), |ms| Level::bounded(Duration::from_millis(ms.into())));
+    names.into_iter().flat_map(|names| names.split(',')).try_fold(least, |level, name| {
+        Ok(level.and(match name {
+            "bounded" if age_ms.is_none() => return Err(Reply::bad("the level `bounded` needs `age_ms`")),
+            "eventual" | "bounded" => least,
+            "session" => Level::session(),
+            "quorum" => Level::quorum(),
+            "linearizable" => Level::linearizable(),
+            "committed" => Level::committed(),
+            "stable" => Level::stable(),
+            _ => return Err(Reply::bad(unknown)),
+        }))
+    })
+}
+
+async fn read(mut session: Session<Document>, level: Level, within: Duration, schema: Option<Fields>) -> Outcome {
+    let answer = session.read(level, within, |document| super::read::document(document, schema.as_ref())).await;
+    let answer = answer.map_err(|error| match error {
+        ReadError::Level(error) => Reply::bad(error),
+        ReadError::Node(error) => error.into(),
+        missed => not_yet(missed),
+    })?;
+    let token = session.token().await?;
+    if token.reads().is_empty() {
+        return Err(not_found());
+    }
+    let mut body = json!({ "session": token.to_string() });
+    body["data"] = answer.value;
+    Ok(Reply::ok(&body))
+}
+
+struct Write {
+    patch: Patch,
+    receipt: Option<Receipt>,
+    receipts: Arc<Watch<Receipts>>,
+    majority: bool,
+    within: Duration,
+}
+
+impl Write {
+    async fn run(self, mut session: Session<Document>) -> Outcome {
+        let core = Arc::clone(&session.node.core);
+        if self.majority {
+            core.read(|replica| replica.check_level(&Level::committed())).map_err(Reply::bad)?;
+        }
+        session.arrived(core.now().steady + self.within).await.map_err(|error| match error {
+            WriteError::Node(error) => error.into(),
+            missed => not_yet(missed),
+        })?;
+        let replayed = core.edit(|replica, now, _| {
+            let earlier =
+                self.receipt.and_then(|new| Some(self.receipts.read(|all| all.patch_of(&new.key))? == new.patch));
+            if earlier == Some(false) {
+                return Ok(Err(Reply::problem(422, "key_reused", "this `Idempotency-Key` was used for another patch")));
+            }
+            if earlier.is_none() {
+                let stamp = replica.stamp(now);
+                match replica.edit_as_guest(fresh_id(), now, |root| self.patch.apply(root, stamp))? {
+                    Ok(dot) => self.receipt.into_iter().for_each(|new| self.receipts.update(|all| all.add(dot, new))),
+                    Err(refusal) => return Ok(Err(refusal)),
+                }
+            }
+            session.inner.note_all_written(replica);
+            Ok(Ok(earlier.is_some()))
+        })??;
+        // This waits for the disk, also if an earlier request has made the edit.
+        let token = session.token().await?;
+        if self.majority && session.acked(Ack::Majority, self.within).await.is_err() {
+            let detail =
+                "the patch is stored here, but a majority has not confirmed it in time; repeat it with its key";
+            return Err(Reply::problem(503, "unconfirmed", detail));
+        }
+        Ok(Reply::ok(&json!({ "session": token.to_string(), "replayed": replayed })))
+    }
+}
+
+/// Polls the work on the document's worker. So requests wait for a busy document as frames do, without a thread each.
+async fn in_session(
+    guest: Guest,
+    token: Token,
+    work: impl FnOnce(Session<Document>) -> BoxFuture<'static, Outcome> + Send + 'static,
+) -> Outcome {
+    struct Woken(Notify);
+    impl Wake for Woken {
+        fn wake(self: Arc<Self>) {
+            self.0.notify_one();
+        }
+    }
+    let (driver, woken) = (guest.node().core.driver(), Arc::new(Woken(Notify::new())));
+    let mut work = async move { work(guest.node().resume(token).map_err(bad_session)?).await }.boxed();
+    loop {
+        let waker = Waker::from(Arc::clone(&woken));
+        let polled = driver.call(move |_| (work.poll_unpin(&mut Context::from_waker(&waker)), work));
+        work = match polled.await.ok_or(NodeError::Closed)? {
+            (Poll::Ready(outcome), _) => return outcome,
+            (Poll::Pending, work) => work,
+        };
+        woken.0.notified().await;
+    }
+}
+
+fn not_found() -> Reply {
+    Reply::problem(404, "not_found", "this relay has no edit of this document")
+}
+
+fn not_yet(why: impl std::fmt::Display) -> Reply {
+    Reply::problem(503, "not_yet", why)
+}
+
+fn bad_session(why: impl std::fmt::Display) -> Reply {
+    Reply::problem(400, "bad_session", format_args!("`session`: {why}"))
+}

@@ -1,0 +1,57 @@
+//! Edits that a relay makes for somebody without a replica.
+//!
+//! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore. They use an id
+//! that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or with the openings.
+
+use std::sync::Arc;
+
+use crdt_core::{COUNTER_MAX, Delta, Dot, DotSet, DotStore, ReplicaId, Writer};
+
+use super::edit::{Refusal, fits, own_of};
+use super::receive::News;
+use crate::replica::Replica;
+use crate::terms::{EditError, Now, Own};
+use crate::wire::{Payload, Record};
+
+impl<S: DotStore> Replica<S> {
+    /// Like [`try_edit`](Self::try_edit). Returns the last dot: it takes one even if nothing changes. `fresh` is a new random id.
+    pub(crate) fn edit_as_guest<E>(
+        &mut self,
+        fresh: ReplicaId,
+        now: Now,
+        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<Result<Dot, E>, EditError> {
+        self.check_editable()?;
+        self.close_record(now);
+        let is_usable = |(id, _): &(ReplicaId, u64)| !self.roster.retired().contains_key(id);
+        let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
+        let (replica, last) = spare.unwrap_or((fresh, 0));
+        // The edit is tried out and taken back. Then it arrives like that of a peer.
+        let mut made = None;
+        let edit = |cursor: &mut S::Cursor<'_>| f(cursor).map_err(|error| Refusal::Closure(Some(error)));
+        let take_back = |delta: &Delta<S>| {
+            made = own_of(delta).map(|own| (own, delta.clone()));
+            Err(Refusal::Closure(None))
+        };
+        match self.state.try_edit_if(&mut Writer::resume(replica, last), edit, take_back) {
+            Err(Refusal::Closure(Some(error))) => return Ok(Err(error)),
+            Err(Refusal::Limit(error)) => return Err(error),
+            _ => {}
+        }
+        let next = Own { replica, first: last + 1, last: last + 1 };
+        let (own, delta) = made.unwrap_or_else(|| (next, Delta::retiring(next.to_dot_set(), DotSet::new())));
+        if !fits(&delta, self.entry_bytes_max()) {
+            return Err(EditError::TooLarge);
+        }
+        let after = self.journal.newest().difference(&Own { replica, first: 1, last: COUNTER_MAX }.to_dot_set());
+        let record =
+            Record { own, after, time: self.stamp(now), payload: Payload::Edit(delta), extensions: Vec::new() };
+        let mut news = News::default();
+        self.take_fresh(Arc::new(record), None, &mut news, now);
+        self.tell(news);
+        self.identity.note_spare(replica, own.last);
+        self.journal.save_meta();
+        self.commit(now);
+        Ok(Ok(own.last_dot()))
+    }
+}
