@@ -97,6 +97,12 @@ impl<S: DotStore> Causal<S> {
         Self { held: Indexed::with_seed(seed), seen: DotSet::with_seed(seed) }
     }
 
+    /// Returns the seed of its hash tables. An empty state merges a delta that was decoded with this seed without a copy.
+    #[must_use]
+    pub fn hash_seed(&self) -> u64 {
+        self.held.live.seed()
+    }
+
     /// Returns all dots that this state has seen.
     #[must_use]
     pub fn seen(&self) -> &DotSet {

@@ -93,7 +93,8 @@
 //! * A replica refuses to open a damaged store, and never treats missing data as removed. `RedbStorage::rescue` starts an
 //!   empty store that peers fill.
 //! * A restored store takes a new id. `docs/restores.md` names the restores that it cannot detect: those can lose edits.
-//! * Input from peers uses bounded memory and never causes a panic. Members of a scope are trusted not to forge each
+//! * Input from peers never causes a panic, and uses bounded memory apart from the data itself, which a
+//!   [quota](Replica::set_quota) can bound. Members of a scope are trusted not to forge each
 //!   other's dots.
 #![forbid(unsafe_code)]
 
@@ -142,6 +143,8 @@ pub use terms::{
 };
 #[cfg(any(test, feature = "sim"))]
 pub use terms::{Fault, Faults};
+pub use terms::{OverQuota, Transfer};
+pub use wire::TransferMessage;
 pub use wire::{
     Answer, Ask, AskRights, CancelReason, Cell, DeltaCodec, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
     Message, ParcelError, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, Stats, SummaryOf, Tier,

@@ -15,11 +15,13 @@
 //! those; the *whole* state. What was seen by one side and comes neither as an entry nor in the sketch is retired there.
 //! So absence is a statement, and therefore nothing is concluded, merged, or counted as received before count, hash and
 //! sum prove that all is here. Then it happens in one step. A repair that is cut changes nothing but what is staged.
+//! Many entries travel ahead into the stage, in a *transfer*.
 //!
 //! The machine is free of I/O: [`Repairs`] gets messages and a [`View`] of the replica, and answers with
 //! [`RepairAction`]s.
 
 pub(crate) mod carried;
+mod cut;
 mod exchange;
 mod fit;
 mod leg;
@@ -28,8 +30,10 @@ mod plan;
 mod send;
 mod stage;
 mod told;
+mod transfer;
 
 pub use crate::wire::join_frontiers;
+pub(crate) use stage::Amount;
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -39,7 +43,7 @@ use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
 
 use crate::sketch::LiveSketch;
 use crate::terms::few::Few;
-use crate::terms::{Config, Now, PeerId, Plan, RepairTier, Steady};
+use crate::terms::{Config, Now, PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId};
 use exchange::{Exchange, Likeness, Step};
 use link::Link;
@@ -227,6 +231,45 @@ impl<S: DotStore> Repairs<S> {
         self.links.get_or_insert_with(peer, || Link::new(now)).one_way = true;
     }
 
+    /// This link is a stream to a peer that knows transfers.
+    pub(crate) fn make_paced(&mut self, peer: PeerId, now: Steady) {
+        self.links.get_or_insert_with(peer, || Link::new(now)).is_paced = true;
+    }
+
+    /// Repairs with this peer go by state until one succeeds.
+    pub(crate) fn avoid_log(&mut self, peer: PeerId, now: Steady) {
+        let link = self.links.get_or_insert_with(peer, || Link::new(now));
+        if link.least == Plan::Ask {
+            link.least = Plan::Sketch;
+        }
+    }
+
+    /// The transfer that is under way with this peer.
+    pub(crate) fn transfer(&self, peer: PeerId) -> Option<Transfer> {
+        self.open.get(&peer)?.transfer(peer)
+    }
+
+    /// If this repair is a transfer from the peer: what it has brought, and all that is staged.
+    pub(crate) fn taken(&self, peer: PeerId, repair: RepairId) -> Option<(Amount, Amount)> {
+        Some((self.open.get(&peer).filter(|exchange| exchange.id == repair)?.taken()?, self.staged.amount()))
+    }
+
+    /// What this peer has sent is not wanted. The stage goes, unless another transfer needs it.
+    pub(crate) fn discard(&mut self, peer: PeerId, out: &mut Vec<RepairAction<S>>) {
+        let has_staged = self.links.get_mut(&peer).is_some_and(|link| core::mem::take(&mut link.needs_stage));
+        if has_staged && !self.is_stage_needed() {
+            self.clear_stage(out);
+        }
+    }
+
+    pub(crate) fn clear_stage(&mut self, out: &mut Vec<RepairAction<S>>) {
+        self.staged.clear(out);
+    }
+
+    fn is_stage_needed(&self) -> bool {
+        !self.staged.dots().is_empty() && self.links.values().any(|link| link.needs_stage)
+    }
+
     /// A piece of a frame has arrived, so this peer is not silent.
     pub(crate) fn hear(&mut self, peer: PeerId, now: Steady) {
         if let Some(exchange) = self.open.get_mut(&peer) {
@@ -254,7 +297,7 @@ impl<S: DotStore> Repairs<S> {
     #[cfg(feature = "sim")]
     pub(crate) fn load(&self) -> (usize, usize, usize) {
         let heaviest = self.open.values().map(Exchange::bytes).max().unwrap_or(0);
-        (self.slots_taken(), heaviest, self.staged.bytes())
+        (self.slots_taken(), heaviest, self.staged.amount().bytes)
     }
 
     /// When [`timeout`](Self::timeout) wants to be called.
@@ -389,7 +432,7 @@ impl<S: DotStore> Repairs<S> {
         f(&mut Work { peer, view, out, link, staged: &mut self.staged, content: &mut self.content })
     }
 
-    /// Takes in a message of kinds 8 to 17, whose frame was that long. Others are ignored.
+    /// Takes in a message of kinds 8 to 17 or 40 to 42, whose frame was that long. Others are ignored.
     pub fn handle(
         &mut self,
         peer: PeerId,
@@ -403,6 +446,7 @@ impl<S: DotStore> Repairs<S> {
             Message::Summary(summary) => summary.repair,
             Message::Finish(finish) => finish.repair,
             Message::Same(repair)
+            | Message::Transfer(repair, _)
             | Message::Entries { repair, .. }
             | Message::Cells { repair, .. }
             | Message::LiveSet { repair, .. }
@@ -422,7 +466,8 @@ impl<S: DotStore> Repairs<S> {
         }
         let Some(mut exchange) = self.open.remove(&peer) else { return };
         (exchange.heard, exchange.brought) = (view.now.steady, exchange.brought.saturating_add(frame_bytes));
-        if !exchange.has_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
+        let needs_slot = !exchange.has_slot && exchange.transfer(peer).is_none();
+        if needs_slot && !matches!(message, Message::Same(_) | Message::Cancel { .. }) {
             exchange.has_slot = self.takes_slot(peer, view, out);
             if !exchange.has_slot {
                 return self.settle(peer, exchange, Step::Cancels(CancelReason::Busy), view, out);
@@ -450,10 +495,21 @@ impl<S: DotStore> Repairs<S> {
             }
             Step::Ends(tier) => {
                 if tier.is_some() {
-                    self.with(peer, view, out, |work| (work.link.least, work.link.wasted) = (Plan::Ask, 0));
+                    self.with(peer, view, out, |work| work.link.succeed());
                 }
                 out.push(RepairAction::Ended { peer, tier });
-                self.staged.drop_seen(view.state.seen(), out);
+                // The transfer of a whole state also brings entries that are here.
+                if !self.is_stage_needed() {
+                    self.staged.drop_seen(view.state.seen(), out);
+                }
+            }
+            Step::Restarts => {
+                out.push(RepairAction::Send(
+                    peer,
+                    Message::Cancel { repair: exchange.id, reason: CancelReason::Superseded },
+                ));
+                self.give_up(peer, exchange, view, out);
+                self.open(peer, view, out);
             }
             Step::Cancels(reason) => {
                 let repair = exchange.id;
@@ -511,8 +567,13 @@ impl<S: DotStore> Repairs<S> {
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
-        let (entries, bytes) = exchange.into_entries();
-        let kept = self.staged.keep(entries, bytes, view, out);
+        let kept = if exchange.taken().is_some() {
+            self.staged.save(view, out);
+            true
+        } else {
+            let (entries, bytes) = exchange.into_entries();
+            self.staged.keep(entries, bytes, view, out)
+        };
         out.push(RepairAction::Ended { peer, tier: None });
         kept
     }
@@ -644,6 +705,11 @@ struct Work<'w, 'v, S: DotStore> {
 impl<S: DotStore> Work<'_, '_, S> {
     fn send(&mut self, message: Message<S>) {
         self.out.push(RepairAction::Send(self.peer, message));
+    }
+
+    /// Records are queued all at once, so many of them give way to a transfer.
+    fn may_push(&self, dots: &DotSet) -> bool {
+        !self.link.is_paced || self.view.log.bytes_of(dots) <= self.view.config.limits.window_bytes()
     }
 
     /// Whether the content has another hash; no, if that was looked at just now.

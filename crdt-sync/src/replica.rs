@@ -3,7 +3,7 @@
 //! Its state lies in parts with private fields. A part may read those before it, and changes only itself:
 //!
 //! ```text
-//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights
+//!   roster · identity · journal · links · voting ──► View ──► delivery · rescue · order · calls · rights · quota
 //! ```
 //! `flow/` takes each input through the parts, and applies their actions. `docs/architecture.md` has the whole picture.
 
@@ -15,6 +15,7 @@ mod identity;
 mod journal;
 mod links;
 mod order;
+mod quota;
 mod rescue;
 mod rights;
 mod roster;
@@ -44,6 +45,7 @@ use self::identity::Identity;
 use self::journal::Journal;
 use self::links::Links;
 use self::order::Order;
+use self::quota::Quota;
 use self::rescue::Rescue;
 use self::rights::Rights;
 use self::roster::Roster;
@@ -86,6 +88,7 @@ pub struct Replica<S: DotStore> {
     order: Order<S>,
     calls: Calls,
     rights: Rights<S>,
+    quota: Quota,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

@@ -11,6 +11,7 @@ pub(crate) mod record;
 mod rights;
 mod slot;
 mod stats;
+mod transfer;
 
 #[cfg(feature = "drive")]
 pub(crate) use entry::Entry;
@@ -24,3 +25,4 @@ pub use rights::AskRights;
 pub(crate) use slot::VOTES;
 pub use slot::{Fate, Promise, Reply, SlotMessage};
 pub use stats::{Stats, Tier, Traffic, Violations};
+pub use transfer::TransferMessage;

@@ -156,6 +156,17 @@ impl Doc {
                 out.bytes(&bytes);
             }
             Event::TooLarge { peer } => of_link(out, 19, peer),
+            Event::Progress(transfer) => {
+                of_link(out, 40, transfer.peer);
+                out.u8(u8::from(transfer.is_upload));
+                out.count(transfer.done);
+                out.count(transfer.total);
+            }
+            Event::OverQuota { peer, over, .. } => {
+                of_link(out, 41, peer);
+                out.count(over.bytes);
+                out.count(over.bytes_max);
+            }
             Event::NotLent { peer, reason } => {
                 of_link(out, 20, peer);
                 out.u8(reason as u8);

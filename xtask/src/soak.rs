@@ -47,6 +47,8 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("schedules: rare faults", rare_faults),
         Step::new("schedules: the judge of histories", linear),
         Step::new("changing voters", voters),
+        Step::new("large documents", large),
+        Step::new("large documents: Node and a page", web::large),
         Step::new("relay: greedy and roaming clients", relay),
         Step::new("relay: container image", container),
         Step::new("rides on a failing engine", rides),
@@ -195,6 +197,14 @@ fn linear() -> Result<Verdict, Failure> {
 fn voters() -> Result<Verdict, Failure> {
     let mut command = sync_tests();
     run::run(command.args(["--test", "situations", "--", "--ignored", "--nocapture", "voters::"]))?;
+    Ok(Verdict::Passed)
+}
+
+/// 110 MB up and down, and 2,000 histories each of cut transfers and of a quota.
+fn large() -> Result<Verdict, Failure> {
+    let mut command = sync_tests();
+    command.args(["--test", "situations", "--", "--include-ignored", "transfers::", "quota::"]);
+    run::run(command.env("HISTORIES", "2000"))?;
     Ok(Verdict::Passed)
 }
 

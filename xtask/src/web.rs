@@ -85,6 +85,16 @@ pub(crate) fn slow_line() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
+/// 1,100 values of 100 kB through the relay, to Node and to a page.
+pub(crate) fn large() -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let mut command = wasm::node(&["--test", "--test-reporter=spec", "test/browser/size.test.mjs"]);
+    run::run(command.env("VALUES", "1100").env("CHROME", chromium()?))?;
+    Ok(Verdict::Passed)
+}
+
 /// Random stories of tabs, stores and links under virtual time, from a new seed: the package as it was built last.
 pub(crate) fn simulator(seconds: u64) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {

@@ -154,7 +154,7 @@ pub(crate) enum CarriedNews<S: DotStore> {
 
 /// Reads what was told; nothing is concluded before count, hash and sum prove that all is there.
 pub(crate) fn read<S: DotStore>(messages: &mut Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
-    let mut heard = Heard { leg: Leg::once(), records: Vec::new(), live: DotSet::new(), retirements: Vec::new() };
+    let mut heard = Heard { leg: Leg::new(), records: Vec::new(), live: DotSet::new(), retirements: Vec::new() };
     let of = |reason| ParcelError::of(reason, view.config);
     while let Some((message, bytes)) = messages.next()? {
         heard.hear(message, bytes, view).map_err(of)?;
@@ -230,7 +230,7 @@ impl<S: DotStore> Heard<S> {
         // As if all that is not told had been known to be known here: it is, as far as it is live there.
         let mut told = Told::now(view);
         told.seen = told.seen.difference(leg.entries.own());
-        match leg.read(&told, &Staged::new(0), view) {
+        match leg.read(&told, &mut Staged::new(0), view) {
             Outcome::Ready(verdict) => carried(CarriedNews::Merge(Some(verdict.delta))),
             Outcome::Broken(reason) => Err(reason),
             Outcome::Wait | Outcome::More { .. } | Outcome::Mismatch => Err(CancelReason::Incomplete),

@@ -9,10 +9,12 @@ use std::sync::Arc;
 use crdt_core::{Delta, DotSet, DotStore};
 
 use super::leg::Leg;
-use super::send::{Sender, Sketched};
+use super::send::{Sender, Sketched, Stop};
+use super::stage::Amount;
+use super::transfer::{Giving, Taking};
 use super::{RepairAction, Theirs, Told, Work};
-use crate::terms::{Plan, RepairTier, Steady};
-use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf};
+use crate::terms::{PeerId, Plan, RepairTier, Steady, Transfer};
+use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
 use tell::{fits_hello, spares_much};
 
 /// An honest peer needs two at most, unless its frames come twice.
@@ -54,6 +56,10 @@ enum Phase<S: DotStore> {
     Answered { theirs: Theirs, plan: Plan, sketched: Option<Sketched>, leg: Leg<S> },
     /// Opened there; what they sent is on its way to our disk.
     Commits { joined: DotSet, check: u64, tier: RepairTier },
+    /// Our entries travel ahead, and another repair follows.
+    Gives(Giving),
+    /// Theirs do.
+    Takes(Taking),
 }
 
 /// How two replicas compare by what a Hello says.
@@ -77,6 +83,8 @@ pub(super) enum Step {
     Ends(Option<RepairTier>),
     /// We give it up.
     Cancels(CancelReason),
+    /// We give it up, and open another one.
+    Restarts,
     /// They gave it up.
     Cancelled(CancelReason),
     /// A sum is wrong.
@@ -205,14 +213,50 @@ impl<S: DotStore> Exchange<S> {
                 self.phase = Phase::Answered { theirs, plan, sketched, leg: Leg::new() };
                 Step::Goes
             }
-            Err(reason) => Step::Cancels(reason),
+            Err(stop) => self.stop(stop, work),
         }
+    }
+
+    fn stop(&mut self, stop: Stop, work: &mut Work<'_, '_, S>) -> Step {
+        match stop {
+            Stop::Cancel(reason) => Step::Cancels(reason),
+            Stop::Transfer(dots) => {
+                // It holds no entries from now on, so a long download keeps nobody else waiting.
+                (self.phase, self.has_slot) = (Phase::Gives(Giving::begin(self.id, dots, work)), false);
+                Step::Goes
+            }
+        }
+    }
+
+    pub(super) fn transfer(&self, peer: PeerId) -> Option<Transfer> {
+        match self.phase {
+            Phase::Gives(Giving { done, total, .. }) => Some(Transfer { peer, is_upload: true, done, total }),
+            Phase::Takes(Taking { done, total, .. }) => Some(Transfer { peer, is_upload: false, done, total }),
+            _ => None,
+        }
+    }
+
+    /// What a transfer from the peer has brought, if this is one.
+    pub(super) fn taken(&self) -> Option<Amount> {
+        if let Phase::Takes(taking) = &self.phase { Some(taking.came) } else { None }
     }
 
     /// Takes in any message but a Hello.
     pub(super) fn handle(&mut self, message: Message<S>, bytes: usize, work: &mut Work<'_, '_, S>) -> Step {
+        match (&mut self.phase, &message) {
+            (_, Message::Cancel { reason, .. }) => return Step::Cancelled(*reason),
+            (Phase::Gives(giving), _) => return giving.handle(message, work),
+            (Phase::Takes(taking), _) => return taking.handle(message, bytes, &self.told.seen, work),
+            (
+                Phase::Asked { .. } | Phase::Answered { .. },
+                Message::Transfer(_, TransferMessage::Offer { total, .. }),
+            ) if work.link.is_paced => {
+                self.phase = Phase::Takes(Taking::begin(self.id, *total, work));
+                return Step::Goes;
+            }
+            _ => {}
+        }
         let taken = match message {
-            Message::Cancel { reason, .. } => return Step::Cancelled(reason),
             Message::Same(_) => return self.same(work),
             Message::Done { check, .. } => return self.done(check, work),
             Message::More { from, count, .. } => return self.more(from as usize, count as usize, work),
@@ -257,9 +301,10 @@ impl<S: DotStore> Exchange<S> {
             Message::Cells { from, cells, .. } => leg.add_cells(from as usize, cells),
             Message::LiveSet { live, .. } => leg.add_live(&live, &work.view.config.limits),
             Message::Finish(finish) => {
-                leg.finish.get_or_insert(*finish);
+                leg.add_finish(*finish);
                 Ok(())
             }
+            Message::Transfer(_, TransferMessage::Kept(dots)) => leg.add_kept(&dots, work.staged),
             _ => Err(CancelReason::OutOfTurn),
         }
     }
@@ -372,7 +417,7 @@ impl<S: DotStore> Exchange<S> {
             Phase::Asked { leg, .. } => leg.theirs.as_ref().is_some_and(|theirs| theirs.plan == Plan::Whole),
             Phase::Answered { plan, .. } => *plan == Plan::Whole,
             Phase::Told { tier, .. } | Phase::Commits { tier, .. } => *tier == RepairTier::Whole,
-            Phase::Awaits => false,
+            Phase::Awaits | Phase::Gives(_) | Phase::Takes(_) => false,
         }
     }
 

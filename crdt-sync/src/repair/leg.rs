@@ -36,8 +36,8 @@ pub(super) struct Leg<S: DotStore> {
     came: Came,
     /// How many entries the finish says were kept here, once it was looked at.
     kept: Option<u64>,
-    /// It is read to its end once, and nobody takes it up again: what follows from it takes its entries along.
-    once: bool,
+    /// The kept entries that were named ahead of the finish.
+    named: DotSet,
 }
 
 /// Upper bounds that cost nothing to keep. What they stand for costs all that came, each time it is computed.
@@ -87,13 +87,21 @@ impl<S: DotStore> Leg<S> {
             live: None,
             came: Came::default(),
             kept: None,
-            once: false,
+            named: DotSet::new(),
         }
     }
 
-    /// One that is read when all of it is here.
-    pub(super) fn once() -> Self {
-        Self { once: true, ..Self::new() }
+    pub(super) fn add_kept(&mut self, dots: &DotSet, stage: &Staged<S>) -> Result<(), CancelReason> {
+        if !dots.is_subset(stage.dots()) {
+            return Err(CancelReason::Incomplete);
+        }
+        self.named.union_with(dots);
+        Ok(())
+    }
+
+    pub(super) fn add_finish(&mut self, mut finish: Finish) {
+        finish.kept.union_with(&core::mem::take(&mut self.named));
+        self.finish.get_or_insert(finish);
     }
 
     pub(super) fn add_entries(
@@ -195,7 +203,7 @@ impl<S: DotStore> Leg<S> {
     }
 
     /// Reads a leg that has a summary of its own; `told` is what its sender knows of this side.
-    pub(super) fn read(&mut self, told: &Told, stage: &Staged<S>, view: &View<'_, S>) -> Outcome<S> {
+    pub(super) fn read(&mut self, told: &Told, stage: &mut Staged<S>, view: &View<'_, S>) -> Outcome<S> {
         if self.theirs.is_none() || !self.may_be_whole() {
             return Outcome::Wait;
         }
@@ -229,8 +237,8 @@ impl<S: DotStore> Leg<S> {
         // What they have seen and neither sent nor hold any more, they know as retired.
         let mut retired = theirs.seen.difference(known).difference(&dots);
         retired.union_with(&apart.only_mine);
-        let kept = stage.take(&finish.kept);
-        let entries = if self.once { core::mem::take(&mut self.entries) } else { self.entries.clone() };
+        let kept = stage.take(&finish.kept, &retired, view);
+        let entries = core::mem::take(&mut self.entries);
         Outcome::Ready(Verdict { delta: whole_of(entries, kept, retired), dots, only_theirs: apart.only_theirs })
     }
 
@@ -307,12 +315,12 @@ impl<S: DotStore> Leg<S> {
     /// Reads an answer that names what was retired: `told` is this side's part of the exchange, `seen` all that the
     /// sender had seen, `received_hash` of what both have received, and `whole` says that it was sent everything.
     pub(super) fn read_named(
-        &self,
+        &mut self,
         told: &Told,
         seen: &DotSet,
         received_hash: u64,
         whole: bool,
-        stage: &Staged<S>,
+        stage: &mut Staged<S>,
         view: &View<'_, S>,
     ) -> Outcome<S> {
         let Some(finish) = &self.finish else { return Outcome::Wait };
@@ -340,14 +348,15 @@ impl<S: DotStore> Leg<S> {
         }
         let mut retired = seen.difference(&told.seen).difference(&dots);
         retired.union_with(&finish.retired);
-        let delta = whole_of(self.entries.clone(), stage.take(&finish.kept), retired);
+        let delta = whole_of(core::mem::take(&mut self.entries), stage.take(&finish.kept, &retired, view), retired);
         Outcome::Ready(Verdict { delta, dots, only_theirs: DotSet::new() })
     }
 }
 
 /// What came, what was here already and is named instead, and what is retired.
-fn whole_of<S: DotStore>(mut entries: Delta<S>, kept: Delta<S>, retired: DotSet) -> Delta<S> {
-    entries.merge(kept);
+fn whole_of<S: DotStore>(came: Delta<S>, kept: Delta<S>, retired: DotSet) -> Delta<S> {
+    let (mut entries, fewer) = if came.entry_count() < kept.entry_count() { (kept, came) } else { (came, kept) };
+    entries.merge(fewer);
     entries.merge(Delta::retiring(DotSet::new(), retired));
     entries
 }

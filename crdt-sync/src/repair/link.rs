@@ -32,6 +32,14 @@ pub(super) struct Link {
     pub(super) one_way: bool,
     /// How many entries the peer had kept when it was last sent only a part.
     pub(super) kept: Option<u64>,
+    /// It is a stream, and the other end knows transfers.
+    pub(super) is_paced: bool,
+    /// The entries that a transfer has just brought to the peer's stage, as far as they are still live.
+    pub(super) given: DotSet,
+    /// How many transfers the peer was sent since the last repair that succeeded.
+    pub(super) transfers: u32,
+    /// A transfer from the peer has begun, and no repair has succeeded since.
+    pub(super) needs_stage: bool,
     pub(super) hellos: Allowance,
     /// When it came up.
     pub(super) since: Steady,
@@ -50,10 +58,20 @@ impl Link {
             resting: None,
             one_way: false,
             kept: None,
+            is_paced: false,
+            given: DotSet::new(),
+            transfers: 0,
+            needs_stage: false,
             hellos: Allowance::new(now),
             since: now,
             wasted: 0,
         }
+    }
+
+    /// A repair has succeeded.
+    pub(super) fn succeed(&mut self) {
+        (self.least, self.wasted) = (Plan::Ask, 0);
+        (self.given, self.transfers, self.needs_stage) = (DotSet::new(), 0, false);
     }
 
     pub(super) fn agree(&mut self, hash: u64, received: DotSet) {

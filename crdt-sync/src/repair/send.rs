@@ -4,24 +4,29 @@ use core::fmt;
 use core::ops::Range;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Delta, DotSet, DotStore};
+use crdt_core::{DotSet, DotStore};
 
+use super::cut::Cutter;
 use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
 use crate::terms::{PeerId, Plan};
-use crate::wire::prefix::pieces;
-use crate::wire::{CancelReason, Cell, Message, RepairId};
+use crate::wire::{CancelReason, Cell, Message, RepairId, TransferMessage};
 
-/// Dots whose entries are copied at once.
-const BATCH: u64 = 4_096;
 /// Cells kept for windows to come.
 const KEPT: usize = 1_024;
 /// Runs in one part of a set of live dots.
 const RUNS_PER_PART: usize = 16_384;
 /// Windows that a peer may ask for in one repair.
 const WINDOWS_MAX: u32 = 64;
+
+/// Why one side does not tell its part to the end.
+pub(super) enum Stop {
+    Cancel(CancelReason),
+    /// The entries under these dots have to travel ahead.
+    Transfer(DotSet),
+}
 
 /// Where one side's messages go.
 pub(super) struct Sender<'s, S: DotStore> {
@@ -35,9 +40,40 @@ impl<S: DotStore> Sender<'_, S> {
         self.out.push(RepairAction::Send(self.peer, message));
     }
 
-    /// Sends the entries under these dots, which must be live, except those that the peer has `kept`. Returns false if they are
-    /// more than one repair may copy.
-    pub(super) fn entries(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
+    /// Sends the entries under these dots, which must be live, except those that the peer has `staged`. Returns which of them
+    /// a finish has to list `beside` its other sets.
+    pub(super) fn entries(
+        &mut self,
+        dots: &DotSet,
+        staged: &DotSet,
+        beside: &[&DotSet],
+        link: &mut Link,
+        view: &View<'_, S>,
+    ) -> Result<DotSet, Stop> {
+        let mut kept = dots.intersection(staged);
+        if !link.is_paced || self.repair.0 >= RepairId::PEEKS_FROM {
+            let kept = view.listed(&kept, beside);
+            return if self.part(dots, &kept, link, view) {
+                Ok(kept)
+            } else {
+                Err(Stop::Cancel(CancelReason::Partial))
+            };
+        }
+        kept.union_with(&dots.intersection(&core::mem::take(&mut link.given)));
+        // If more than a window is written during each transfer, they would follow each other for ever.
+        let limits = &view.config.limits;
+        let bytes_max = (limits.window_bytes() << link.transfers.min(8)).min(limits.part_bytes_max);
+        let before = self.out.len();
+        if !self.entries_within(&dots.difference(&kept), bytes_max, view) {
+            self.out.truncate(before);
+            return Err(Stop::Transfer(dots.clone()));
+        }
+        self.kept(&kept, view);
+        Ok(DotSet::new())
+    }
+
+    /// Sends as many of them as one repair may copy. Returns whether that is all.
+    fn part(&mut self, dots: &DotSet, kept: &DotSet, link: &mut Link, view: &View<'_, S>) -> bool {
         let limits = &view.config.limits;
         // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
         // than those from here, and then its list stops growing.
@@ -50,17 +86,14 @@ impl<S: DotStore> Sender<'_, S> {
 
     /// Sends the entries under these dots. Returns false if they take more than `bytes_max`.
     pub(super) fn entries_within(&mut self, dots: &DotSet, bytes_max: usize, view: &View<'_, S>) -> bool {
-        let mut index = 0;
-        let mut bytes = 0;
-        for batch in pieces(dots, BATCH) {
-            for (part, len) in parts(view.state.restrict(&batch), view.room()) {
-                bytes += len;
-                if bytes > bytes_max && index > 0 {
-                    return false;
-                }
-                self.send(Message::Entries { repair: self.repair, index, entries: part });
-                index += 1;
+        let (mut cutter, mut index, mut bytes) = (Cutter::new(dots), 0, 0);
+        while let Some((entries, len)) = cutter.next(view.room(), view) {
+            bytes += len;
+            if bytes > bytes_max && index > 0 {
+                return false;
             }
+            self.send(Message::Entries { repair: self.repair, index, entries });
+            index += 1;
         }
         true
     }
@@ -75,38 +108,31 @@ impl<S: DotStore> Sender<'_, S> {
 
     pub(super) fn live_set(&mut self, live: &DotSet, view: &View<'_, S>) {
         // A run is at most some 20 bytes; an empty set is said, too.
-        let per_part = (view.room() / 20).clamp(1, RUNS_PER_PART);
-        let runs: Vec<_> = live.runs().into_vec();
-        let parts = runs.chunks(per_part).chain(runs.is_empty().then_some(&[][..]));
-        for part in parts {
-            let mut live = DotSet::new();
-            for (replica, first, last) in part {
-                live.insert_run(*replica, *first, *last);
-            }
+        for live in parts(live, view.room() / 20).into_iter().chain(live.is_empty().then(DotSet::new)) {
             self.send(Message::LiveSet { repair: self.repair, live });
+        }
+    }
+
+    /// Names staged entries, however many runs their dots form.
+    pub(super) fn kept(&mut self, dots: &DotSet, view: &View<'_, S>) {
+        // Each run may bring a new id.
+        let limits = &view.config.limits;
+        for dots in parts(dots, (view.room() / 40).min(limits.dictionary_ids_max).min(limits.set_replicas_max)) {
+            self.send(Message::Transfer(self.repair, TransferMessage::Kept(dots)));
         }
     }
 }
 
-/// The same entries in parts that fit the room, as far as single entries do, each with its size.
-fn parts<S: DotStore>(entries: Delta<S>, room: usize) -> Vec<(Delta<S>, usize)> {
-    let mut parts = Vec::new();
-    let mut rest = vec![entries];
-    while let Some(mut part) = rest.pop() {
-        let count = part.entry_count();
-        if count == 0 {
-            continue;
+/// The same dots in parts of at most so many runs.
+fn parts(dots: &DotSet, runs_max: usize) -> Vec<DotSet> {
+    let part = |runs: &[(crdt_core::ReplicaId, u64, u64)]| {
+        let mut part = DotSet::new();
+        for (replica, first, last) in runs {
+            part.insert_run(*replica, *first, *last);
         }
-        let bytes = part.encode().len();
-        if count > 1 && bytes > room {
-            let later = part.split_off(count / 2);
-            rest.push(later);
-            rest.push(part);
-        } else {
-            parts.push((part, bytes));
-        }
-    }
-    parts
+        part
+    };
+    dots.runs().into_vec().chunks(runs_max.clamp(1, RUNS_PER_PART)).map(part).into_vec()
 }
 
 /// A sketch that was sent in part, so that more of the same moment's can follow.

@@ -1,10 +1,17 @@
-//! Entries of cut repairs, which need not travel again.
+//! Entries of transfers and of cut repairs, which need not travel again.
 
 use crdt_core::{Delta, Dot, DotSet, DotStore, Merge};
 
 use super::{RepairAction, View};
 use crate::storage::rows::{self, Rows};
-use crate::terms::Steady;
+use crate::terms::{Durability, Steady};
+
+/// So many entries, in so many bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Amount {
+    pub(crate) bytes: usize,
+    pub(crate) entries: usize,
+}
 
 /// Entries that came in repairs which did not end, from whichever peer: what a dot names never changes, so an entry is
 /// as good from one as from another. They are no part of the state, and nothing is concluded from their absence.
@@ -12,6 +19,9 @@ use crate::terms::Steady;
 pub(super) struct Staged<S: DotStore> {
     entries: Delta<S>,
     bytes: usize,
+    /// Those that the store lacks.
+    unsaved: DotSet,
+    /// `None` if the store has none either.
     until: Option<Steady>,
     /// Keys the hash tables of what a store kept: it came from peers.
     seed: u64,
@@ -19,7 +29,7 @@ pub(super) struct Staged<S: DotStore> {
 
 impl<S: DotStore> Staged<S> {
     pub(super) fn new(seed: u64) -> Self {
-        Self { entries: Delta::new(), bytes: 0, until: None, seed }
+        Self { entries: Delta::new(), bytes: 0, unsaved: DotSet::new(), until: None, seed }
     }
 
     /// Takes in what a store kept; rows that are none are left out.
@@ -36,18 +46,44 @@ impl<S: DotStore> Staged<S> {
         self.until
     }
 
-    #[cfg(feature = "sim")]
-    pub(super) fn bytes(&self) -> usize {
-        self.bytes
+    pub(super) fn amount(&self) -> Amount {
+        Amount { bytes: self.bytes, entries: self.entries.entry_count() }
     }
 
     pub(super) fn dots(&self) -> &DotSet {
         self.entries.own()
     }
 
-    /// The entries under these dots.
-    pub(super) fn take(&self, dots: &DotSet) -> Delta<S> {
-        self.entries.restrict(dots)
+    /// The entries under these dots, for a delta that also retires others. If nothing else here is of use after that, it
+    /// returns all without a copy.
+    pub(super) fn take(&mut self, dots: &DotSet, retired: &DotSet, view: &View<'_, S>) -> Delta<S> {
+        if dots.is_empty() {
+            return Delta::new();
+        }
+        let rest = self.dots().difference(dots);
+        if !rest.is_subset(retired) || !rest.is_disjoint(view.state.seen()) {
+            return self.entries.restrict(dots);
+        }
+        (self.bytes, self.unsaved) = (0, DotSet::new());
+        core::mem::take(&mut self.entries)
+    }
+
+    pub(super) fn add(&mut self, entries: Delta<S>, bytes: usize, view: &View<'_, S>) {
+        let fresh = entries.own().difference(self.dots());
+        // Entries under known dots count if they differ, as they may replace shorter ones.
+        if self.entries.merge(entries) {
+            self.bytes = self.bytes.saturating_add(bytes);
+        }
+        self.unsaved.union_with(&fresh);
+        self.until = Some(view.now.steady + view.config.timing.staged_for);
+    }
+
+    /// Has the store keep what was added. The store of a page has no stage.
+    pub(super) fn save(&mut self, view: &View<'_, S>, out: &mut Vec<RepairAction<S>>) {
+        let dots = core::mem::take(&mut self.unsaved);
+        if !dots.is_empty() && view.config.durability != Durability::Memory && cfg!(not(crdt_small)) {
+            out.push(RepairAction::Stage(Rows::of(&|dots| self.entries.restrict(dots), &dots).put));
+        }
     }
 
     /// Keeps the entries of a repair that was cut, and has the store keep them. False if another repair would not get
@@ -60,26 +96,23 @@ impl<S: DotStore> Staged<S> {
         out: &mut Vec<RepairAction<S>>,
     ) -> bool {
         // Also what is in the state: a whole state in several parts needs it again.
-        let fresh = entries.restrict(&entries.own().difference(self.dots()));
-        if fresh.entry_count() == 0 {
+        if entries.own().is_subset(self.dots()) {
             return view.can_list(self.dots(), &[view.received, view.frontier]);
         }
         if self.bytes + bytes > view.config.limits.staged_bytes_max {
             return false;
         }
-        out.push(RepairAction::Stage(Rows::of(&|dots| fresh.restrict(dots), fresh.own()).put));
-        self.bytes += bytes;
-        self.until = Some(view.now.steady + view.config.timing.staged_for);
-        self.entries.merge(fresh);
+        self.add(entries, bytes, view);
+        self.save(view, out);
         true
     }
 
     /// Drops what is in the state by now.
     pub(super) fn drop_seen(&mut self, seen: &DotSet, out: &mut Vec<RepairAction<S>>) {
-        if self.dots().is_empty() || self.dots().intersection(seen).is_empty() {
-            return;
+        if !self.dots().is_disjoint(seen) {
+            self.entries = self.entries.restrict(&self.dots().difference(seen));
+            self.bytes = self.bytes.min(self.entries.encode().len());
         }
-        self.entries = self.entries.restrict(&self.dots().difference(seen));
         if self.dots().is_empty() {
             self.clear(out);
         }
@@ -92,8 +125,10 @@ impl<S: DotStore> Staged<S> {
         }
     }
 
-    fn clear(&mut self, out: &mut Vec<RepairAction<S>>) {
-        *self = Self::new(self.seed);
-        out.push(RepairAction::ClearStage);
+    pub(super) fn clear(&mut self, out: &mut Vec<RepairAction<S>>) {
+        if self.until.is_some() {
+            *self = Self::new(self.seed);
+            out.push(RepairAction::ClearStage);
+        }
     }
 }

@@ -47,6 +47,7 @@ mod open;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
+mod ration;
 mod receive;
 mod screen;
 #[cfg(feature = "drive")]

@@ -6,7 +6,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};
 
 use crate::replica::Replica;
-use crate::terms::{EditError, Now};
+use crate::terms::{EditError, Now, OverQuota, Transfer};
 use crate::wire::Violations;
 
 /// The health of a replica. [`is_well`](Self::is_well) sums it up for a load balancer.
@@ -28,6 +28,10 @@ pub struct Health {
     pub is_contradicted: bool,
     /// The number of received records that wait for earlier edits.
     pub parked: usize,
+    /// The large syncs that are under way.
+    pub transfers: Vec<Transfer>,
+    /// Set while a server refuses edits from here because of its quota.
+    pub over_quota: Option<OverQuota>,
     /// What has gone wrong since the replica was opened. The replica has handled each case, so it can still be healthy.
     pub violations: Violations,
 }
@@ -101,6 +105,13 @@ impl<S: DotStore> Replica<S> {
             unshared: unshared.len(),
             is_contradicted: self.order.is_contradicted(),
             parked: self.stats().parked_records,
+            transfers: self
+                .links
+                .peers()
+                .iter()
+                .filter_map(|(link, _)| self.delivery.repairs.transfer(*link))
+                .into_vec(),
+            over_quota: self.quota.refusal(),
             violations: self.stats().violations,
         }
     }

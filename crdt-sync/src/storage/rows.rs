@@ -59,10 +59,16 @@ pub(crate) struct Rows {
 }
 
 impl Rows {
-    /// The same without bytes.
+    /// The same without the bytes of entries.
     #[cfg(crdt_small)]
     pub(crate) fn of<S: DotStore>(_: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
-        Self { put: dots.iter().map(|dot| (dot, Vec::new())).into_vec(), shared: Vec::new() }
+        let mut rows = Self::default();
+        if dots.len() <= FEW {
+            rows.put = dots.iter().map(|dot| (dot, Vec::new())).into_vec();
+        } else {
+            rows.put_shared(Part { dots: dots.clone(), bytes: Vec::new() });
+        }
+        rows
     }
 
     /// The rows of the entries under these dots. `copy` copies entries out, and leaves out dots that have none.

@@ -329,13 +329,16 @@ pub struct Limits {
     pub repairs_max: usize,
     /// Bytes of entries that one side prepares for one repair. A later repair sends the rest. Default: 32 MiB.
     ///
-    /// That works while one frame can list the dots of the entries: at most 8,192 runs, or about 400 in a datagram. If more
-    /// entries were removed or overwritten between them, one repair sends them all, up to
+    /// On a stream, more than this or 2 MiB travels as a [transfer](crate::Transfer), with about that much on its way at a time.
+    ///
+    /// On datagram links and with older releases, parts work while one frame can list the dots of the entries: at most 8,192 runs,
+    /// or about 400 in a datagram. If more entries were removed or overwritten between them, one repair sends them all, up to
     /// [`staged_bytes_max`](Self::staged_bytes_max). Such a repair starts again if it loses a frame.
     pub part_bytes_max: usize,
     /// Bytes of entries that are kept in memory until a repair ends, and bytes of one parcel. Default: 64 MiB.
     ///
-    /// This bounds the state that a new replica can receive. If it lacks more, the repair may fail with
+    /// This bounds the state that a new replica can receive on a datagram link, or from an older release. It bounds a
+    /// [transfer](crate::Transfer) only if you set it below the default. If a replica lacks more, the repair may fail with
     /// [`Event::TooLarge`](crate::Event::TooLarge). Entries count with their size on the network, or with a quarter of
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
@@ -364,7 +367,24 @@ pub struct Limits {
     pub strikes_max: u32,
 }
 
+const STAGED_BYTES: usize = 64 << 20;
+
 impl Limits {
+    /// About how many bytes of entries are on their way to a peer that knows transfers.
+    pub(crate) fn window_bytes(&self) -> usize {
+        self.part_bytes_max.min(2 << 20)
+    }
+
+    /// The most bytes that transfers may stage. Whoever has lowered the limit is short of memory, and takes no more than a
+    /// repair in parts would bring.
+    pub(crate) fn transfer_bytes_max(&self) -> usize {
+        match self.staged_bytes_max {
+            STAGED_BYTES.. => usize::MAX,
+            staged if self.part_bytes_max <= staged => staged + self.part_bytes_max,
+            staged => staged,
+        }
+    }
+
     /// The most bytes of entries that one repair sends.
     pub(crate) fn repair_bytes_max(&self) -> usize {
         self.part_bytes_max.max(self.staged_bytes_max)
@@ -402,7 +422,7 @@ impl Default for Limits {
             whole_bytes_max: 4_096,
             repairs_max: 8,
             part_bytes_max: 32 << 20,
-            staged_bytes_max: 64 << 20,
+            staged_bytes_max: STAGED_BYTES,
             window_cells_max: 4_096,
             links_max: 256,
             roster_max: 10_000,

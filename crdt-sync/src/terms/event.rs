@@ -2,7 +2,7 @@
 
 use crdt_core::{Change, Dot, DotSet, ReplicaId};
 
-use crate::terms::{Call, FrameError, Outcome, PeerId, RefuseReason};
+use crate::terms::{Call, FrameError, Outcome, OverQuota, PeerId, RefuseReason, Transfer};
 
 /// Something that happened in a replica. Most applications need [`Changed`](Self::Changed) only.
 #[derive(Clone, PartialEq, Debug)]
@@ -57,7 +57,7 @@ pub enum Event {
         bytes: u64,
     },
     /// A repair with this peer needs more memory than [`staged_bytes_max`](crate::Limits::staged_bytes_max) or another
-    /// limit allows, here or at the peer. The usual cause is a large state that a new replica has to receive.
+    /// limit allows, here or at the peer. The usual cause is a large state on a link without [transfers](Transfer).
     ///
     /// Nothing has changed. New edits are still pushed. Repairs are tried again after ten minutes, or on another link.
     /// To solve the problem, raise that limit at both replicas.
@@ -223,6 +223,26 @@ pub enum Event {
         peer: PeerId,
         /// One of the dots that only the writer has.
         dot: Dot,
+    },
+    /// A large sync has begun or got further. After its last entry come [`RepairFailed`](Self::RepairFailed) and a short
+    /// repair, which merges the entries.
+    Progress(Transfer),
+    /// The server on this link refuses edits from here because of its quota. They are kept, and pass by themselves once enough
+    /// is deleted. [`Repaired`](Self::Repaired) then follows. The edits of others still arrive.
+    #[non_exhaustive]
+    OverQuota {
+        /// The link.
+        peer: PeerId,
+        /// The size and the quota.
+        over: OverQuota,
+    },
+    /// This replica has refused the edits of a writer because of its [quota](crate::Replica::set_quota).
+    #[non_exhaustive]
+    WriterOverQuota {
+        /// The link.
+        peer: PeerId,
+        /// The size and the quota.
+        over: OverQuota,
     },
 }
 

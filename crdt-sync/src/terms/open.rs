@@ -47,6 +47,9 @@ impl Open {
     /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.
     pub const LONG_FRAMES: u64 = 4;
 
+    /// The feature bit of a replica that takes a large repair as a [transfer](crate::Transfer), and can be told of a quota.
+    pub const TRANSFERS: u64 = 8;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -21,7 +21,7 @@ pub(crate) mod outdated;
 mod pack;
 pub(crate) mod pieces;
 mod postmark;
-mod sets;
+pub(super) mod sets;
 
 pub use check::with_check;
 pub use codec::DeltaCodec;
@@ -36,6 +36,7 @@ use pack::{Packer, Past};
 use crate::terms::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
 use crate::wire::record::codec::read_extensions;
 use crate::wire::rights::ASK_RIGHTS;
+use crate::wire::transfer::{OFFER, OVER_QUOTA};
 use crate::wire::{Message, VOTES};
 
 const SCOPE: u8 = 1;
@@ -53,7 +54,7 @@ const HEARD: u8 = 128;
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
-    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD || (OFFER..=OVER_QUOTA).contains(&kind)
 }
 
 const OPEN: u8 = 0;

@@ -4,12 +4,17 @@ use std::sync::Arc;
 
 use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
 
-use crate::terms::{Open, Opening, Plan, RefuseReason};
-use crate::wire::{AskRights, Record, SlotMessage};
+use crate::terms::{Open, Opening, OverQuota, Plan, RefuseReason};
+use crate::wire::{AskRights, Record, SlotMessage, TransferMessage};
 
 /// Identifies one repair between two peers. The peer that opens the repair chooses it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct RepairId(pub u64);
+
+impl RepairId {
+    /// From this name on, the opener only wants to look at entries. It merges nothing, and takes no transfer.
+    pub(crate) const PEEKS_FROM: u64 = 1 << 20;
+}
 
 /// A message of the protocol. The number in brackets is the kind of its frame. `PROTOCOL.md` says how to answer each.
 #[derive(Clone, PartialEq, Debug)]
@@ -126,6 +131,10 @@ pub enum Message<S: DotStore> {
     /// (128) Says how far an opening of a store has got. If that is the receiver's store and it does not know this, it was
     /// restored from an older copy. Other receivers remember the message and pass it on.
     Heard(Opening),
+    /// (40–42) Paces the entries of a large repair.
+    Transfer(RepairId, TransferMessage),
+    /// (43) Says why the receiver's edits are not taken.
+    OverQuota(OverQuota),
 }
 
 impl<S: DotStore> Message<S> {

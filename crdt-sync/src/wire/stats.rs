@@ -38,6 +38,7 @@ impl Tier {
             | Message::LiveSet { .. }
             | Message::More { .. }
             | Message::Finish(_)
+            | Message::Transfer(..)
             | Message::Done { .. }
             | Message::Cancel { .. } => Self::Repair,
             _ => Self::Control,

@@ -14,7 +14,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "links",
             "view",
             "delivery",
-            "rescue order calls rights",
+            "rescue order calls rights quota",
             "flow",
             "health session",
         ],

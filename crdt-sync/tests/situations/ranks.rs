@@ -193,6 +193,16 @@ fn writers_may_edit_commit_and_speak_of_other_clients() {
     needs(Writer, "NotInLog", |c| {
         c.say(Message::NotInLog(c.next(id(50)).to_dot_set())).iter().any(|told| matches!(told, Message::Hello(_)))
     });
+    needs_with(
+        Writer,
+        "Offer",
+        |config| config.limits.part_bytes_max = 200,
+        |c| {
+            c.net.edit(CLIENT, |shop| (0..5_000).for_each(|_| shop.items().entry("milk").add(1)));
+            c.link_client(0);
+            c.reports(|event| matches!(event, Event::Progress(transfer) if !transfer.is_upload))
+        },
+    );
     needs(Writer, "Known", |c| {
         c.say(Message::Known(vec![(id(50), DotSet::new())]));
         c.at(0).standing(id(50)).is_some()

@@ -75,6 +75,8 @@ any_replica! {
     #[cfg(feature = "relay")]
     fn limit_to_writing(self: &mut Self, peer: PeerId);
     #[cfg(feature = "relay")]
+    fn set_quota(self: &mut Self, bytes_max: u64);
+    #[cfg(feature = "relay")]
     fn set_owners(self: &mut Self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>);
     #[cfg(feature = "relay")]
     fn received(self: &Self) -> &DotSet;

@@ -33,6 +33,8 @@ pub(in crate::drive) fn event(me: ReplicaId, event: &Event) {
             error!(%me, ?dot, "a dot has two values: two processes share a replica id, or two commits share a slot")
         }
         Event::TooLarge { peer } => warn!(%me, peer = peer.0, "a repair needs more memory than the limits allow"),
+        Event::OverQuota { peer, over } => warn!(%me, peer = peer.0, %over, "the server refuses edits: over the quota"),
+        Event::WriterOverQuota { peer, over } => warn!(%me, peer = peer.0, %over, "edits refused: over the quota"),
         Event::Diverged { peer } => error!(%me, peer = peer.0, "replicas with equal edits have different states"),
         Event::StoreFailed => error!(%me, "the store failed"),
         Event::Dormant(replica) => info!(%me, %replica, "replica is dormant: silent for too long"),

@@ -100,6 +100,8 @@ pub struct RelayConfig {
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 1,024.
     pub document_sockets_max: usize,
+    /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB.
+    pub document_bytes_max: u64,
 }
 
 /// The tokens that permit access to a document. If there are none of either kind, everybody who knows the name of the
@@ -452,6 +454,7 @@ impl Default for RelayConfig {
             document_idle_seconds: 60,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
+            document_bytes_max: 128 << 20,
         }
     }
 }
@@ -514,7 +517,7 @@ impl RelayConfig {
             limits.sockets_max == 0 || limits.documents_max == 0 || rates.contains(&0)
         };
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
-        if totals.contains(&0) || clients.iter().any(none) {
+        if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
             return no("a limit must not be 0".to_owned());
         }
         let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.0.iter().any(|token| token.len() < 16);

@@ -219,8 +219,10 @@ impl Relay {
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
         let (place, trusts_writers) = (Arc::clone(&visit.place), visit.trusts_writers);
+        let quota = self.settings.borrow().config.document_bytes_max;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
+            replica.set_quota(quota);
             match access {
                 Access::Read => replica.limit_to_reading(peer, now),
                 Access::Write if !trusts_writers => replica.limit_to_writing(peer),

@@ -49,7 +49,7 @@ impl<S: DotStore> Exchange<S> {
         }
         let missing = received.difference(&theirs.received);
         let joined = received.clone();
-        if missing.is_empty() || work.view.can_push(&missing) {
+        if missing.is_empty() || work.view.can_push(&missing) && work.may_push(&missing) {
             let mut finish = self.finish(DotSet::new(), &DotSet::new(), 0, work);
             finish.since = missing.difference(&self.told.received);
             self.push(missing, finish, work);
@@ -62,7 +62,7 @@ impl<S: DotStore> Exchange<S> {
                 self.phase = Phase::Told { sketched, joined, check: None, tier: tier_of(plan) };
                 Step::Goes
             }
-            Err(reason) => Step::Cancels(reason),
+            Err(stop) => self.stop(stop, work),
         }
     }
 
@@ -149,14 +149,15 @@ impl<S: DotStore> Exchange<S> {
                     self.phase = Phase::Told { sketched, joined, check: None, tier };
                     Step::Goes
                 }
-                Err(reason) => Step::Cancels(reason),
+                Err(stop) => self.stop(stop, work),
             };
         }
-        let kept = view.listed(&want.intersection(&theirs.staged), &[&since, &since_ahead, &frontier, &retired]);
         let mut to = Sender { peer: work.peer, repair: self.id, out: &mut *work.out };
-        if !to.entries(&want, &kept, work.link, view) {
-            return Step::Cancels(CancelReason::Partial);
-        }
+        let kept =
+            match to.entries(&want, &theirs.staged, &[&since, &since_ahead, &frontier, &retired], work.link, view) {
+                Ok(kept) => kept,
+                Err(stop) => return self.stop(stop, work),
+            };
         let finish = Finish { since, since_ahead, frontier, retired, ..self.finish(kept, &want, check, work) };
         work.send(Message::Finish(Box::new(finish)));
         self.phase = Phase::Told { sketched: None, joined, check: Some(check), tier };
@@ -173,6 +174,7 @@ impl<S: DotStore> Exchange<S> {
         let mut seen = theirs.seen.clone();
         seen.union_with(&finish.since);
         seen.union_with(&finish.since_ahead);
+        let (check, frontier) = (finish.check, finish.frontier.clone());
         let whole = *plan == Plan::Whole;
         let mut joined = theirs.received.clone();
         joined.union_with(&finish.since);
@@ -184,14 +186,14 @@ impl<S: DotStore> Exchange<S> {
             Outcome::Ready(verdict) => verdict,
             Outcome::Broken(reason) => return Step::Cancels(reason),
             // A finish without a frontier belongs to a summary, and has overtaken it.
-            Outcome::Mismatch if finish.frontier.is_empty() => return Step::Goes,
+            Outcome::Mismatch if frontier.is_empty() => return Step::Goes,
             Outcome::Mismatch => return Step::Diverges,
             Outcome::Wait | Outcome::More { .. } => return Step::Goes,
         };
-        if !is_frontier(&finish.frontier, &joined, work.view) {
+        if !is_frontier(&frontier, &joined, work.view) {
             return Step::Cancels(CancelReason::OutOfTurn);
         }
-        let (tier, check, frontier) = (tier_of(*plan), finish.check, finish.frontier.clone());
+        let tier = tier_of(*plan);
         self.commit(verdict.delta, joined.clone(), frontier, joined, check, tier, work)
     }
 

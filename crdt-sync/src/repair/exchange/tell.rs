@@ -3,12 +3,12 @@
 use crdt_core::{DotSet, DotStore};
 
 use super::super::plan::{Sizes, choose};
-use super::super::send::{Sender, Sketched};
+use super::super::send::{Sender, Sketched, Stop};
 use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
 use crate::sketch::Alphabet;
 use crate::terms::Plan;
-use crate::wire::{CancelReason, Finish, Hello, Message, SummaryOf};
+use crate::wire::{Finish, Hello, Message, SummaryOf};
 
 /// A summary that travels with the Hello is at most about this large.
 const HELLO_SUMMARY_BYTES_MAX: usize = 1_024;
@@ -67,11 +67,13 @@ impl<S: DotStore> Exchange<S> {
         least: Plan,
         base: Option<(u64, DotSet)>,
         work: &mut Work<'_, '_, S>,
-    ) -> Result<(Plan, Option<Sketched>), CancelReason> {
+    ) -> Result<(Plan, Option<Sketched>), Stop> {
         let view = work.view;
         let want = view.state.live_outside(&theirs.seen);
         let common = self.told.seen.intersection(&theirs.seen);
         let alphabet = Alphabet::of(&common);
+        let may_push = || work.may_push(&self.told.received.difference(&theirs.received));
+        let least = if matches!(least, Plan::Ask | Plan::Log) && !may_push() { Plan::Sketch } else { least };
         let sizes = Sizes { theirs, want: &want, common: &common, alphabet: alphabet.as_ref(), least };
         let choice = choose(&sizes, view);
 
@@ -90,12 +92,9 @@ impl<S: DotStore> Exchange<S> {
         // The other side expects records. Should the finish overtake its summary, it must not pass for the end of them.
         let is_opener = matches!(self.phase, Phase::Asked { .. });
         let since = if is_opener { self.told.received.difference(&theirs.received) } else { DotSet::new() };
-        let kept = view.listed(&all.intersection(&theirs.staged), &[&since]);
         let (salt, peer, repair) = (work.link.salt, work.peer, self.id);
         let mut to = Sender { peer, repair, out: &mut *work.out };
-        if !to.entries(&all, &kept, work.link, view) {
-            return Err(CancelReason::Partial);
-        }
+        let kept = to.entries(&all, &theirs.staged, &[&since], work.link, view)?;
         let mut sketched = None;
         match (choice.plan, alphabet) {
             (Plan::Sketch | Plan::Edges, Some(alphabet)) => {
@@ -103,7 +102,7 @@ impl<S: DotStore> Exchange<S> {
                 let mut from = 0;
                 while from < choice.window {
                     let end = choice.window.min(from + view.config.limits.window_cells_max);
-                    sketch.window(from..end, view, &mut to)?;
+                    sketch.window(from..end, view, &mut to).map_err(Stop::Cancel)?;
                     from = end;
                 }
                 sketched = Some(sketch);

@@ -18,7 +18,9 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
 use crate::strong::Electorate;
 use crate::terms::{Event, Now, PeerId, RefuseReason};
-use crate::wire::{Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf};
+use crate::wire::{
+    Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf, TransferMessage,
+};
 
 /// An honest client proposes one commit at a time, and passes on those of its other tabs.
 const PROPOSALS_OF_WRITER_MAX: usize = 16;
@@ -85,6 +87,7 @@ impl<S: DotStore> Replica<S> {
             | Message::Graft(_)
             | Message::Same(_)
             | Message::More { .. }
+            | Message::Transfer(_, TransferMessage::Kept(_) | TransferMessage::Pull)
             | Message::Done { .. }
             | Message::Cancel { .. }
             | Message::Write(_)
@@ -95,6 +98,7 @@ impl<S: DotStore> Replica<S> {
                 (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)
             }
             Message::Lent { .. }
+            | Message::OverQuota(_)
             | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
                 None
             }
@@ -113,6 +117,7 @@ impl<S: DotStore> Replica<S> {
             | Message::Entries { .. }
             | Message::Cells { .. }
             | Message::LiveSet { .. }
+            | Message::Transfer(..)
             | Message::Finish(_)
                 if reads =>
             {
@@ -123,6 +128,7 @@ impl<S: DotStore> Replica<S> {
             _ if reads => None,
 
             Message::NotInLog(_)
+            | Message::Transfer(..)
             | Message::Cells { .. }
             | Message::LiveSet { .. }
             | Message::Borrow
@@ -219,6 +225,7 @@ impl<S: DotStore> Replica<S> {
         match action {
             RepairAction::Commit { peer, repair, delta, received, .. } if self.view().rank(*peer) != Rank::Server => {
                 self.admit_delta(*peer, *repair, delta, received, now)
+                    && self.ration_repair(*peer, *repair, delta, received, now)
             }
             _ => true,
         }

@@ -53,6 +53,7 @@ impl<S: DotStore> Replica<S> {
         }
         self.with_rights(|rights, cx| rights.look_at_rights(cx, now));
         self.look_at_withheld(now);
+        self.look_at_quota(now);
         if !self.journal.has_disk() {
             self.confirm_here(now);
         }

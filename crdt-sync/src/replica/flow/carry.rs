@@ -147,7 +147,8 @@ impl<S: DotStore> Replica<S> {
 
     /// Who packs. What differs from run to run is left out.
     fn label(&self) -> crate::terms::Open {
-        crate::terms::Open { instance: 0, ..self.greeting() }
+        let open = self.greeting();
+        crate::terms::Open { instance: 0, features: open.features & !crate::terms::Open::TRANSFERS, ..open }
     }
 
     fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {

@@ -42,6 +42,7 @@ impl<S: DotStore> Replica<S> {
         let replica = gone.open.as_ref().map(|open| open.replica);
         self.links.remove(peer);
         self.rescue.remove_link(peer);
+        self.quota.forget(peer);
         self.delivery.fetches.forget(peer);
         self.calls.forget_asked(&view!(self), peer, replica);
         self.order.forget_in_order(peer);
@@ -90,7 +91,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn greeting(&self) -> Open {
         let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
         open.schema = self.schema();
-        open.features |= Open::LONG_FRAMES;
+        open.features |= Open::LONG_FRAMES | Open::TRANSFERS;
         open.former = self.identity.former().map(|former| former.replica);
         open
     }
@@ -131,6 +132,9 @@ impl<S: DotStore> Replica<S> {
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
         self.meet_guarded(&open, now);
         let Some(peer) = self.links.get(from) else { return };
+        if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
+            self.delivery.repairs.make_paced(from, now.steady);
+        }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
         let before = self.links.note_open(from, open).map(|before| before.replica);

@@ -190,6 +190,7 @@ impl<S: DotStore> Replica<S> {
             // An edit that changes nothing is as durable as all before it.
             return self.journal.ticket_so_far();
         };
+        self.quota.note_own(&delta);
         if !self.links.was_linked()
             && let Some(ticket) = self.journal.take_in_alone(own)
         {

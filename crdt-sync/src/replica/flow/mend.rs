@@ -10,15 +10,15 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::screen::Shown;
 use crate::storage::Stage;
-use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket};
-use crate::wire::{Message, last_dots};
+use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
+use crate::wire::{CancelReason, Message, TransferMessage, last_dots};
 
 impl<S: DotStore> Replica<S> {
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
     /// link comes up, when edits are missing, and periodically.
     pub fn repair_with(&mut self, peer: PeerId, now: Now) {
         let partner = |peer: &Peer| peer.is_open() && peer.kind != LinkKind::Hint && !peer.only_reads();
-        if !self.links.get(peer).is_some_and(partner) || self.journal.has_failed() {
+        if !self.links.get(peer).is_some_and(partner) || self.journal.has_failed() || self.quota.bars(peer).is_some() {
             return;
         }
         // A repair speaks of closed records alone.
@@ -33,9 +33,20 @@ impl<S: DotStore> Replica<S> {
         self.links.count_repair_bytes(from, frame_bytes);
         self.learn_from_repair(from, &message, now);
         self.commit(now);
-        self.step_repair(Some(from), now, |repairs, view, actions| {
-            repairs.handle(from, message, frame_bytes, view, actions)
+        let before = self.delivery.repairs.transfer(from);
+        // The last answer ends a transfer at the sender, and the sender's word at the receiver.
+        let completes = matches!(
+            message,
+            Message::Transfer(_, TransferMessage::Pull) | Message::Cancel { reason: CancelReason::Partial, .. }
+        );
+        let mut actions = Vec::new();
+        self.with_repairs(Some(from), now, |repairs, view| {
+            repairs.handle(from, message, frame_bytes, view, &mut actions)
         });
+        let complete = before.filter(|_| completes).map(|transfer| Transfer { done: transfer.total, ..transfer });
+        let progress = self.delivery.repairs.transfer(from).or(complete).filter(|after| before != Some(*after));
+        self.events.extend(progress.map(Event::Progress));
+        self.carry_out(actions, now);
         self.tell_repair(from);
     }
 
@@ -83,7 +94,7 @@ impl<S: DotStore> Replica<S> {
         self.step_repair(None, now, |repairs, view, actions| repairs.timeout(view, actions));
     }
 
-    fn step_repair(
+    pub(super) fn step_repair(
         &mut self,
         peer: Option<PeerId>,
         now: Now,
@@ -304,6 +315,7 @@ impl<S: DotStore> Replica<S> {
             return;
         };
         self.stats.repaired(tier);
+        self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
         let Some(link) = self.links.get(peer) else { return };

@@ -11,6 +11,7 @@ use crate::replica::identity::Identity;
 use crate::replica::journal::Journal;
 use crate::replica::links::Links;
 use crate::replica::order::Order;
+use crate::replica::quota::Quota;
 use crate::replica::rescue::Rescue;
 use crate::replica::rights::Rights;
 use crate::replica::roster::Roster;
@@ -73,7 +74,9 @@ impl<S: DotStore> Replica<S> {
             return Err(OpenError::Inconsistent("a record is missing from the seen dots"));
         }
         let mut draw = Draw::new(seed);
-        let store_seed = draw.next();
+        // With the seed of the state, a first sync is merged without a copy.
+        let drawn = draw.next();
+        let store_seed = if state.hash_seed() == 0 { drawn } else { state.hash_seed() };
         Self::open_on((state, None), &loaded, config, fresh, (seed, draw, store_seed), now)
     }
 
@@ -109,6 +112,7 @@ impl<S: DotStore> Replica<S> {
             order: Order::load(loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
+            quota: Quota::default(),
             events: VecDeque::new(),
             stats: Stats::default(),
             config,

@@ -98,7 +98,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(), FrameError> {
         let Some(message) = self.admit(from, kind, message, now) else { return Ok(()) };
-        if !self.screen(from, &message, now) {
+        if !self.ration(from, &message, now) || !self.screen(from, &message, now) {
             return Ok(());
         }
         self.rescue.watch_mut().hear(from, &message, &mut self.events);
@@ -127,6 +127,7 @@ impl<S: DotStore> Replica<S> {
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
             Message::Heard(opening) => self.take_opening(opening, false, now),
+            Message::OverQuota(over) => self.told_over_quota(from, over, now),
             Message::Borrow => self.lend(from, now),
             Message::Lent { replica, next } => self.take_lent(from, replica, next),
             Message::Return { replica, last } => self.take_back(from, replica, last, now),
@@ -152,6 +153,9 @@ impl<S: DotStore> Replica<S> {
         self.note_peer_has(from, &shown, now);
         for record in records {
             self.check_named(&record, now);
+            if !self.ration_record(from, &record) {
+                continue;
+            }
             let writer = record.own.replica;
             // What a repair brings says nothing of who is quick.
             if !self.delivery.repairs.is_open(from)
@@ -270,6 +274,7 @@ impl<S: DotStore> Replica<S> {
     /// Merges a delta; says which dots it moved, and what a reader sees differently.
     pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
+        self.quota.note_merge(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);
         self.rescue.watch_mut().merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));

@@ -168,6 +168,12 @@ impl<S: DotStore> Replica<S> {
 
     /// Asks a peer for dots that should have come and did not, and for the records of their writers from now on.
     pub(super) fn want_from(&mut self, holder: PeerId, dots: DotSet) {
+        if self.quota.holds(holder)
+            || self.delivery.repairs.transfer(holder).is_some_and(|transfer| !transfer.is_upload)
+        {
+            // They would be refused again, or are on their way.
+            return;
+        }
         let mut writers: Vec<ReplicaId> = dots.runs().map(|(writer, ..)| writer).into_vec();
         writers.dedup();
         writers.iter().for_each(|writer| self.delivery.ways.take_way(*writer, holder));

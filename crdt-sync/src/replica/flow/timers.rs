@@ -28,6 +28,7 @@ impl<S: DotStore> Replica<S> {
             self.order.due(),
             self.calls.due(),
             self.rights.due(),
+            self.quota.due(),
         ]
         .into_iter()
         .flatten()
@@ -102,7 +103,7 @@ impl<S: DotStore> Replica<S> {
     /// Dots that are known to exist and are missing here.
     fn missing(&self) -> DotSet {
         let mut exist = self.delivery.inbox.causes();
-        for peer in self.links.peers().values().filter(|peer| peer.is_open()) {
+        for (_, peer) in self.links.peers().iter().filter(|(link, peer)| peer.is_open() && !self.quota.holds(**link)) {
             exist.union_with(&peer.acked.difference(self.journal.received()));
         }
         exist.union_with(&self.needs());

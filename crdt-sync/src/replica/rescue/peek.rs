@@ -11,7 +11,7 @@ use crate::terms::schedule::Draw;
 use crate::wire::{CancelReason, Message, RepairId};
 
 /// True repairs have smaller names.
-const NAMES_FROM: u64 = 1 << 20;
+const NAMES_FROM: u64 = RepairId::PEEKS_FROM;
 /// A question for entries, and what has come so far.
 pub(super) struct Peek {
     link: PeerId,

@@ -6,9 +6,10 @@ use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
-use crate::terms::{FrameError, Limits, Mode, Open, Plan, RefuseReason, Role, ScopeId, Voters};
+use crate::terms::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::rights::ASK_RIGHTS;
+use crate::wire::transfer::{OFFER, OVER_QUOTA, PULL, TransferMessage};
 use crate::wire::{
     Answer, Ask, AskRights, CancelReason, Cell, Finish, Hello, Message, Record, Refuse, RepairId, SlotMessage,
     SummaryOf, Verdict,
@@ -117,6 +118,8 @@ impl<S: DotStore> Message<S> {
             Self::Finish(_) => 15,
             Self::Done { .. } => 16,
             Self::Cancel { .. } => 17,
+            Self::Transfer(_, message) => message.kind(),
+            Self::OverQuota(_) => OVER_QUOTA,
             Self::Known(_) => 18,
             Self::Retirements(_) => 19,
             Self::Write(_) => 20,
@@ -149,6 +152,7 @@ impl<S: DotStore> Message<S> {
             Self::Summary(summary) => summary.sets().for_each(each),
             Self::Entries { entries, .. } => each(entries.own()),
             Self::LiveSet { live, .. } => each(live),
+            Self::Transfer(_, TransferMessage::Kept(dots)) => each(dots),
             Self::Ask(ask) => {
                 each(&ask.need);
                 ask.pass_to.iter().for_each(|voter| take(*voter));
@@ -176,6 +180,8 @@ impl<S: DotStore> Message<S> {
             | Self::Cells { .. }
             | Self::More { .. }
             | Self::Done { .. }
+            | Self::Transfer(..)
+            | Self::OverQuota(_)
             | Self::Cancel { .. }
             | Self::Write(_)
             | Self::Written(_)
@@ -229,6 +235,14 @@ impl<S: DotStore> Message<S> {
                 to.varint(u64::from(*count));
             }
             Self::Finish(finish) => finish.write(to),
+            Self::Transfer(repair, message) => {
+                to.varint(repair.0);
+                message.write(to);
+            }
+            Self::OverQuota(over) => {
+                to.varint(over.bytes);
+                to.varint(over.bytes_max);
+            }
             Self::Done { repair, check } => {
                 to.varint(repair.0);
                 to.byte(flag(0, *check != 0));
@@ -339,6 +353,8 @@ impl<S: DotStore> Message<S> {
                 Self::Done { repair, check }
             }
             17 => Self::Cancel { repair: read_repair(from)?, reason: read_code(&CANCEL_REASONS, from)? },
+            OFFER..=PULL => Self::Transfer(read_repair(from)?, TransferMessage::read(kind, limits, from)?),
+            OVER_QUOTA => Self::OverQuota(OverQuota { bytes: from.varint()?, bytes_max: from.varint()? }),
             18 => {
                 let count = bounded(from.count(2)?, "roster_max", limits.roster_max)?;
                 let row = |_| Ok((from.replica()?, from.dot_set()?));

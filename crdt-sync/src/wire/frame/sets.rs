@@ -82,7 +82,7 @@ fn row_lens(runs: &[(u64, u64)]) -> (usize, u64) {
 /// runs     := length − 1 · (gap − 1 · length − 1)*
 /// bits     := bit i of the row is counter first + i, the lowest bit of a byte first
 /// ```
-pub(super) fn write_live(set: &DotSet, to: &mut Encoder<'_>) {
+pub(crate) fn write_live(set: &DotSet, to: &mut Encoder<'_>) {
     let rows = rows(set);
     to.varint(rows.len() as u64);
     for (replica, runs) in rows {
@@ -124,7 +124,7 @@ impl Row {
     }
 }
 
-pub(super) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameError> {
+pub(crate) fn read_live(limits: &Limits, from: &mut Decoder<'_>) -> Result<DotSet, FrameError> {
     let mut set = DotSet::with_seed(from.seed());
     // What is kept of it in memory: 16 bytes a run.
     let mut left = (limits.live_set_bytes_max / 16) as u64;

@@ -69,12 +69,16 @@ interface End {
   readonly isLocal: boolean;
 }
 
+type Delays = Pick<Status, "transfer" | "overQuota">;
+
 /** One open port. */
 interface Wire extends End {
   readonly link: LinkHandle;
   close: (refused?: boolean) => void;
   peer: string | undefined;
   synced: boolean;
+  /** What holds its sync up. */
+  delays?: Delays;
   /** Frames that wait for the port to send what it has. */
   readonly waiting: Bytes[];
   cancel: () => void;
@@ -323,9 +327,18 @@ export class Links {
         this.lastSyncedMs = Date.now();
         // First, because the id may change, and a listener may edit as soon as it hears of the sync.
         this.inside.synced(number, this.#wires.get(number)?.port.server ?? false);
-        this.#note(number, { synced: true });
+        this.#note(number, { synced: true, delays: {} });
         return true;
       }
+      case Happened.Progress: {
+        const number = from.u32();
+        const transfer = Object.freeze({ direction: from.byte() ? "upload" : "download", done: from.float(), total: from.float() });
+        this.#note(number, { delays: { ...this.#wires.get(number)?.delays, transfer } });
+        return true;
+      }
+      case Happened.OverQuota:
+        this.#note(from.u32(), { delays: { overQuota: Object.freeze({ bytes: from.float(), bytesMax: from.float() }) } });
+        return true;
       case Happened.Incompatible: {
         const number = from.u32();
         const about = REASONS[from.byte()] ?? "this document";
@@ -354,7 +367,7 @@ export class Links {
     }
   }
 
-  #note(number: number, news: Partial<Pick<Wire, "peer" | "synced">>): void {
+  #note(number: number, news: Partial<Pick<Wire, "peer" | "synced" | "delays">>): void {
     const wire = this.#wires.get(number);
     if (!wire) return;
     Object.assign(wire, news);
@@ -410,6 +423,12 @@ export class Links {
   get serverState(): Status["server"] {
     const states = [...this.#links].filter(({ isServer }) => isServer).map(({ reach }) => reach);
     return (["synced", "syncing", "connecting", "refused", "offline"] as const).find((state) => states.includes(state)) ?? "none";
+  }
+
+  get delays(): Delays {
+    const all: Delays = {};
+    for (const { delays } of this.#wires.values()) Object.assign(all, delays);
+    return all;
   }
 
   get hasLocal(): boolean {

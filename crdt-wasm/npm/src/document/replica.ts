@@ -336,6 +336,7 @@ export class Inside implements Outputs {
       unsaved: this.#pending.reduce((sum, { edits }) => sum + edits, 0),
       unacked,
       lastSyncedMs: this.links?.lastSyncedMs ?? null,
+      ...this.links?.delays,
     };
   }
 

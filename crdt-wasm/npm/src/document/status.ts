@@ -40,6 +40,16 @@ export interface Status {
   readonly unacked: number;
   /** When both ends of a link last had the same data, in milliseconds since 1970; `null` if never. */
   readonly lastSyncedMs: number | null;
+  /**
+   * Only there during a sync of more than 2 MiB. It counts entries: values, and characters of texts. A download shows in the document
+   * all at once, at its end.
+   */
+  readonly transfer?: { readonly direction: "download" | "upload"; readonly done: number; readonly total: number };
+  /**
+   * Only there while a server refuses edits from here, as the document would have `bytes` or more. The edits are kept and count as
+   * `unacked`. They pass by themselves once enough is deleted. The edits of others still arrive.
+   */
+  readonly overQuota?: { readonly bytes: number; readonly bytesMax: number };
 }
 
 /** How it stands before anything is known: what a server draws, and a page until it is hydrated. */
@@ -97,7 +107,7 @@ export class StatusField implements Pick<Field<Status>, "snapshot" | "subscribe"
 
   #refresh(): void {
     const next = this.#look();
-    const names = Object.keys(next) as (keyof Status)[];
+    const names = [...Object.keys(next), "transfer", "overQuota"] as (keyof Status)[];
     if (names.some((name) => next[name] !== this.#last[name])) this.#last = Object.freeze(next);
   }
 

@@ -32,6 +32,8 @@ export const enum Happened {
   Reissued,
   Contested,
   AsksForReaders,
+  Progress = 40,
+  OverQuota,
 }
 
 /** Who takes what a document puts out. */

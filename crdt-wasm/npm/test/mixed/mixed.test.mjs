@@ -140,3 +140,20 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   }
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
+
+test(`a client of ${RELEASE} fetches a large document, is held at the quota, and deletes`, { skip: RELEASE === UNCHECKED }, async (context) => {
+  const relay = await startRelay("document_bytes_max = 3_050_000\n", today.relay);
+  context.after(relay.stop);
+  const [writer, other] = await Promise.all([old, today].map((version) => open(version, { schema: { values: version.t.lwwMap() } })));
+  const value = "x".repeat(100_000);
+  for (let key = 0; key < 30; key++) other.root.values.set(`${key}`, value);
+  today.link(other, relay);
+  await until(() => other.status.snapshot().server === "synced");
+  old.link(writer, relay);
+  await until(() => writer.root.values.size === 30);
+  writer.root.values.set("more", value);
+  await new Promise((resolve) => setTimeout(resolve, 2_000));
+  assert.deepEqual([writer.status.snapshot().unacked, other.root.values.has("more")], [1, false]);
+  writer.root.values.delete("0");
+  await until(() => other.root.values.has("more") && writer.status.snapshot().unacked === 0);
+});

@@ -1,0 +1,101 @@
+//! The size of the data. To measure it costs an encoding of all, so edits only move an estimate.
+
+use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Moves, Observed};
+
+use crate::repair::Amount;
+
+/// What an entry counts beside its bytes. A byte can encode sixteen entries, and each of them takes memory.
+const ENTRY_BYTES: u64 = 8;
+/// Near the quota, the estimate may be wrong by this part of the size.
+const ERROR_PART: u64 = 64;
+/// How much longer than the removed entry a tombstone may be, for its dot and its time.
+const TOMBSTONE_BYTES: u64 = 32;
+
+pub(crate) fn size_of(amount: Amount) -> u64 {
+    amount.bytes as u64 + ENTRY_BYTES * amount.entries as u64
+}
+
+pub(super) fn size_of_entries<S: DotStore>(delta: &Delta<S>) -> u64 {
+    match delta.entry_count() {
+        0 => 0,
+        entries => size_of(Amount { bytes: delta.encode().len(), entries }),
+    }
+}
+
+/// The sizes of the entries that a merge adds and removes. Both are upper bounds, as entries share keys and ids with others.
+#[derive(Clone, Copy)]
+pub(crate) struct Growth {
+    pub(crate) added: u64,
+    pub(crate) removed: u64,
+}
+
+impl Growth {
+    pub(super) fn of<S: DotStore>(state: &Causal<S>, delta: &Delta<S>, moves: &Moves) -> Self {
+        let with_replaced = |dots: &DotSet| {
+            let mut dots = dots.clone();
+            dots.union_with(&moves.replaced);
+            dots
+        };
+        let is_all = moves.added == *delta.own() && delta.retired().is_empty();
+        let added = if is_all {
+            size_of_entries(delta)
+        } else {
+            size_of_entries(&delta.restrict(&with_replaced(&moves.added)))
+        };
+        Self { added, removed: size_of_entries(&state.restrict(&with_replaced(&moves.removed))) }
+    }
+
+    /// Whether the merge only puts tombstones in the place of entries, as a removal from an `LwwMap` does.
+    pub(super) fn only_deletes<S: DotStore>(self, delta: &Delta<S>, moves: &Moves) -> bool {
+        let shows_nothing =
+            |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
+        moves.replaced.is_empty()
+            && moves.added.len() <= moves.removed.len()
+            && self.added <= self.removed + TOMBSTONE_BYTES * moves.added.len()
+            && Causal::<S>::new().merge_changes(&delta.restrict(&moves.added)).iter().all(shows_nothing)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Gauge {
+    /// `None` until somebody asks.
+    bytes: Option<u64>,
+    /// How wrong that may be.
+    error: u64,
+    /// Own edits have removed entries of unknown size.
+    has_shrunk: bool,
+}
+
+impl Gauge {
+    pub(super) fn is_on(&self) -> bool {
+        cfg!(not(crdt_small)) && self.bytes.is_some()
+    }
+
+    pub(super) fn measure<S: DotStore>(&mut self, state: &Causal<S>) -> u64 {
+        let bytes = size_of(Amount { bytes: state.encode().len(), entries: state.live_len() });
+        *self = Self { bytes: Some(bytes), error: 0, has_shrunk: false };
+        bytes
+    }
+
+    /// The size, exact enough to compare it with `mark`.
+    pub(super) fn read<S: DotStore>(&mut self, state: &Causal<S>, mark: u64) -> u64 {
+        let is_unsure = |bytes: u64| {
+            self.error > bytes / ERROR_PART && self.error >= bytes.abs_diff(mark) || self.has_shrunk && bytes > mark
+        };
+        match self.bytes {
+            Some(bytes) if !is_unsure(bytes) => bytes,
+            _ => self.measure(state),
+        }
+    }
+
+    pub(super) fn note(&mut self, Growth { added, removed }: Growth) {
+        self.bytes = self.bytes.map(|bytes| (bytes + added).saturating_sub(removed));
+        self.error += added + removed;
+    }
+
+    /// An own edit, which the state already has.
+    pub(super) fn note_own<S: DotStore>(&mut self, delta: &Delta<S>) {
+        self.note(Growth { added: size_of_entries(delta), removed: 0 });
+        self.has_shrunk |= !delta.retired().is_empty();
+    }
+}
