@@ -49,6 +49,7 @@ mod open;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
+mod ration;
 mod receive;
 mod screen;
 #[cfg(feature = "drive")]
