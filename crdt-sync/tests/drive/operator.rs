@@ -408,6 +408,8 @@ fn the_operators_page_names_every_line_of_the_configuration() {
         "[documents.a]",
         "[signed_tokens]",
         "[hook]",
+        "[api]",
+        "[webhook]",
         "[engine]",
         "[limits]",
         "[limits.address]",

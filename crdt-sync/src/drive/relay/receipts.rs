@@ -78,3 +78,28 @@ impl Receipt {
         Some(Self { key, patch, seconds: u64::from_le_bytes(*rest.first_chunk()?) })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crdt_core::ReplicaId;
+
+    use super::*;
+
+    #[test]
+    fn a_receipt_waits_for_its_edit_and_displaces_the_oldest() {
+        let (mut receipts, dot) = (Receipts::default(), Dot::new(ReplicaId::from_u128(1), 1).unwrap());
+        let mut dropped_by = |number: usize, seconds| {
+            let mut batch = Batch::default();
+            receipts.add(dot, Receipt { key: (number as u128).to_le_bytes(), patch: [0; 16], seconds });
+            receipts.write(&mut batch);
+            assert!(batch.feed.is_empty());
+            batch.received.insert(dot);
+            receipts.write(&mut batch);
+            batch.feed.len() - 1
+        };
+        assert!((0..KEPT_MAX).all(|number| dropped_by(number, 0) == 0));
+        assert_eq!(dropped_by(KEPT_MAX, KEPT_SECONDS), 1);
+        assert_eq!(dropped_by(KEPT_MAX + 1, KEPT_SECONDS + 1), KEPT_MAX - 1);
+        assert_eq!(receipts.patches.len(), 2);
+    }
+}

@@ -10,12 +10,13 @@ use crdt_core::{COUNTER_MAX, Delta, Dot, DotSet, DotStore, ReplicaId, Writer};
 use super::edit::{Refusal, fits, own_of};
 use super::receive::News;
 use crate::replica::Replica;
-use crate::terms::{EditError, Now, Own};
+use crate::terms::{EditError, Now, OverQuota, Own};
 use crate::wire::{Payload, Record};
 
 impl<S: DotStore> Replica<S> {
-    /// Like [`try_edit`](Self::try_edit). Returns the last dot: it takes one even if nothing changes. `fresh` is a new random id.
-    pub(crate) fn edit_as_guest<E>(
+    /// Like [`try_edit`](Self::try_edit), within the quota. Returns the last dot: it takes one even if nothing changes.
+    /// `fresh` is a new random id.
+    pub(crate) fn edit_as_guest<E: From<OverQuota>>(
         &mut self,
         fresh: ReplicaId,
         now: Now,
@@ -42,6 +43,9 @@ impl<S: DotStore> Replica<S> {
         let (own, delta) = made.unwrap_or_else(|| (next, Delta::retiring(next.to_dot_set(), DotSet::new())));
         if !fits(&delta, self.entry_bytes_max()) {
             return Err(EditError::TooLarge);
+        }
+        if let Err(over) = self.check_quota(&delta) {
+            return Ok(Err(over.into()));
         }
         let after = self.journal.newest().difference(&Own { replica, first: 1, last: COUNTER_MAX }.to_dot_set());
         let record =

@@ -16,7 +16,7 @@ const as = (token, query = {}) => ({ token, query, headers: { "x-forwarded-for":
 
 async function enters(relay, name, token) {
   const { link } = relay.client(name, { n: t.counter() }, { token });
-  await until(() => link.status.snapshot().state === "synced" || link.status.snapshot().error);
+  await until(() => ["synced", "refused"].includes(link.status.snapshot().state));
   return link.status.snapshot().state === "synced";
 }
 

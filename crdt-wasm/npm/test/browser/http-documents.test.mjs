@@ -63,7 +63,7 @@ const schema = {
   look: "json",
 };
 const op = (op, path, value, more) => ({ op, path, value, ...more });
-const start = { n: 1, up: 1, note: "a😀c", tags: ["x"], any: 1, cards: [{ title: "a" }, { title: "b" }], pages: { a: "" }, look: { sizes: [1], old: 1 } };
+const start = { n: 1, up: 1, note: "a😀c", tags: ["x"], any: 1, cards: [{ title: "a" }, { title: "b" }], pages: { a: "a" }, look: { sizes: [1], old: 1 } };
 
 test("each operation reaches a client", async (context) => {
   const relay = await startApi(context);
@@ -85,7 +85,7 @@ test("each operation reaches a client", async (context) => {
     op("remove", ["any"]),
   ]);
   assert.equal(detail, undefined);
-  await shows(doc, { n: -2, up: 1, note: "a😀d", tags: ["y"], cards: [{ title: "c" }, { title: "b" }], pages: { a: "!" }, look: { sizes: [{ deep: [] }, 1] } });
+  await shows(doc, { n: -2, up: 1, note: "a😀d", tags: ["y"], cards: [{ title: "c" }, { title: "b" }], pages: { a: "a!" }, look: { sizes: [{ deep: [] }, 1] } });
   const any = [{ $bytes: "AQI=" }, { $int: "18446744073709551615" }];
   await relay.patch("a", schema, [op("set", ["any"], any)]);
   await until(() => doc.root.any.value);
@@ -171,6 +171,16 @@ test("a key counts once: side by side, and when the relay is killed among patche
   await relay.count("b");
   await relay.restart();
   assert.deepEqual([(await clear()).replayed, (await relay.get("b")).data], [true, { n: 1 }]);
+});
+
+test("a patch respects the quota, and may always delete", async (context) => {
+  const relay = await startApi(context, `document_bytes_max = 100_000\n${API}`);
+  const put = (key) => relay.patch("a", schema, [op("set", ["look", key], key.repeat(40_000))]);
+  assert.deepEqual([(await put("a")).status, (await put("b")).status, (await put("c")).code], [200, 200, "quota"]);
+  relay.env.CRDT_RELAY__DOCUMENT_BYTES_MAX = "10";
+  await relay.restart();
+  assert.equal((await relay.patch("a", schema, [op("remove", ["look", "a"])], keyed("key"))).status, 200);
+  assert.deepEqual(Object.keys((await relay.get("a")).data.look), ["b"]);
 });
 
 test("patches share one replica id", async (context) => {

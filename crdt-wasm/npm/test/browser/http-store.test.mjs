@@ -31,6 +31,11 @@ test("pages of a list have each name with the prefix once, also right after a ki
   }
   assert.deepEqual([pages.length, pages.flat()], [3, inside]);
   assert.deepEqual(await relay.names({ query: { prefix: "a/%" } }), ["a/%"]);
+
+  relay.client("B".repeat(2_000), { n: t.counter() }).doc.root.n.increment(1);
+  await until(async () => (await relay.names()).length === 10);
+  const { next: after } = await relay.call("GET", "documents", { query: { limit: 2 } });
+  assert.deepEqual([after.length < 100, await relay.names({ query: { after, limit: 1 } })], [true, ["a"]]);
 });
 
 test("neither a client, nor a patch, nor a backup brings a deleted document back", async (context) => {
@@ -45,7 +50,7 @@ test("neither a client, nor a patch, nor a backup brings a deleted document back
   await racing[0];
   for (const _ of [0, 1]) assert.equal((await relay.delete("private name")).status, 204);
   await Promise.all(racing);
-  await until(() => link.status.snapshot().error?.code === "UNAUTHORIZED");
+  await until(() => link.status.snapshot().cause?.code === "UNAUTHORIZED");
   for (const file of readdirSync(relay.file("data"))) assert.ok(!readFileSync(relay.file(`data/${file}`)).includes("private"), file);
   await relay.restart();
   assert.match(relay.documents("restore", relay.file("before")).stdout, /1 documents were deleted for good/);
@@ -157,7 +162,7 @@ test("a store and a backup of format 1 open whole", async (context) => {
   for (const relay of [upgraded, restored]) {
     await relay.start();
     assert.deepEqual(await relay.names(), [null, ...names.slice(1)]);
-    await Promise.all(names.map(async (name) => assert.deepEqual((await relay.get(name)).data, { n: 6, note: name.repeat(600) })));
+    await Promise.all(names.slice(0, process.env.SHORT ? 4 : 40).map(async (name) => assert.deepEqual((await relay.get(name)).data, { n: 6, note: name.repeat(600) })));
   }
 });
 

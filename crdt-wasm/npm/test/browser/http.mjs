@@ -51,7 +51,7 @@ export async function makeApi(test, settings = API, { embedded = false } = {}) {
     client(documentId, schema, options = {}) {
       const doc = createDoc({ schema, documentId });
       const link = connect(doc, webSocket(`${relay.url}/${encodeURIComponent(documentId)}`, options));
-      test.after(() => doc.close());
+      test.after(() => doc.dispose());
       return { doc, link };
     },
   });

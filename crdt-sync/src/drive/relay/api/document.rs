@@ -60,7 +60,8 @@ impl Relay {
                 let guest = self.guest(id).await?;
                 // These are of another opening only if the guest's node is closed, and then it takes no edit.
                 let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
-                let write = Write { patch, receipt, receipts, majority, within };
+                let quota = self.settings.borrow().config.document_bytes_max;
+                let write = Write { patch, quota, receipt, receipts, majority, within };
                 in_session(guest, token, move |session| write.run(session).boxed()).await
             }
         }
@@ -127,6 +128,7 @@ async fn read(mut session: Session<Document>, level: Level, within: Duration, sc
 
 struct Write {
     patch: Patch,
+    quota: u64,
     receipt: Option<Receipt>,
     receipts: Arc<Watch<Receipts>>,
     majority: bool,
@@ -150,6 +152,7 @@ impl Write {
                 return Ok(Err(Reply::problem(422, "key_reused", "this `Idempotency-Key` was used for another patch")));
             }
             if earlier.is_none() {
+                replica.set_quota(self.quota);
                 let stamp = replica.stamp(now);
                 match replica.edit_as_guest(fresh_id(), now, |root| self.patch.apply(root, stamp))? {
                     Ok(dot) => self.receipt.into_iter().for_each(|new| self.receipts.update(|all| all.add(dot, new))),

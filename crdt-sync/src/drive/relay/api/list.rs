@@ -7,10 +7,14 @@ use serde_json::json;
 use super::caller::Caller;
 use super::query::Query;
 use super::reply::Reply;
+use super::request::NAME_BYTES_MAX;
 use crate::drive::relay::Relay;
 use crate::drive::relay::notice::timestamp;
 use crate::drive::relay::store::Listed;
 use crate::terms::ScopeId;
+
+/// In a cursor, this stands for a name that may not fit a URL. Only a WebSocket can bring one.
+const TOO_LONG: &[u8] = &[0xff];
 
 impl Relay {
     pub(super) async fn list(&self, caller: &Caller<'_>, mut query: Query) -> Result<Reply, Reply> {
@@ -21,8 +25,17 @@ impl Relay {
         query.end()?;
         let shelf = std::sync::Arc::clone(&self.shelf);
         let list = move || {
-            let after = after.as_ref().map(|(name, id)| (name.as_str(), *id));
-            shelf.ask(|archive| archive.list(&prefix, after, limit + 1))
+            let stored;
+            let after = match &after {
+                None => None,
+                Some((Some(name), id)) => Some((name.as_str(), *id)),
+                Some((None, id)) => {
+                    stored = shelf.claims(*id)?;
+                    let name = stored.name().filter(|name| name.starts_with(&prefix));
+                    Some((name.ok_or_else(|| Reply::bad("the document at `after` is gone: list from the start"))?, *id))
+                }
+            };
+            shelf.ask(|archive| archive.list(&prefix, after, limit + 1)).map_err(Reply::from)
         };
         let found = self.api.listing.run(list).await.map_err(Reply::unavailable)??;
         let next = (found.len() > limit).then(|| cursor(&found[limit - 1]));
@@ -35,11 +48,13 @@ impl Relay {
 }
 
 fn cursor(last: &Listed) -> String {
-    URL_SAFE_NO_PAD.encode([&last.id.to_bytes(), last.name.as_bytes()].concat())
+    let name = if last.name.len() > NAME_BYTES_MAX { TOO_LONG } else { last.name.as_bytes() };
+    URL_SAFE_NO_PAD.encode([&last.id.to_bytes(), name].concat())
 }
 
-fn read_cursor(text: &str) -> Option<(String, ScopeId)> {
+fn read_cursor(text: &str) -> Option<(Option<String>, ScopeId)> {
     let bytes = URL_SAFE_NO_PAD.decode(text).ok()?;
     let (id, name) = bytes.split_first_chunk()?;
-    Some((str::from_utf8(name).ok()?.to_owned(), ScopeId::from_bytes(*id)))
+    let name = if name == TOO_LONG { None } else { Some(str::from_utf8(name).ok()?.to_owned()) };
+    Some((name, ScopeId::from_bytes(*id)))
 }

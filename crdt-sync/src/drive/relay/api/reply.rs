@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use crate::drive::relay::farewell::Farewell;
-use crate::terms::{EditError, NodeError, StorageError};
+use crate::terms::{EditError, NodeError, OverQuota, StorageError};
 
 #[derive(Serialize, Deserialize)]
 pub(in crate::drive::relay) struct Reply {
@@ -81,6 +81,12 @@ impl From<NodeError> for Reply {
                 Self::problem(503, Farewell::STORE_FAILED.why, "the store failed; the relay's log says why")
             }
         }
+    }
+}
+
+impl From<OverQuota> for Reply {
+    fn from(over: OverQuota) -> Self {
+        Self::problem(413, "quota", over)
     }
 }
 

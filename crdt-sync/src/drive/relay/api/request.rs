@@ -20,7 +20,7 @@ use crate::drive::relay::access::Access;
 use crate::drive::relay::receipts::Hash;
 use crate::terms::ScopeId;
 
-const NAME_BYTES_MAX: usize = 1_024;
+pub(super) const NAME_BYTES_MAX: usize = 1_024;
 const BODY_WITHIN: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -9,7 +9,7 @@
 const REFRESH_MS = 2_000;
 const SHOWN_MAX = 200_000;
 
-const find = (/** @type {string} */ selector) => /** @type {HTMLInputElement} */ (document.querySelector(selector));
+const one = (/** @type {string} */ selector) => /** @type {HTMLInputElement} */ (document.querySelector(selector));
 
 let token = "";
 let timer = 0;
@@ -28,12 +28,12 @@ async function get(/** @type {string} */ path) {
 }
 
 function showMain(/** @type {boolean} */ isSignedIn) {
-  find("#main").hidden = find("#summary").hidden = !isSignedIn;
-  find("#login").hidden = isSignedIn;
+  one("#main").hidden = one("#summary").hidden = !isSignedIn;
+  one("#login").hidden = isSignedIn;
 }
 
 function complain(/** @type {Error} */ error) {
-  find("#problem").textContent = error.message;
+  one("#problem").textContent = error.message;
 }
 
 function row(/** @type {Named} */ named, /** @type {(string | number | Date | null)[]} */ ...cells) {
@@ -46,20 +46,20 @@ function row(/** @type {Named} */ named, /** @type {(string | number | Date | nu
 
 async function showContent(/** @type {Named} */ { id, name }) {
   chosen = id;
-  find("#shown").textContent = name ?? id;
-  find("#content").textContent = "Loading…";
+  one("#shown").textContent = name ?? id;
+  one("#content").textContent = "Loading…";
   const text = await get(`documents/${id}?by=id`).then(({ data }) => JSON.stringify(data, null, 2), String);
   if (chosen !== id) return;
-  find("#content").textContent = text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}\n… and ${text.length - SHOWN_MAX} more characters` : text;
-  find("#shown").parentElement?.scrollIntoView({ block: "nearest" });
+  one("#content").textContent = text.length > SHOWN_MAX ? `${text.slice(0, SHOWN_MAX)}\n… and ${text.length - SHOWN_MAX} more characters` : text;
+  one("#shown").parentElement?.scrollIntoView({ block: "nearest" });
 }
 
 async function showDocuments(/** @type {Record<string, string>} */ query) {
   /** @type {{ documents: (Named & { bytes: number | null, changed: string | null })[], next: string | null }} */
   const { documents, next } = await get(`documents?${new URLSearchParams(query)}`);
-  find("#documents").replaceChildren(...documents.map((kept) => row(kept, kept.bytes, kept.changed && new Date(kept.changed))));
-  find("#more").hidden = next === null;
-  find("#more").onclick = () => showDocuments({ ...query, after: next ?? "" }).catch(complain);
+  one("#documents").replaceChildren(...documents.map((kept) => row(kept, kept.bytes, kept.changed && new Date(kept.changed))));
+  one("#more").hidden = next === null;
+  one("#more").onclick = () => showDocuments({ ...query, after: next ?? "" }).catch(complain);
 }
 
 function draw(/** @type {Series} */ series, /** @type {Sample[]} */ samples) {
@@ -67,22 +67,22 @@ function draw(/** @type {Series} */ series, /** @type {Sample[]} */ samples) {
   const values = samples.map((sample) => sample[series]);
   const peak = Math.max(...values);
   const points = values.map((value, at) => `${(100 * at) / (values.length - 1 || 1)},${100 - (100 * value) / (peak || 1)}`);
-  find(`#${series} polyline`).setAttribute("points", points.join(" "));
+  one(`#${series} polyline`).setAttribute("points", points.join(" "));
   const [now, most] = [values.at(-1), peak].map((value) => value?.toLocaleString(undefined, { maximumFractionDigits: 1 }));
-  find(`#${series} p`).textContent = `now ${now} · peak ${most} since ${new Date(samples[0].time).toLocaleTimeString()}`;
+  one(`#${series} p`).textContent = `now ${now} · peak ${most} since ${new Date(samples[0].time).toLocaleTimeString()}`;
 }
 
 async function showStatus() {
   /** @type {{ problem: string | null, documents_kept: number | null, documents_open: number, clients: (Named & { writers: number, readers: number })[], samples: Sample[] }} */
   const { problem, documents_kept: kept, documents_open: open, clients, samples } = await get("status");
   showMain(true);
-  find("#problem").textContent = problem;
-  find("#summary").textContent = `${problem ? "not ready" : "ready"} · documents: ${kept ?? "?"} stored, ${open} open`;
+  one("#problem").textContent = problem;
+  one("#summary").textContent = `${problem ? "not ready" : "ready"} · documents: ${kept ?? "?"} stored, ${open} open`;
   for (const series of /** @type {const} */ (["store_lag_ms", "worker_lag_ms", "connections"])) draw(series, samples);
   // New rows would lose the focus.
   if (clientsShown === JSON.stringify(clients)) return;
   clientsShown = JSON.stringify(clients);
-  find("#clients").replaceChildren(...clients.map((room) => row(room, room.writers, room.readers)));
+  one("#clients").replaceChildren(...clients.map((room) => row(room, room.writers, room.readers)));
 }
 
 async function refresh() {
@@ -92,15 +92,15 @@ async function refresh() {
   timer = setTimeout(refresh, REFRESH_MS);
 }
 
-find("#login").addEventListener("submit", async (event) => {
+one("#login").addEventListener("submit", async (event) => {
   event.preventDefault();
-  token = find("#token").value.trim();
-  find("#token").value = "";
+  token = one("#token").value.trim();
+  one("#token").value = "";
   await refresh();
-  if (token) find("#search button").click();
+  if (token) one("#search button").click();
 });
 
-find("#search").addEventListener("submit", (event) => {
+one("#search").addEventListener("submit", (event) => {
   event.preventDefault();
-  showDocuments({ prefix: find("#prefix").value }).catch(complain);
+  showDocuments({ prefix: one("#prefix").value }).catch(complain);
 });
