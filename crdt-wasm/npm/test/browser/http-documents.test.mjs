@@ -93,6 +93,12 @@ test("each operation reaches a client", async (context) => {
   assert.deepEqual((await relay.get("a", { query: { schema: `{"any":"lwwRegister"}` } })).data, { any });
 });
 
+test("a number keeps all its bits", async (context) => {
+  const [relay, any] = [await startApi(context), Array.from({ length: 100 }, (_, number) => Math.sin(number))];
+  await relay.patch("a", schema, [op("set", ["any"], any)]);
+  assert.deepEqual((await relay.get("a")).data, { any });
+});
+
 test("a bad patch says what is wrong, and changes nothing", async (context) => {
   const relay = await startApi(context);
   await relay.patch("a", schema, [op("set", [], start)]);
