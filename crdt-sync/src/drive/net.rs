@@ -3,6 +3,8 @@
 pub(super) mod backoff;
 pub mod blocking;
 pub mod hint;
+#[cfg(feature = "sequencer-postgres")]
+pub(super) mod postgres;
 mod stream;
 #[cfg(feature = "foca")]
 mod swim;

@@ -1,26 +1,28 @@
 //! PostgreSQL as a sequencer.
 
-mod address;
-mod hosts;
-mod tls;
-
-use std::error::Error as _;
 use std::fmt;
+use std::pin::Pin;
 use std::time::{Duration, Instant};
 
 use tokio::runtime::{Builder, Runtime};
-use tokio_postgres::config::SslMode;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::MakeTlsConnect;
 use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Error, Row, Socket};
+use tokio_postgres::{Config, Error, Row, Socket};
 
-use self::address::Address;
-use self::hosts::{Hosts, Session};
-use self::tls::Tls;
 use super::{Page, Sequencer};
+use crate::drive::net::postgres::{self, Address, Hosts, Session};
 use crate::terms::{ScopeId, SequencerError};
 
+/// Runs on each new connection. Nodes that start together take a lock, because `if not exists` alone can fail in a race.
+const SET_UP: &str = "
+    do $$ begin
+        if to_regclass('crdt_entries') is null then
+            perform pg_advisory_xact_lock(hashtext('crdt_entries'));
+            create table if not exists crdt_heads (scope text primary key, head bigint not null);
+            create table if not exists crdt_entries (scope text, number bigint, entry bytea not null, primary key (scope, number));
+        end if;
+    end $$";
 const FIRST: &str = "insert into crdt_heads values ($1, $3) on conflict do nothing";
 const NEXT: &str = "update crdt_heads set head = $3 where scope = $1 and head = $2";
 const READ: &str = "
@@ -46,11 +48,14 @@ const TRIM: &str = "delete from crdt_entries where scope = $1 and number < $2";
 /// ```
 pub struct Postgres {
     hosts: Hosts,
+    open: Box<dyn Fn(Config) -> Opening + Send>,
     /// The runtime drives the connection during calls, on the thread of the caller.
     connection: Option<(Runtime, Session)>,
     /// The last head that the synchronous standbys are known to have.
     replicated: Option<(ScopeId, u64)>,
 }
+
+type Opening = Pin<Box<dyn Future<Output = Result<Session, String>>>>;
 
 impl Postgres {
     /// The address is a `postgresql://` URL or a list of `key=value`, and may name several hosts.
@@ -61,14 +66,10 @@ impl Postgres {
     /// # Errors
     /// If the address can't be parsed, a file can't be used, or TLS is asked for without the feature `sequencer-postgres-tls`.
     pub fn new(address: &str) -> Result<Self, SequencerError> {
-        let Address { mut hosts, mut tls } = Address::parse(address).map_err(SequencerError::Setup)?;
-        // libpq's `prefer` goes on without TLS after a failed handshake. This client would stop there.
-        if tls.ssl_mode() != SslMode::Require {
-            hosts.iter_mut().for_each(|host| _ = host.ssl_mode(SslMode::Disable));
-            tls = Tls::default();
-        }
+        let Address { hosts, tls } =
+            Address::parse(address).map_err(SequencerError::Setup)?.with_tls_only_if_required();
         let tls = tls.connector().map_err(|error| SequencerError::Setup(error.to_string()))?;
-        Ok(Self { hosts: Hosts::new(hosts, tls), connection: None, replicated: None })
+        Ok(Self::of(hosts, tls))
     }
 
     /// Connects with your own TLS connector for `tokio-postgres` 0.7, which alone decides whom it trusts. `sslmode=require`,
@@ -85,7 +86,19 @@ impl Postgres {
             let why = "your connector would ignore `sslrootcert`, `sslcert` and `sslkey`: use `Postgres::new`";
             return Err(SequencerError::Setup(why.into()));
         }
-        Ok(Self { hosts: Hosts::new(address.hosts, tls), connection: None, replicated: None })
+        Ok(Self::of(address.hosts, tls))
+    }
+
+    fn of(hosts: Vec<Config>, tls: impl MakeTlsConnect<Socket, Stream: Send> + Clone + Send + 'static) -> Self {
+        let open = move |config| -> Opening {
+            let opening = Session::open(config, tls.clone());
+            Box::pin(async move {
+                let session = opening.await.map_err(|error| explain(&error))?;
+                session.client.batch_execute(SET_UP).await.map_err(|error| explain(&error))?;
+                Ok(session)
+            })
+        };
+        Self { hosts: Hosts::new(hosts), open: Box::new(open), connection: None, replicated: None }
     }
 
     /// Runs one statement in one round trip. Any error ends the connection.
@@ -102,14 +115,12 @@ impl Postgres {
         let query = async {
             let session = match session {
                 Some(session) => session,
-                None => self.hosts.connect().await?,
+                None => self.hosts.connect(&self.open).await?,
             };
-            Ok((session.client.query_typed(sql, values).await.map_err(|error| explain(&error))?, session))
+            let rows = session.client.query_typed(sql, values).await.map_err(|error| explain(&error))?;
+            session.check_replicated().map(|()| (rows, session))
         };
         let why = match runtime.block_on(async { tokio::time::timeout(within, query).await }) {
-            Ok(Ok((_, session))) if session.unreplicated.try_recv().is_ok() => {
-                "the server stopped waiting for its synchronous standby".to_owned()
-            }
             Ok(Ok((rows, session))) => {
                 self.connection = Some((runtime, session));
                 return Ok(rows);
@@ -180,7 +191,7 @@ fn bigint(number: u64) -> i64 {
 }
 
 fn explain(error: &Error) -> String {
-    let mut why = error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}"));
+    let mut why = postgres::explain(error);
     if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE) {
         why += "; create the tables crdt_heads and crdt_entries, and grant their use, as docs/sequencers.md shows";
     }

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 use tokio_postgres::Config;
-use tokio_postgres::config::{Host, TargetSessionAttrs};
+use tokio_postgres::config::{Host, SslMode, TargetSessionAttrs};
 
 use super::explain;
 use super::tls::Tls;
 
-pub(super) struct Address {
+pub(in crate::drive) struct Address {
     /// All settings, once for each host.
-    pub(super) hosts: Vec<Config>,
-    pub(super) tls: Tls,
+    pub(in crate::drive) hosts: Vec<Config>,
+    pub(in crate::drive) tls: Tls,
 }
 
 impl Address {
-    pub(super) fn parse(address: &str) -> Result<Self, String> {
+    pub(in crate::drive) fn parse(address: &str) -> Result<Self, String> {
         let is_url = address.starts_with("postgres://") || address.starts_with("postgresql://");
         let Parts { mut whole, mut hostless, options } = if is_url { of_url(address) } else { of_list(address)? };
         let (mut tls, separator) = (Tls::default(), if is_url { "&" } else { " " });
@@ -38,6 +38,15 @@ impl Address {
         }
         Ok(Self { hosts: each_host(&whole, &shared)?, tls })
     }
+
+    /// libpq's `prefer` goes on without TLS after a failed handshake. This client would stop there, so it does not try.
+    pub(in crate::drive) fn with_tls_only_if_required(mut self) -> Self {
+        if self.tls.ssl_mode() != SslMode::Require {
+            self.hosts.iter_mut().for_each(|host| _ = host.ssl_mode(SslMode::Disable));
+            self.tls = Tls::default();
+        }
+        self
+    }
 }
 
 fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
@@ -55,7 +64,7 @@ fn each_host(whole: &Config, shared: &Config) -> Result<Vec<Config>, String> {
             Some(Host::Unix(path)) if !addresses.is_empty() => config.host_path(path),
             // As in libpq, a Unix socket needs no TLS.
             #[cfg(unix)]
-            Some(Host::Unix(path)) => config.host_path(path).ssl_mode(tokio_postgres::config::SslMode::Disable),
+            Some(Host::Unix(path)) => config.host_path(path).ssl_mode(SslMode::Disable),
             None => config.host(addresses[at].to_string()),
         };
         if let Some(address) = addresses.get(at) {

@@ -1,0 +1,97 @@
+//! Finds the primary among the hosts of an address, and opens a session there.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use tokio::time::timeout;
+use tokio_postgres::config::LoadBalanceHosts;
+use tokio_postgres::tls::MakeTlsConnect;
+use tokio_postgres::{AsyncMessage, Client, Config, Error, Socket};
+
+/// Runs on each new connection.
+const SETTINGS: &str = "
+    set lock_timeout = '3s';
+    set client_min_messages = 'warning';
+    set default_transaction_isolation = 'read committed';
+    select set_config('synchronous_commit', 'on', false) where current_setting('synchronous_commit') <> 'remote_apply'";
+
+/// The least time for the whole handshake with one of several hosts.
+const HANDSHAKE_MIN: Duration = Duration::from_secs(2);
+
+#[derive(Clone)]
+pub(in crate::drive) struct Hosts {
+    each: Vec<Config>,
+    /// Where the next search begins.
+    first: usize,
+}
+
+pub(in crate::drive) struct Session {
+    pub(in crate::drive) client: Client,
+    /// Is set when the server stops waiting for its standby. It then warns, and still reports success.
+    unreplicated: Arc<AtomicBool>,
+}
+
+impl Hosts {
+    pub(in crate::drive) fn new(each: Vec<Config>) -> Self {
+        Self { each, first: 0 }
+    }
+
+    /// A frozen host accepts the socket, and the library's timeout ends there. So this times the whole handshake.
+    pub(in crate::drive) async fn connect<F>(&mut self, open: impl Fn(Config) -> F) -> Result<Session, String>
+    where
+        F: Future<Output = Result<Session, String>>,
+    {
+        let (first, count, mut reasons) = (self.first, self.each.len(), Vec::new());
+        // The caller may give up before the second host has had its time.
+        self.first = (first + 1) % count;
+        for at in (first..count).chain(0..first) {
+            let host = &mut self.each[at];
+            let within =
+                host.get_connect_timeout().filter(|_| count > 1).map_or(Duration::MAX, |set| HANDSHAKE_MIN.max(*set));
+            let opening = open(host.clone());
+            // One name may have several addresses, of which the first is frozen.
+            host.load_balance_hosts(LoadBalanceHosts::Random);
+            match timeout(within, opening).await {
+                Ok(Ok(session)) => {
+                    self.first = at;
+                    return Ok(session);
+                }
+                Ok(Err(why)) => reasons.push((at, why)),
+                Err(_) => reasons.push((at, format!("no answer within {within:?}"))),
+            }
+        }
+        reasons.sort();
+        Err(Vec::from_iter(reasons.into_iter().map(|(_, why)| why)).join("; next host: "))
+    }
+}
+
+impl Session {
+    pub(in crate::drive) async fn open(
+        config: Config,
+        tls: impl MakeTlsConnect<Socket, Stream: Send> + 'static,
+    ) -> Result<Self, Error> {
+        let (client, mut connection) = config.connect(tls).await?;
+        let unreplicated = Arc::new(AtomicBool::new(false));
+        let warned = Arc::clone(&unreplicated);
+        tokio::spawn(async move {
+            while let Some(Ok(message)) = poll_fn(|context| connection.poll_message(context)).await {
+                // The text of the warning depends on the server's language, and its code is the general one.
+                if matches!(message, AsyncMessage::Notice(notice) if notice.routine() == Some("SyncRepWaitForLSN")) {
+                    warned.store(true, Ordering::SeqCst);
+                }
+            }
+        });
+        client.batch_execute(SETTINGS).await?;
+        Ok(Self { client, unreplicated })
+    }
+
+    /// Fails if a write of this session may be missing at a synchronous standby.
+    pub(in crate::drive) fn check_replicated(&self) -> Result<(), String> {
+        if self.unreplicated.load(Ordering::SeqCst) {
+            return Err("the server stopped waiting for its synchronous standby".to_owned());
+        }
+        Ok(())
+    }
+}
