@@ -45,6 +45,7 @@ mod access;
 mod allowance;
 mod backup;
 mod blocking;
+mod channels;
 mod claims;
 mod clients;
 mod config;
@@ -132,6 +133,7 @@ struct Settings {
 impl Settings {
     fn read(config: RelayConfig) -> Result<Arc<Self>, RelayConfigError> {
         config.check()?;
+        peers::check_authorities(&config.peers)?;
         let read =
             |path: &Path| std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error));
         let tls = config.tls.as_ref().map(|tls| {

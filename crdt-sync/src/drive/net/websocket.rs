@@ -1,17 +1,20 @@
 //! WebSocket links, for browsers. Each binary message is one frame of the same protocol as on TCP.
 //!
 //! [`listen`] has no TLS. A page that was loaded over HTTPS needs it, so put a reverse proxy in front that terminates
-//! TLS. Clients reach `wss://` with the feature `tls`.
+//! TLS. Clients reach `wss://` with the feature `tls`. With [`Endpoint::document`], many nodes share one socket to a relay.
 
 mod alive;
 mod endpoint;
+pub(in crate::drive) mod mux;
 mod route;
+mod shared;
 
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
 use tokio_tungstenite::accept_hdr_async_with_config;
@@ -22,9 +25,11 @@ use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 
 pub(in crate::drive) use alive::{Alive, Ear, PACE};
 pub use endpoint::Endpoint;
+pub(in crate::drive) use route::Route;
+pub(in crate::drive) use shared::SharedSocket;
 
 use self::endpoint::GetToken;
-use self::route::Route;
+use self::mux::Label;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
 use super::tcp::{Prepare, Service, accept, pause, run, sockets_max};
@@ -35,6 +40,9 @@ use crate::terms::Limits;
 
 /// The subprotocol of version 1 of the frames.
 const PROTOCOL: &str = "crdt.v1";
+
+/// The header with the name of the document, for a server without channels.
+pub(in crate::drive) const NAME: &str = "crdt-document";
 
 /// A server closes with this code when whoever came may not have what it asked for. Only another token changes that.
 pub(in crate::drive) const NOT_LET_IN: u16 = 4001;
@@ -59,7 +67,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
             stream.set_nodelay(true)?;
             let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
             let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
-            frames(&core, Alive::new(socket, PACE), false).await
+            frames(&core, Box::new(Alive::new(socket, PACE)), false).await
         }
     }))
 }
@@ -67,12 +75,19 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
 /// A browser that has offered a subprotocol gives up unless the server names it.
 #[allow(clippy::result_large_err, reason = "the handshake's own type of refusal")]
 pub(in crate::drive) fn echo_protocol(request: &Request, mut response: Response) -> Result<Response, ErrorResponse> {
+    agree_on(PROTOCOL, request, &mut response);
+    Ok(response)
+}
+
+/// Chooses this subprotocol, if it is offered.
+pub(in crate::drive) fn agree_on(protocol: &'static str, request: &Request, response: &mut Response) -> bool {
     let offered = request.headers().get_all(header::SEC_WEBSOCKET_PROTOCOL).iter();
     let mut offered = offered.filter_map(|value| value.to_str().ok()).flat_map(|value| value.split(','));
-    if offered.any(|protocol| protocol.trim() == PROTOCOL) {
-        response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(PROTOCOL));
+    let is_offered = offered.any(|offered| offered.trim() == protocol);
+    if is_offered {
+        response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(protocol));
     }
-    Ok(response)
+    is_offered
 }
 
 /// Connects to `HOST:PORT` or to a URL, and reconnects with exponential backoff whenever the link ends, until the returned
@@ -92,7 +107,7 @@ pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, t
     dial(node.core.driver(), Route::from(address.into()), Box::new(Client(Some(token.into()))))
 }
 
-/// Like [`connect`], with tokens that expire, a private authority, or a listener for errors.
+/// Like [`connect`], with tokens that expire, a private authority, a listener for errors, or a shared socket.
 ///
 /// # Panics
 /// If it is called outside a tokio runtime.
@@ -114,6 +129,11 @@ pub(in crate::drive) trait Greeting: Send + Sync + 'static {
 
     /// What issues a new token for each attempt, in place of that.
     fn token_source(&self) -> Option<&GetToken> {
+        None
+    }
+
+    /// The socket that the link shares with others, and what its channel is for.
+    fn channel(&self) -> Option<(&SharedSocket, Label)> {
         None
     }
 
@@ -158,9 +178,25 @@ pub(in crate::drive) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn 
 }
 
 async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting) -> io::Result<()> {
+    // In a box, so that a link does not keep the memory of its handshake.
+    let link = Box::pin(open(route, greeting, &core.limits)).await?;
+    // Between relays it says nothing of who else can be reached there.
+    frames(core, link, greeting.is_to_home()).await
+}
+
+/// Opens a link, and shows the token.
+pub(in crate::drive) async fn open(route: &Route, greeting: &dyn Greeting, limits: &Limits) -> io::Result<Link> {
     let mut headers = HeaderMap::new();
     greeting.add_headers(&mut headers);
-    let mut socket = route.open(headers, bounds(&core.limits)).await?;
+    let mut socket = match greeting.channel() {
+        Some((shared, label)) => {
+            if let Ok(name) = utf8_percent_encode(&label.name, NON_ALPHANUMERIC).to_string().try_into() {
+                headers.insert(NAME, name);
+            }
+            shared.open(route, headers, label, limits).await?
+        }
+        None => route.open(headers, limits).await?.0,
+    };
     let token = match greeting.token_source() {
         Some(get) => Some(timeout(GREETING_WITHIN, get()).await??),
         None => greeting.token(),
@@ -168,8 +204,7 @@ async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting
     if let Some(token) = token {
         socket.send(Message::Text(token.into())).await.map_err(io_error)?;
     }
-    // Between relays it says nothing of who else can be reached there.
-    frames(core, socket, greeting.is_to_home()).await
+    Ok(socket)
 }
 
 /// Every socket keeps a buffer of this size, and clears it for each read. The usual 128 KiB are half a gigabyte for
@@ -186,7 +221,7 @@ pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames(core: &Arc<Driver>, socket: impl Messages, is_to_home: bool) -> io::Result<()> {
+async fn frames(core: &Arc<Driver>, socket: Link, is_to_home: bool) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
     let prepare: Prepare = Box::new(move |replica, peer, _| {
         replica.limit_frames(peer, FRAME_BYTES);
@@ -197,8 +232,13 @@ async fn frames(core: &Arc<Driver>, socket: impl Messages, is_to_home: bool) -> 
     run(core, frames_in(incoming), frames_out(outgoing), prepare, &|_, _| Duration::ZERO).await
 }
 
-/// A socket, which pings or does not.
-trait Messages: Stream<Item = Result<Message, Error>> + Sink<Message, Error = Error> + Unpin {}
+/// A socket, or a channel of one.
+pub(in crate::drive) type Link = Box<dyn Messages + Send>;
+
+pub(in crate::drive) trait Messages:
+    Stream<Item = Result<Message, Error>> + Sink<Message, Error = Error> + Unpin
+{
+}
 
 impl<T: Stream<Item = Result<Message, Error>> + Sink<Message, Error = Error> + Unpin> Messages for T {}
 

@@ -35,6 +35,8 @@ pub(super) enum Who {
     Address(IpAddr),
     /// A hash of the token, or of the user it names.
     Token(u64),
+    /// All channels of other relays.
+    Relays,
 }
 
 impl Who {
@@ -48,14 +50,14 @@ impl Who {
 
     fn limits(self, limits: &RelayLimits) -> &ClientLimits {
         match self {
-            Self::Address(_) => &limits.address,
+            Self::Address(_) | Self::Relays => &limits.address,
             Self::Token(_) => &limits.token,
         }
     }
 
     fn either(self, address: Farewell, token: Farewell) -> Farewell {
         match self {
-            Self::Address(_) => address,
+            Self::Address(_) | Self::Relays => address,
             Self::Token(_) => token,
         }
     }
@@ -136,7 +138,15 @@ impl Clients {
         limits: &RelayLimits,
         connections_max: usize,
     ) -> Option<Seat> {
-        let who = Who::address(address);
+        self.seat(Who::address(address), limits, connections_max)
+    }
+
+    /// Another relay opens a channel. Only the limit on all connections holds for it.
+    pub(super) fn arrive_relay(self: &Arc<Self>, limits: &RelayLimits, connections_max: usize) -> Option<Seat> {
+        self.seat(Who::Relays, limits, connections_max)
+    }
+
+    fn seat(self: &Arc<Self>, who: Who, limits: &RelayLimits, connections_max: usize) -> Option<Seat> {
         let evicted = Arc::new(Notify::new());
         let (arrival, refused) = self.table.update(|table| {
             let refused = table.make_room_for(who, limits).or_else(|| table.make_room(connections_max));
@@ -193,7 +203,7 @@ impl Table {
     /// Finds a place among those of one address, if need be that of a silent connection.
     fn make_room_for(&mut self, who: Who, limits: &RelayLimits) -> Option<Farewell> {
         let used = self.uses.get(&who)?;
-        if used.connections - used.refusals < who.limits(limits).sockets_max {
+        if who == Who::Relays || used.connections - used.refusals < who.limits(limits).sockets_max {
             return None;
         }
         let oldest = used.silent.first().copied();
@@ -322,6 +332,9 @@ impl Share {
     /// A token is about to be checked. It counts as a wrong one until it is [trusted](Self::trust), so guesses that come at
     /// the same time wait for each other. Answers how long this one has to wait.
     pub(super) fn doubt(&self) -> Duration {
+        if self.who == Who::Relays {
+            return Duration::ZERO;
+        }
         self.with(|used, now_us| {
             let wait = used.wrong_tokens.owe(1, WRONG_TOKENS, now_us);
             used.wrong_tokens.forgive_beyond(WRONG_TOKENS_WAIT_MAX, WRONG_TOKENS, now_us);

@@ -298,13 +298,15 @@ pub struct RelayHook {
 }
 
 /// Another relay. Both name each other, with the same tokens; one of them may also name itself, so all relays can share one
-/// file. The connection is not encrypted: use a private network, and a reverse proxy instead of [`RelayConfig::tls`].
+/// file. All documents share one socket to it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RelayPeer {
-    /// Its address and port, such as `relay-2.internal:8787`.
+    /// Its address and port, such as `relay-2.internal:8787`, or its URL. Only `wss://` is encrypted.
     pub address: String,
+    /// A PEM file with the authority that signed its certificate. Default: the authorities of the system.
+    pub authority: Option<PathBuf>,
     /// Tokens that open every document, for relays only. This relay shows the first one to the peer, and lets in whoever
     /// shows any of them. So a token can be replaced without an interruption.
     pub tokens: Tokens,
@@ -486,6 +488,7 @@ impl RelayConfig {
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
+        files.extend(config.peers.iter_mut().filter_map(|peer| peer.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
         for file in files {
             *file = folder.join(&*file);
@@ -497,7 +500,7 @@ impl RelayConfig {
     /// [`Relay::check`](super::Relay::check).
     ///
     /// # Errors
-    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, there are both peers and
+    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, a peer has no URL despite
     /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
@@ -524,9 +527,9 @@ impl RelayConfig {
                 peer.address
             ));
         }
-        if self.tls.is_some() && !self.peers.is_empty() {
+        if self.tls.is_some() && self.peers.iter().any(|peer| !peer.address.contains("://")) {
             return no(
-                "peers connect without TLS: remove [tls], and let a reverse proxy terminate TLS for the clients"
+                "with [tls], write the address of each peer as wss://HOST:PORT, or as ws://HOST:PORT if it has no TLS"
                     .to_owned(),
             );
         }
@@ -630,10 +633,10 @@ mod tests {
     }
 
     #[test]
-    fn peers_and_tls_are_refused_together() {
+    fn with_tls_a_peer_needs_a_url() {
         let text = "[tls]\ncertificate = 'a'\nkey = 'b'\n[[peers]]\naddress = 'b:1'\ntokens = 'a long random word'";
         let error = RelayConfig::parse(text).unwrap().check().unwrap_err().to_string();
-        assert!(error.contains("reverse proxy"), "{error}");
+        assert!(error.contains("wss://"), "{error}");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The WebSocket greeting: which pages may come in, and for whom a proxy connects.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
@@ -9,9 +10,10 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
 use super::config::Network;
 use super::documents::Who;
-use super::peers::{FOR_VOTE, FROM_RELAY, NAME, Peers};
+use super::peers::{FOR_VOTE, FROM_RELAY, Peers};
 use super::{RelayConfig, count_refused};
-use crate::drive::net::websocket::echo_protocol;
+use crate::drive::net::websocket::mux::{self, Label};
+use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
 use crate::terms::ScopeId;
 
 /// A request with one of these has come through a proxy.
@@ -28,20 +30,38 @@ pub(super) struct Asked {
     pub(super) forwarded_for: Option<IpAddr>,
     /// The client is on this computer, and came through no proxy.
     pub(super) is_local: bool,
-    path: String,
+    path: Arc<str>,
+    /// What its channel was opened for.
+    pub(super) label: Label,
     /// It says that it is another relay, and for whom it comes.
     pub(super) relay: Option<Who>,
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
+    pub(super) has_channels: bool,
+    /// The token by which a relay frees its channels from the limits of its address.
+    pub(super) bearer: Option<String>,
 }
 
 impl Asked {
-    /// The name of this document, if the path ends with it.
+    /// The same for a channel of the socket.
+    pub(super) fn on_channel(&self, label: Label) -> Self {
+        let relay = self.relay.map(|_| comes_as(label.purpose.as_bytes()));
+        Self { relay, label, path: Arc::clone(&self.path), bearer: None, ..*self }
+    }
+
+    /// The name of this document, if the channel has it or the path ends with it.
     pub(super) fn name_of(&self, document: ScopeId) -> Option<String> {
+        if ScopeId::named(&self.label.name) == document {
+            return Some(self.label.name.clone());
+        }
         let ends = self.path.rmatch_indices('/').take(SLASHES_MAX + 1).map(|(at, _)| &self.path[at + 1..]);
         let mut names = ends.filter_map(|name| percent_decode_str(name).decode_utf8().ok());
         names.find(|name| ScopeId::named(name) == document).map(String::from)
     }
+}
+
+fn comes_as(purpose: &[u8]) -> Who {
+    if purpose == FOR_VOTE.as_bytes() { Who::Voter } else { Who::Relay }
 }
 
 /// An origin as a browser sends it, or `None` if no browser has such an origin.
@@ -84,14 +104,17 @@ pub(super) fn check<'a>(
             return Err(refusal);
         }
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
-        asked.relay = headers.get(FROM_RELAY).map(|why| if why == FOR_VOTE { Who::Voter } else { Who::Relay });
+        asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
+        let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+        asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());
         asked.is_local =
             peer.to_canonical().is_loopback() && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
         asked.path = match headers.get(NAME).and_then(|name| name.to_str().ok()) {
-            Some(name) => format!("/{name}"),
-            None => request.uri().path().to_owned(),
+            Some(name) => format!("/{name}").into(),
+            None => request.uri().path().into(),
         };
-        let response = echo_protocol(request, response)?;
+        let mut response = echo_protocol(request, response)?;
+        asked.has_channels = agree_on(mux::PROTOCOL, request, &mut response);
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)
     }

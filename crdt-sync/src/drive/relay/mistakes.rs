@@ -4,6 +4,7 @@ use tokio_tungstenite::tungstenite::http::uri::Authority;
 
 use super::config::{RelayConfig, Tokens};
 use super::door;
+use crate::drive::net::websocket::Route;
 
 /// Describes the first one, and never repeats a token.
 pub(super) fn find(config: &RelayConfig) -> Option<String> {
@@ -13,8 +14,12 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
              to allow all pages, leave `origins` out"
         ));
     }
-    if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address)) {
-        return Some(format!("the address of a peer must be HOST:PORT, not {:?}", peer.address));
+    if let Some(peer) = config.peers.iter().find(|peer| !is_host_and_port(&peer.address) && !is_url(&peer.address)) {
+        return Some(format!("the address of a peer must be HOST:PORT or wss://HOST:PORT, not {:?}", peer.address));
+    }
+    if let Some(peer) = config.peers.iter().find(|peer| peer.authority.is_some() && !peer.address.starts_with("wss://"))
+    {
+        return Some(format!("the peer {} has an `authority`, so its address must begin with wss://", peer.address));
     }
     if has_placeholder(&config.servers) || config.servers.iter().any(|token| token.len() < 16) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
@@ -33,6 +38,10 @@ pub(super) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&
         listed.tokens.is_empty() && listed.readers.is_empty() && config.signed_tokens.is_none() && config.hook.is_none()
     };
     old.documents.keys().find(|name| is_open(new, name) && !is_open(old, name))
+}
+
+fn is_url(address: &str) -> bool {
+    address.contains("://") && Route::from(address.to_owned()).address().is_ok()
 }
 
 fn is_host_and_port(address: &str) -> bool {

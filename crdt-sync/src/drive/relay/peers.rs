@@ -1,19 +1,22 @@
 //! The other relays. All relays may share one list, so a relay may find itself in it.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
-use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::RelayNode;
-use super::config::RelayPeer;
+use super::config::{RelayConfigError, RelayPeer};
 use super::rooms::Rooms;
 use crate::drive::net::tcp::Service;
-use crate::drive::net::websocket::{self, Greeting};
+use crate::drive::net::trust;
+use crate::drive::net::websocket::mux::Label;
+use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
 use crate::terms::ScopeId;
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
@@ -26,9 +29,6 @@ pub(super) const FOR_CLIENTS: &str = "clients";
 /// It comes as voters have to know each other. Nobody keeps a document open for that.
 pub(super) const FOR_VOTE: &str = "vote";
 
-/// The header with the name of the document, if the relay that connects knows it.
-pub(super) const NAME: &str = "crdt-document";
-
 /// The header with the mark of the relay that connects. No address tells a relay that it is its own: names, proxies and
 /// containers hide that.
 const MARK: &str = "crdt-relay-mark";
@@ -40,6 +40,7 @@ pub(super) struct Peers {
     /// Drawn at the start, so no other relay has it.
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
+    sockets: Mutex<BTreeMap<(String, Option<PathBuf>), Arc<SharedSocket>>>,
     warned: Mutex<BTreeMap<String, Instant>>,
     rooms: Arc<Rooms>,
 }
@@ -49,6 +50,7 @@ impl Peers {
         Arc::new(Self {
             mark: u64::from_le_bytes(crate::drive::core::random::random()).into(),
             list: Mutex::new(list),
+            sockets: Mutex::default(),
             warned: Mutex::default(),
             rooms,
         })
@@ -66,10 +68,18 @@ impl Peers {
     /// Links a document with each peer, which is told why.
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), document, why };
-            websocket::dial(node.core.driver(), peer.address.clone().into(), Box::new(greeting))
+            let (route, greeting) = self.way_to(peer, document, why);
+            websocket::dial(node.core.driver(), route, Box::new(greeting))
         };
         self.list().iter().map(link).collect()
+    }
+
+    fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
+        let mut route = Route::from(peer.address.clone());
+        route.authority.clone_from(&peer.authority);
+        let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
+        let socket = Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone())).or_default());
+        (route, ToPeer { peers: Arc::clone(self), socket, address: peer.address.clone(), document, why })
     }
 
     fn is_own(&self, headers: &HeaderMap) -> bool {
@@ -87,8 +97,16 @@ impl Peers {
     }
 }
 
+pub(super) fn check_authorities(peers: &[RelayPeer]) -> Result<(), RelayConfigError> {
+    peers.iter().filter_map(|peer| peer.authority.as_ref()).try_for_each(|file| {
+        let roots = std::fs::read(file).and_then(|pem| trust::roots(&pem));
+        roots.map(drop).map_err(|error| RelayConfigError::File(file.clone(), error))
+    })
+}
+
 struct ToPeer {
     peers: Arc<Peers>,
+    socket: Arc<SharedSocket>,
     address: String,
     document: ScopeId,
     why: &'static str,
@@ -109,10 +127,16 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
-        let name = self.peers.rooms.name_of(self.document);
-        if let Some(Ok(name)) = name.map(|name| utf8_percent_encode(&name, NON_ALPHANUMERIC).to_string().try_into()) {
-            headers.insert(NAME, name);
+        if let Some(Ok(bearer)) =
+            self.token().map(|token| format!("Bearer {}", utf8_percent_encode(&token, NON_ALPHANUMERIC)).try_into())
+        {
+            headers.insert(header::AUTHORIZATION, bearer);
         }
+    }
+
+    fn channel(&self) -> Option<(&SharedSocket, Label)> {
+        let name = self.peers.rooms.name_of(self.document).unwrap_or_default();
+        Some((&self.socket, Label { name, purpose: self.why.to_owned() }))
     }
 
     fn failed(&self, error: &std::io::Error) {

@@ -1,20 +1,20 @@
-//! One connection, from its first byte to its close frame.
+//! One connection, from its first byte to its close frame. A socket and a channel of a shared one take the same path.
 
 use std::future::{pending, ready};
 use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _, stream};
+use futures_util::{SinkExt as _, StreamExt as _, stream};
 use metrics::counter;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::accept_hdr_async_with_config;
-use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
+use tokio_tungstenite::tungstenite::{Bytes, Message};
 use tracing::field::{Empty, display};
 use tracing::{Instrument as _, Span, debug, info, info_span};
 
@@ -28,21 +28,31 @@ use super::hook::Question;
 use super::rooms::Place;
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
-use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, PACE};
+use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN, tcp};
 use crate::terms::ScopeId;
 use crate::wire::frame::{outdated, scope_opened};
 
-/// A client that is in a document.
+/// Who is at the other end of a socket or a channel.
+pub(super) struct Caller {
+    pub(super) address: IpAddr,
+    pub(super) asked: Asked,
+    /// By then it has to name its document.
+    pub(super) deadline: Instant,
+    /// The channels of a socket take turns to have their tokens checked.
+    pub(super) checks: Option<Arc<Semaphore>>,
+}
+
+/// A client that may enter a document, and is counted.
 struct Visit {
     document: ScopeId,
-    guest: Guest,
+    name: Option<String>,
+    who: Who,
     /// The frame that named the document.
     open: Bytes,
     token: Option<String>,
     is_local: bool,
     pass: Pass,
-    place: Arc<Place>,
     trusts_writers: bool,
     /// What it uses of the limits of its token.
     by_token: Option<Share>,
@@ -50,18 +60,17 @@ struct Visit {
 
 impl Relay {
     pub(super) async fn visit(self: Arc<Self>, stream: TcpStream, seat: Seat, peer: IpAddr) {
-        let mut settings = self.settings.subscribe();
-        let tls = settings.borrow_and_update().tls.clone();
+        let tls = self.settings.borrow().tls.clone();
         let ended = match tls {
             // In boxes, so that a plain connection does not take the memory of one with TLS.
-            None => Box::pin(self.greet(stream, seat, peer, settings)).await,
+            None => Box::pin(self.greet(stream, seat, peer)).await,
             Some(tls) => {
                 let secured = tokio::select! {
                     secured = timeout(GREETING_WITHIN, Box::pin(tls.accept(stream))) => secured,
                     () = seat.evicted() => return count_refused(Farewell::SILENT.why),
                 };
                 match secured {
-                    Ok(Ok(stream)) => Box::pin(self.greet(stream, seat, peer, settings)).await,
+                    Ok(Ok(stream)) => Box::pin(self.greet(stream, seat, peer)).await,
                     Ok(Err(error)) => Err(error),
                     Err(late) => Err(late.into()),
                 }
@@ -72,70 +81,124 @@ impl Relay {
         }
     }
 
-    async fn greet<T: AsyncRead + AsyncWrite + Unpin + Send>(
-        &self,
+    async fn greet<T: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
+        self: &Arc<Self>,
         stream: T,
         mut seat: Seat,
         peer: IpAddr,
-        settings: watch::Receiver<Arc<Settings>>,
     ) -> io::Result<()> {
-        let (now, mut asked) = (settings.borrow().clone(), Asked::default());
+        let (now, mut asked) = (self.settings.borrow().clone(), Asked::default());
         let check = door::check(&now.config, &self.peers, peer, &mut asked);
-        let greeting = accept_hdr_async_with_config(Ear::new(stream), check, Some(websocket::bounds(&self.limits)));
-        let socket = tokio::select! {
-            socket = timeout(GREETING_WITHIN, greeting) => socket?.map_err(websocket::io_error)?,
+        let bounds = Some(websocket::bounds(&self.limits));
+        let greeting = Box::pin(accept_hdr_async_with_config(Ear::new(stream), check, bounds));
+        let mut link: Link = tokio::select! {
+            socket = timeout(GREETING_WITHIN, greeting) => Box::new(Alive::new(socket?.map_err(websocket::io_error)?, PACE)),
             () = seat.evicted() => {
                 count_refused(Farewell::SILENT.why);
                 return Ok(());
             }
         };
-        let (mut outgoing, mut incoming) = Alive::new(socket, PACE).split();
-        let address = asked.forwarded_for.unwrap_or(peer);
-        let is_javascript = asked.has_protocol;
-        let client = async {
-            let farewell = match self.admit(&mut incoming, &mut seat, address, asked, &now).await {
-                Ok(visit) => self.stay(&visit, &seat, settings, &mut outgoing, &mut incoming).await,
-                Err(refused) => {
-                    info!(reason = %refused, "client refused");
-                    Some(refused)
-                }
-            };
-            // In Rust, that release reports only a refusal. In JavaScript it shows only the close frame, if nothing came first.
-            if farewell == Some(Farewell::OUTDATED) && !is_javascript {
-                let _ = timeout(FAREWELL_WITHIN, outgoing.send(Message::Binary(outdated::refusal().into()))).await;
-            }
-            if let Some(farewell) = farewell {
-                count_refused(farewell.why);
-                let _ = timeout(FAREWELL_WITHIN, say(farewell, &mut outgoing, &mut incoming)).await;
-            }
+        let (address, deadline) = (asked.forwarded_for.unwrap_or(peer), Instant::now() + GREETING_WITHIN);
+        let first = match seat.refused.map_or_else(|| seat.is_for(address, &now.config.limits), Err) {
+            Ok(()) => self.hear(&mut link, &seat, deadline).await,
+            Err(refused) => Err(refused),
         };
-        client.instrument(info_span!("client", %address, document = Empty, user = Empty)).await;
+        let caller = Caller { address, asked, deadline, checks: None };
+        match first {
+            // The subprotocol alone does not decide: a proxy or a wrapper of the socket may hide it from the client.
+            Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
+                Box::pin(self.serve_channels(link, first, seat, caller)).await;
+            }
+            first => Box::pin(self.attend(link, first.map(Some), &mut seat, &caller)).await,
+        }
         Ok(())
     }
 
-    /// Listens to the first words, and finds out what the client may do.
+    /// Serves one document on a socket or a channel. `first` is what came of reading its first message, if that was tried.
+    pub(super) async fn attend(
+        &self,
+        mut link: Link,
+        first: Result<Option<Message>, Farewell>,
+        seat: &mut Seat,
+        caller: &Caller,
+    ) {
+        let client = async {
+            let served = async {
+                let mut settings = self.settings.subscribe();
+                let now = settings.borrow_and_update().clone();
+                let visit = self.admit(&mut link, first?, seat, caller, &now).await?;
+                let (place, guest) = self.enter(&visit, &now).await?;
+                Ok(self.stay(&visit, &place, &guest, seat, settings, &mut link).await)
+            };
+            let farewell = served.await.unwrap_or_else(|refused: Farewell| {
+                info!(reason = %refused, "client refused");
+                Some(refused)
+            });
+            // In Rust, that release reports only a refusal. In JavaScript it shows only the close frame, if nothing came first.
+            if farewell == Some(Farewell::OUTDATED) && !caller.asked.has_protocol {
+                let _ = timeout(FAREWELL_WITHIN, link.send(Message::Binary(outdated::refusal().into()))).await;
+            }
+            if let Some(farewell) = farewell {
+                count_refused(farewell.why);
+                let _ = timeout(FAREWELL_WITHIN, say(farewell, &mut link)).await;
+            }
+        };
+        Box::pin(client)
+            .instrument(info_span!("client", address = %caller.address, document = Empty, user = Empty))
+            .await;
+    }
+
+    /// The next message of somebody who has not named a document yet.
+    async fn hear(&self, link: &mut Link, seat: &Seat, deadline: Instant) -> Result<Message, Farewell> {
+        let mut closing = self.closing.subscribe();
+        let mut words = link.filter(|message| ready(!matches!(message, Ok(Message::Ping(_) | Message::Pong(_)))));
+        tokio::select! {
+            biased;
+            _ = closing.wait_for(|closing| *closing) => Err(Farewell::SHUTDOWN),
+            () = seat.evicted() => Err(Farewell::SILENT),
+            word = timeout_at(deadline, words.next()) => {
+                word.map_err(|_| Farewell::SILENT)?.and_then(Result::ok).ok_or(Farewell::NOT_OURS)
+            }
+        }
+    }
+
+    /// A token perhaps, and then the frame that opens a document.
+    async fn listen(
+        &self,
+        link: &mut Link,
+        first: Option<Message>,
+        seat: &Seat,
+        deadline: Instant,
+    ) -> Result<(Option<String>, ScopeId, Bytes), Farewell> {
+        let first = match first {
+            Some(first) => first,
+            None => self.hear(link, seat, deadline).await?,
+        };
+        let (token, open) = match first {
+            Message::Text(token) => (Some(token.as_str().to_owned()), self.hear(link, seat, deadline).await?),
+            open => (None, open),
+        };
+        let Message::Binary(frame) = open else { return Err(Farewell::NOT_OURS) };
+        let refusal = || if outdated::is_open(&frame) { Farewell::OUTDATED } else { Farewell::NOT_OURS };
+        // A copy, as it is kept, and the socket's buffer would be with it.
+        Ok((token, scope_opened(&frame).ok_or_else(refusal)?, Bytes::copy_from_slice(&frame)))
+    }
+
+    /// Listens to the first words, finds out what the client may do, and counts it.
     async fn admit(
         &self,
-        incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
+        link: &mut Link,
+        first: Option<Message>,
         seat: &mut Seat,
-        address: IpAddr,
-        asked: Asked,
+        caller: &Caller,
         settings: &Settings,
     ) -> Result<Visit, Farewell> {
         let (limits, rules) = (&settings.config.limits, &settings.rules);
+        let (address, asked) = (caller.address, &caller.asked);
         if let Some(refused) = seat.refused {
             return Err(refused);
         }
-        if asked.forwarded_for.is_some() {
-            seat.is_for(address, limits)?;
-        }
-        let mut closing = self.closing.subscribe();
-        let (token, document, open) = tokio::select! {
-            biased;
-            _ = closing.wait_for(|closing| *closing) => return Err(Farewell::SHUTDOWN),
-            () = seat.evicted() => return Err(Farewell::SILENT),
-            words = timeout(GREETING_WITHIN, listen(incoming)) => words.map_err(|_| Farewell::SILENT)??,
-        };
+        let (token, document, open) = self.listen(link, first, seat, caller.deadline).await?;
         seat.keep();
         let name = rules.name_of(document).map(str::to_owned);
         let name = name.or_else(|| asked.name_of(document));
@@ -144,8 +207,13 @@ impl Relay {
             None => Span::current().record("document", display(document)),
         };
 
-        if token.is_some() {
-            sleep(seat.share.doubt()).await;
+        let mut turn = match &caller.checks {
+            Some(checks) => checks.acquire().await.ok(),
+            None => None,
+        };
+        if let Some(wait) = token.as_ref().map(|_| seat.share.doubt()).filter(|wait| !wait.is_zero()) {
+            turn = None;
+            sleep(wait).await;
         }
         let question =
             Question { scope: document, name: name.clone(), token: token.clone(), address, is_local: asked.is_local };
@@ -154,6 +222,7 @@ impl Relay {
         if token.is_some() && judged != Err(Farewell::UNAUTHORIZED) {
             seat.share.trust();
         }
+        drop(turn);
         let pass = judged?;
         if let Some(user) = &pass.user {
             Span::current().record("user", user.as_str());
@@ -164,16 +233,20 @@ impl Relay {
         // Another relay comes for all of its clients, and has limited them itself.
         let by_token =
             if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
+        let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
+        let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
+        Ok(Visit { document, name, who, open, token, is_local, pass, trusts_writers, by_token })
+    }
+
+    /// Takes a place in the room, and opens the document.
+    async fn enter(&self, visit: &Visit, settings: &Settings) -> Result<(Arc<Place>, Guest), Farewell> {
+        let (document, name, who, pass) = (visit.document, visit.name.clone(), visit.who, &visit.pass);
         let (rooms, given, places) = (Arc::clone(&self.rooms), pass.clone(), settings.config.document_sockets_max);
         let shelf = Arc::clone(&self.shelf);
         let enter = move || rooms.enter(&shelf, document, name.iter().chain(&given.name), &given, places);
         let place = Arc::new(self.reading.run(enter).await.unwrap_or(Err(Farewell::STORE_FAILED))?);
-        let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
-        let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
         match self.documents.enter(document, who).await {
-            Ok(Some(guest)) => {
-                Ok(Visit { document, guest, open, token, is_local, pass, place, trusts_writers, by_token })
-            }
+            Ok(Some(guest)) => Ok((place, guest)),
             Ok(None) if *self.closing.borrow() => Err(Farewell::SHUTDOWN),
             Ok(None) => Err(Farewell::FULL),
             Err(error) => {
@@ -210,15 +283,16 @@ impl Relay {
     async fn stay(
         &self,
         visit: &Visit,
+        place: &Arc<Place>,
+        guest: &Guest,
         seat: &Seat,
         settings: watch::Receiver<Arc<Settings>>,
-        outgoing: &mut (impl Sink<Message, Error = Error> + Unpin),
-        incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
+        link: &mut Link,
     ) -> Option<Farewell> {
-        let (core, entered, access) = (&visit.guest.node().core.driver(), Instant::now(), visit.pass.access);
+        let (core, entered, access) = (&guest.node().core.driver(), Instant::now(), visit.pass.access);
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
-        let (place, trusts_writers) = (Arc::clone(&visit.place), visit.trusts_writers);
+        let (place, trusts_writers) = (Arc::clone(place), visit.trusts_writers);
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
             match access {
@@ -237,6 +311,7 @@ impl Relay {
             let shares = std::iter::once(&seat.share).chain(&visit.by_token);
             shares.map(|share| share.take(bytes as u64, edits, limits)).max().unwrap_or(Duration::ZERO)
         };
+        let (outgoing, incoming) = link.split();
         let frames = stream::once(ready(Ok(visit.open.clone()))).chain(websocket::frames_in(incoming));
         let farewell = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &delay) => {
@@ -279,33 +354,10 @@ impl Relay {
     }
 }
 
-/// A token perhaps, and then the frame that opens a document.
-async fn listen(
-    incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
-) -> Result<(Option<String>, ScopeId, Bytes), Farewell> {
-    let mut token = None;
-    loop {
-        match incoming.next().await {
-            Some(Ok(Message::Text(text))) if token.is_none() => token = Some(text.as_str().to_owned()),
-            Some(Ok(Message::Binary(frame))) => {
-                let refusal = || if outdated::is_open(&frame) { Farewell::OUTDATED } else { Farewell::NOT_OURS };
-                let document = scope_opened(&frame).ok_or_else(refusal)?;
-                return Ok((token, document, frame));
-            }
-            Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
-            _ => return Err(Farewell::NOT_OURS),
-        }
-    }
-}
-
 /// Closes the connection with a reason, and reads on until the client has closed it as well: on some systems a client
 /// that still sends would else lose the reason.
-async fn say(
-    farewell: Farewell,
-    outgoing: &mut (impl Sink<Message, Error = Error> + Unpin),
-    incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
-) {
-    if outgoing.send(Message::Close(Some(farewell.frame()))).await.is_ok() {
-        while let Some(Ok(_)) = incoming.next().await {}
+async fn say(farewell: Farewell, link: &mut Link) {
+    if link.send(Message::Close(Some(farewell.frame()))).await.is_ok() {
+        while let Some(Ok(_)) = link.next().await {}
     }
 }

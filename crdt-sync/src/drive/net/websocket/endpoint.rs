@@ -5,8 +5,9 @@ use std::{fmt, io};
 
 use futures_util::future::BoxFuture;
 
-use super::Greeting;
+use super::mux::Label;
 use super::route::Route;
+use super::{Greeting, SharedSocket};
 
 /// Where a server is, and how to get in: for [`connect_to`](super::connect_to).
 ///
@@ -23,6 +24,8 @@ use super::route::Route;
 #[non_exhaustive]
 pub struct Endpoint {
     pub(super) route: Route,
+    socket: Arc<SharedSocket>,
+    document: Option<String>,
     token: Option<Arc<GetToken>>,
     on_error: Arc<dyn Fn(&io::Error) + Send + Sync>,
 }
@@ -31,14 +34,25 @@ pub(super) type GetToken = dyn Fn() -> BoxFuture<'static, io::Result<String>> + 
 
 impl Endpoint {
     /// The server at a `ws://` URL or, with the feature `tls`, at a `wss://` URL. End the path with the percent-encoded name
-    /// of the document, so that a relay knows that name.
+    /// of the document, so that a relay knows that name, or call [`document`](Self::document).
     ///
     /// # Errors
     /// If this is no such URL, or it names a user.
     pub fn new(url: &str) -> io::Result<Self> {
         let route = Route::from(url.to_owned());
         route.address()?;
-        Ok(Self { route, token: None, on_error: Arc::new(|_| ()) })
+        Ok(Self { route, socket: Arc::default(), document: None, token: None, on_error: Arc::new(|_| ()) })
+    }
+
+    /// The endpoint of one document at this relay. All documents of an endpoint and its clones share one socket, on which
+    /// a large transfer does not hold up the others. Each can have its own token, and is let in or refused by itself. If the
+    /// server can't share a socket, each gets its own.
+    ///
+    /// `name` is what the node's scope was [named](crate::ScopeId::named) after; a relay ignores any other. The socket runs
+    /// on the runtime of the link that has opened it, and closes with the last link.
+    #[must_use]
+    pub fn document(&self, name: impl Into<String>) -> Self {
+        Self { document: Some(name.into()), ..self.clone() }
     }
 
     /// Trusts these certificates, in PEM form, instead of the authorities of the system.
@@ -52,6 +66,7 @@ impl Endpoint {
             return Err(trust::invalid("only a wss:// URL is checked against certificates"));
         }
         self.route.roots = Some(trust::roots(pem)?);
+        self.socket = Arc::default();
         Ok(self)
     }
 
@@ -75,6 +90,10 @@ impl Endpoint {
 impl Greeting for Endpoint {
     fn token_source(&self) -> Option<&GetToken> {
         self.token.as_deref()
+    }
+
+    fn channel(&self) -> Option<(&SharedSocket, Label)> {
+        Some((&self.socket, Label { name: self.document.clone()?, ..Label::default() }))
     }
 
     fn failed(&self, error: &io::Error) {

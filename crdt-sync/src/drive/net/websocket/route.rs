@@ -5,17 +5,19 @@ use std::io;
 use std::sync::Arc;
 
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, lookup_host};
+use tokio::time::timeout;
 #[cfg(feature = "tls")]
 use tokio_rustls::rustls::{RootCertStore, pki_types::ServerName};
+use tokio_tungstenite::client_async_with_config;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest as _;
-use tokio_tungstenite::tungstenite::http::{HeaderMap, Uri};
-use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
-use tokio_tungstenite::{WebSocketStream, client_async_with_config};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, Uri, header};
 
-use super::io_error;
+use super::{Link, bounds, io_error};
+use crate::drive::net::GREETING_WITHIN;
 #[cfg(feature = "tls")]
 use crate::drive::net::trust;
+use crate::terms::Limits;
 
 #[derive(Clone)]
 pub(in crate::drive) struct Route {
@@ -23,10 +25,13 @@ pub(in crate::drive) struct Route {
     /// In place of the authorities of the system.
     #[cfg(feature = "tls")]
     pub(super) roots: Option<Arc<RootCertStore>>,
+    /// A file with such certificates. It is read for each socket, so it can be replaced.
+    #[cfg(feature = "tls")]
+    pub(in crate::drive) authority: Option<std::path::PathBuf>,
 }
 
 /// A connection, with or without TLS.
-pub(super) trait Line: AsyncRead + AsyncWrite + Send + Unpin {}
+trait Line: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Line for T {}
 
@@ -37,13 +42,15 @@ impl From<String> for Route {
             url: if address.contains("://") { address } else { format!("ws://{address}/") },
             #[cfg(feature = "tls")]
             roots: None,
+            #[cfg(feature = "tls")]
+            authority: None,
         }
     }
 }
 
 impl Route {
     /// `HOST:PORT`. Unlike the whole URL, it holds no secret.
-    pub(super) fn address(&self) -> io::Result<String> {
+    pub(in crate::drive) fn address(&self) -> io::Result<String> {
         let invalid = |why: &str| io::Error::new(io::ErrorKind::InvalidInput, why);
         let form = || invalid("the URL must look like wss://HOST[:PORT]/PATH or ws://…, with a percent-encoded path");
         let url: Uri = self.url.parse().map_err(|_| form())?;
@@ -65,30 +72,45 @@ impl Route {
         !self.url.starts_with("ws://")
     }
 
-    pub(super) async fn open(
-        &self,
-        headers: HeaderMap,
-        bounds: WebSocketConfig,
-    ) -> io::Result<WebSocketStream<Box<dyn Line>>> {
+    /// Also returns the subprotocol that the server has chosen.
+    pub(super) async fn open(&self, headers: HeaderMap, limits: &Limits) -> io::Result<(Link, Option<HeaderValue>)> {
         let address = self.address()?;
         let mut request = self.url.as_str().into_client_request().map_err(io_error)?;
         request.headers_mut().extend(headers);
-        let stream = TcpStream::connect(address).await?;
+        let stream = connect(&address).await?;
         stream.set_nodelay(true)?;
         let handshakes = async {
             let line: Box<dyn Line> = Box::new(stream);
             #[cfg(feature = "tls")]
             let line = if self.is_secure() { self.secure(line, request.uri()).await? } else { line };
-            Ok(client_async_with_config(request, line, Some(bounds)).await.map_err(io_error)?.0)
+            let (socket, response) =
+                client_async_with_config(request, line, Some(bounds(limits))).await.map_err(io_error)?;
+            Ok((Box::new(socket) as Link, response.headers().get(header::SEC_WEBSOCKET_PROTOCOL).cloned()))
         };
-        tokio::time::timeout(crate::drive::net::GREETING_WITHIN, handshakes).await?
+        timeout(GREETING_WITHIN, handshakes).await?
     }
 
     #[cfg(feature = "tls")]
     async fn secure(&self, line: Box<dyn Line>, url: &Uri) -> io::Result<Box<dyn Line>> {
         let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(trust::invalid)?;
-        let config = trust::client(self.roots.clone().map_or_else(trust::system_roots, Ok)?, None)?;
+        let roots = match &self.authority {
+            Some(file) => trust::roots(&std::fs::read(file)?),
+            None => self.roots.clone().map_or_else(trust::system_roots, Ok),
+        };
+        let config = trust::client(roots?, None)?;
         Ok(Box::new(tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, line).await?))
     }
+}
+
+/// Tries each address of a host. The system would wait minutes for a silent one, and all links of a shared socket with it.
+async fn connect(host: &str) -> io::Result<TcpStream> {
+    let mut last = Err(io::Error::other("the host has no address"));
+    for address in lookup_host(host).await? {
+        last = timeout(GREETING_WITHIN, TcpStream::connect(address)).await.unwrap_or_else(|late| Err(late.into()));
+        if last.is_ok() {
+            break;
+        }
+    }
+    last
 }

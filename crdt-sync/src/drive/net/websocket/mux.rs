@@ -1,0 +1,167 @@
+//! Many channels on one WebSocket: the subprotocol `crdt.mux.v1`.
+//!
+//! ```text
+//! Channel ◄─► Lane ─┐
+//! Channel ◄─► Lane ─┼─ Switch ◄─► Mux::run ◄─► the socket
+//! Channel ◄─► Lane ─┘
+//! ```
+
+mod channel;
+mod flight;
+mod lane;
+mod packet;
+mod switch;
+
+use std::future::poll_fn;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_util::task::AtomicWaker;
+use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _, stream};
+use tokio::time::timeout;
+use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
+use tokio_tungstenite::tungstenite::{Error, Message};
+
+pub(in crate::drive) use packet::Label;
+#[cfg(feature = "relay")]
+pub(in crate::drive) use packet::opens_channel;
+
+use self::channel::Channel;
+use self::lane::End;
+use self::switch::Switch;
+use super::{Link, io_error};
+use crate::drive::net::{FAREWELL_WITHIN, WRITE_WITHIN};
+
+pub(in crate::drive) const PROTOCOL: &str = "crdt.mux.v1";
+
+/// After so long a silence a client pings, and after another one it gives the socket up.
+const SILENCE: Duration = Duration::from_secs(15);
+
+/// One end of a shared socket. The default is that of a client.
+#[derive(Default)]
+pub(in crate::drive) struct Mux {
+    switch: Mutex<Switch>,
+    reader: AtomicWaker,
+    writer: AtomicWaker,
+    acceptor: AtomicWaker,
+}
+
+/// Ends all channels, even if the socket's task is cancelled.
+struct Running(Arc<Mux>);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.0.lock().finish(&End::Failed("the shared socket was dropped".to_owned()));
+    }
+}
+
+impl Mux {
+    #[cfg(feature = "relay")]
+    pub(in crate::drive) fn server() -> Arc<Self> {
+        Arc::new(Self { switch: Mutex::new(Switch::server()), ..Self::default() })
+    }
+
+    /// The next channel that the client opens.
+    #[cfg(feature = "relay")]
+    pub(in crate::drive) async fn accept(self: &Arc<Self>) -> (Channel, Label) {
+        self.until(&self.acceptor, Switch::has_unaccepted).await;
+        let (number, label) = self.update(Switch::accept).expect("only one task accepts");
+        (Channel::new(self, number), label)
+    }
+
+    /// Returns `None` if the socket has ended.
+    pub(super) fn open(self: &Arc<Self>, label: Label) -> Option<Link> {
+        Some(Box::new(Channel::new(self, self.update(|switch| switch.open(label))?)))
+    }
+
+    /// Carries the channels until the socket ends. `first` was read from it already.
+    pub(in crate::drive) fn run(self: Arc<Self>, socket: Link, first: Option<Message>) -> impl Future<Output = ()> {
+        let running = Running(self);
+        async move {
+            let (mux, (mut outgoing, incoming)) = (&running.0, socket.split());
+            let mut incoming = stream::iter(first.map(Ok)).chain(incoming);
+            let ended = tokio::select! {
+                biased;
+                read = mux.read(&mut incoming) => read,
+                written = mux.write(&mut outgoing) => Ok(written.map_or_else(failed, |()| End::Known)),
+            };
+            let why = ended.as_ref().err().map(|rule| CloseFrame { code: CloseCode::Protocol, reason: (*rule).into() });
+            mux.lock().finish(&ended.unwrap_or_else(failed));
+            let close = async {
+                let _ = outgoing.send(Message::Close(why)).await;
+                while let Some(Ok(_)) = incoming.next().await {}
+            };
+            let _ = timeout(FAREWELL_WITHIN, close).await;
+        }
+    }
+
+    /// An error names the rule that the other end has broken.
+    async fn read(
+        &self,
+        incoming: &mut (impl Stream<Item = Result<Message, Error>> + Unpin),
+    ) -> Result<End, &'static str> {
+        let (is_server, mut is_doubted) = (self.lock().is_server(), false);
+        loop {
+            self.until(&self.reader, Switch::may_read).await;
+            // A server pings underneath, which browsers answer even for pages that do not run.
+            let next = if is_server { Ok(incoming.next().await) } else { timeout(SILENCE, incoming.next()).await };
+            let was_doubted = std::mem::replace(&mut is_doubted, next.is_err());
+            match next {
+                Ok(Some(Ok(Message::Binary(packet)))) => self.update(|switch| switch.receive(&packet))?,
+                Ok(Some(Ok(Message::Text(_)))) => return Err("a packet must be binary"),
+                Ok(Some(Ok(Message::Close(Some(why))))) => return Ok(End::Closed(why)),
+                Ok(Some(Ok(Message::Close(None))) | None) => return Ok(failed("the shared socket was closed")),
+                Ok(Some(Ok(_))) => {}
+                Ok(Some(Err(error))) => return Ok(failed(error)),
+                Err(_) if was_doubted => return Ok(failed("the server does not answer")),
+                Err(_) => self.update(|switch| switch.ping(0)),
+            }
+        }
+    }
+
+    async fn write(&self, outgoing: &mut (impl Sink<Message, Error = Error> + Unpin)) -> io::Result<()> {
+        loop {
+            self.until(&self.writer, Switch::has_work).await;
+            let Some(round) = self.update(Switch::round) else { return Ok(()) };
+            let mut round = stream::iter(round.into_iter().map(Ok));
+            timeout(WRITE_WITHIN, outgoing.send_all(&mut round)).await?.map_err(io_error)?;
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Switch> {
+        self.switch.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Wakes only those for whom the change is of use, as most changes concern one channel.
+    fn update<R>(&self, f: impl FnOnce(&mut Switch) -> R) -> R {
+        let mut switch = self.lock();
+        let answer = f(&mut switch);
+        let tasks = [
+            (&self.reader, switch.may_read()),
+            (&self.writer, switch.has_work()),
+            (&self.acceptor, switch.has_unaccepted()),
+        ];
+        drop(switch);
+        tasks.into_iter().filter(|(_, can_go_on)| *can_go_on).for_each(|(task, _)| task.wake());
+        answer
+    }
+
+    async fn until(&self, task: &AtomicWaker, holds: fn(&Switch) -> bool) {
+        let poll = poll_fn(|context| {
+            let switch = self.lock();
+            if holds(&switch) {
+                return Poll::Ready(());
+            }
+            task.register(context.waker());
+            Poll::Pending
+        });
+        poll.await;
+    }
+}
+
+fn failed(why: impl ToString) -> End {
+    End::Failed(why.to_string())
+}

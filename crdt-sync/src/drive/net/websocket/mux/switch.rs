@@ -1,0 +1,156 @@
+//! All channels of a socket: where a packet goes, and whose turn it is.
+
+use std::collections::{HashMap, VecDeque};
+use std::time::Instant;
+
+use tokio_tungstenite::tungstenite::Message;
+use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+
+use super::flight::Flight;
+use super::lane::{End, Lane};
+use super::packet::{Label, Packet};
+
+/// A server reads on only while fewer answers and new channels wait.
+const BACKLOG_MAX: usize = 256;
+/// If a client stopped reading as well, each could wait for the other. It gives up instead.
+const CLIENT_BACKLOG_MAX: usize = 1 << 18;
+
+#[derive(Default)]
+pub(super) struct Switch {
+    is_server: bool,
+    /// No channel is opened any more.
+    is_over: bool,
+    newest: u32,
+    lanes: HashMap<u32, Lane>,
+    unaccepted: VecDeque<(u32, Label)>,
+    /// Packets that need no turn.
+    control: Vec<Message>,
+    /// The channels that wait for their turn.
+    small: Vec<u32>,
+    large: VecDeque<u32>,
+    flight: Flight,
+}
+
+impl Switch {
+    #[cfg(feature = "relay")]
+    pub(super) fn server() -> Self {
+        Self { is_server: true, ..Self::default() }
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn accept(&mut self) -> Option<(u32, Label)> {
+        self.unaccepted.pop_front()
+    }
+
+    pub(super) fn open(&mut self, label: Label) -> Option<u32> {
+        self.newest = self.newest.checked_add(1).filter(|_| !self.is_over)?;
+        self.lanes.insert(self.newest, Lane::default());
+        self.control.push(Packet::Open(label).encode(self.newest));
+        Some(self.newest)
+    }
+
+    /// Uses a channel, and plans what it has to send after that.
+    pub(super) fn with_lane<R>(&mut self, channel: u32, f: impl FnOnce(&mut Lane) -> R) -> Option<R> {
+        let lane = self.lanes.get_mut(&channel)?;
+        let answer = f(lane);
+        self.control.extend(lane.grant().map(|credit| credit.encode(channel)));
+        if lane.can_send() && !std::mem::replace(&mut lane.awaits_turn, true) {
+            if lane.is_large() { self.large.push_back(channel) } else { self.small.push(channel) }
+        }
+        Some(answer)
+    }
+
+    /// Closes a channel at once. A client closes the socket with its last one.
+    pub(super) fn remove(&mut self, channel: u32, why: CloseFrame) {
+        let Some(lane) = self.lanes.remove(&channel) else { return };
+        if lane.awaits_turn {
+            self.large.retain(|other| *other != channel);
+        }
+        if lane.end.is_none() {
+            self.control.push(Packet::Close(lane.closing.unwrap_or(why)).encode(channel));
+        }
+        self.is_over |= !self.is_server && self.lanes.is_empty();
+    }
+
+    pub(super) fn finish(&mut self, end: &End) {
+        self.is_over = true;
+        self.lanes.values_mut().for_each(|lane| lane.finish(end.clone()));
+    }
+
+    pub(super) fn is_server(&self) -> bool {
+        self.is_server
+    }
+
+    pub(super) fn has_unaccepted(&self) -> bool {
+        !self.unaccepted.is_empty()
+    }
+
+    pub(super) fn may_read(&self) -> bool {
+        !self.is_server || self.control.len() + self.unaccepted.len() < BACKLOG_MAX
+    }
+
+    /// An error names the rule that the other end has broken.
+    pub(super) fn receive(&mut self, bytes: &[u8]) -> Result<(), &'static str> {
+        let (channel, packet) = Packet::decode(bytes).ok_or("a packet is malformed")?;
+        match packet {
+            Packet::Open(_) if !self.is_server => return Err("only clients open channels"),
+            Packet::Open(_) if channel <= self.newest => return Err("the numbers of channels must grow"),
+            Packet::Open(label) => {
+                self.newest = channel;
+                self.lanes.insert(channel, Lane::default());
+                self.unaccepted.push_back((channel, label));
+            }
+            Packet::Ping if self.control.len() > CLIENT_BACKLOG_MAX => return Err("pongs are not read"),
+            Packet::Ping => self.control.push(Packet::Pong.encode(0)),
+            Packet::Pong => self.flight.pong(Instant::now()).ok_or("a pong answers no ping")?,
+            _ if channel > self.newest => return Err("a packet names a channel that was never opened"),
+            // It has crossed the packet that closed its channel.
+            _ if self.lanes.get(&channel).is_none_or(|lane| lane.end.is_some()) => {}
+            Packet::Piece(piece, bytes) => {
+                self.with_lane(channel, |lane| lane.receive(piece, bytes)).unwrap_or(Ok(()))?
+            }
+            Packet::Credit(amount) => self.with_lane(channel, |lane| lane.credit(amount)).unwrap_or(Ok(()))?,
+            Packet::Close(why) => self.with_lane(channel, |lane| lane.finish(End::Closed(why))).unwrap_or(()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn ping(&mut self, behind_bytes: usize) {
+        self.flight.ping(behind_bytes, Instant::now());
+        self.control.push(Packet::Ping.encode(0));
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        let has_large = !self.large.is_empty() && self.flight.has_room();
+        self.is_over || !self.control.is_empty() || !self.small.is_empty() || has_large
+    }
+
+    /// The next round: all that is small, and one large piece. `None` when the socket is to be closed.
+    pub(super) fn round(&mut self) -> Option<Vec<Message>> {
+        while !self.small.is_empty() {
+            for channel in std::mem::take(&mut self.small) {
+                if self.lanes.get(&channel).is_some_and(Lane::is_large) {
+                    self.large.push_back(channel);
+                } else {
+                    self.turn(channel);
+                }
+            }
+        }
+        if self.flight.has_room()
+            && let Some(bytes) = self.large.pop_front().and_then(|channel| self.turn(channel))
+        {
+            self.ping(bytes);
+        }
+        Some(std::mem::take(&mut self.control)).filter(|round| !(self.is_over && round.is_empty()))
+    }
+
+    /// Returns the bytes that the channel has sent.
+    fn turn(&mut self, channel: u32) -> Option<usize> {
+        let packet = self.with_lane(channel, |lane| {
+            lane.awaits_turn = false;
+            lane.send()
+        });
+        self.control.push(packet??.encode(channel));
+        self.control.last().map(Message::len)
+    }
+}

@@ -1,0 +1,84 @@
+//! One socket for all links to a server, if that server has channels.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Instant;
+
+use tokio::sync::Mutex;
+use tokio_tungstenite::tungstenite::Error;
+use tokio_tungstenite::tungstenite::error::ProtocolError;
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, header};
+
+use super::mux::{self, Label, Mux};
+use super::{Link, Route};
+use crate::terms::Limits;
+
+/// A server that knows neither mostly takes the first.
+const OFFER: &str = "crdt.v1,crdt.mux.v1";
+
+/// The socket is dialled for the first link, and closed with the last.
+#[derive(Default)]
+pub(in crate::drive) struct SharedSocket(Mutex<Option<(Instant, Dialled)>>);
+
+/// How the last attempt has ended. All who have waited for it share its fate.
+enum Dialled {
+    Shared(Arc<Mux>),
+    Plain,
+    Failed(io::ErrorKind, String),
+}
+
+impl SharedSocket {
+    /// Opens a channel. If the server has none, the link is a socket of its own, and only the headers say what it is for.
+    pub(in crate::drive) async fn open(
+        &self,
+        route: &Route,
+        headers: HeaderMap,
+        label: Label,
+        limits: &Limits,
+    ) -> io::Result<Link> {
+        let asked = Instant::now();
+        let mut last = self.0.lock().await;
+        if let Some((_, Dialled::Shared(mux))) = &*last
+            && let Some(channel) = mux.open(label.clone())
+        {
+            return Ok(channel);
+        }
+        match last.as_ref().filter(|(at, _)| *at > asked) {
+            Some((_, Dialled::Failed(kind, why))) => return Err(io::Error::new(*kind, why.clone())),
+            Some((_, Dialled::Plain)) => {}
+            _ => {
+                let (dialled, link) = offer(route, headers.clone(), label, limits).await;
+                *last = Some((Instant::now(), dialled));
+                if let Some(link) = link {
+                    return link;
+                }
+            }
+        }
+        drop(last);
+        Ok(route.open(headers, limits).await?.0)
+    }
+}
+
+/// Dials with the offer of channels. There is no result if it takes another attempt without that.
+async fn offer(
+    route: &Route,
+    mut headers: HeaderMap,
+    label: Label,
+    limits: &Limits,
+) -> (Dialled, Option<io::Result<Link>>) {
+    headers.insert(header::SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static(OFFER));
+    match route.open(headers, limits).await {
+        Ok((socket, Some(protocol))) if protocol == mux::PROTOCOL => {
+            let mux = Arc::new(Mux::default());
+            let channel = mux.open(label);
+            tokio::spawn(Arc::clone(&mux).run(socket, None));
+            (Dialled::Shared(mux), channel.map(Ok))
+        }
+        Ok((socket, _)) => (Dialled::Plain, Some(Ok(socket))),
+        Err(error) => match error.get_ref().and_then(|error| error.downcast_ref()) {
+            Some(Error::Protocol(ProtocolError::SecWebSocketSubProtocolError(_))) => (Dialled::Plain, None),
+            Some(Error::Http(response)) if response.status().is_client_error() => (Dialled::Plain, None),
+            _ => (Dialled::Failed(error.kind(), error.to_string()), Some(Err(error))),
+        },
+    }
+}
