@@ -113,7 +113,7 @@ fn settings_that_cannot_do_what_was_meant_are_refused() {
     for origin in ["*", "https://*.example", "app.example", "https://app.example/board", "https://bücher.example"] {
         assert!(check(&format!("origins = ['{origin}']")).unwrap_err().contains(origin));
     }
-    for address in ["ws://relay-2:8787", "relay-2", ":8787", "relay-2:8787/"] {
+    for address in ["http://relay-2:8787", "relay-2", ":8787", "relay-2:8787/"] {
         assert!(check(&peer(address, SECRET)).unwrap_err().contains("HOST:PORT"), "{address}");
     }
     for token in ["", " ", "${TOKEN_OF_THE_BOARD}", "{{ token_of_the_board }}", "change me: this one may write"] {

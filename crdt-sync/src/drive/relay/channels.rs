@@ -26,7 +26,7 @@ impl Relay {
         let (mux, checks, mut visits) = (Mux::server(), Arc::new(Semaphore::new(CHECKS_MAX)), JoinSet::new());
         let mut running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         // Without channels, the socket has the seat of the last one, until the client has read why that has ended.
-        let mut spare = Some(seat);
+        let (mut first_seat, mut spare) = (Some(seat), None::<Seat>);
         loop {
             let (channel, label) = tokio::select! {
                 biased;
@@ -41,7 +41,9 @@ impl Relay {
             drop(spare.take());
             let settings = self.settings.borrow().clone();
             let (limits, most) = (&settings.config.limits, settings.config.sockets_max);
-            let seat = if is_relay {
+            let seat = if first_seat.is_some() {
+                first_seat.take()
+            } else if is_relay {
                 self.clients.arrive_relay(limits, most)
             } else {
                 self.clients.arrive(caller.address, limits, most)

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _, stream};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::{Error, Message};
@@ -83,10 +83,15 @@ impl Mux {
         async move {
             let (mux, (mut outgoing, incoming)) = (&running.0, socket.split());
             let mut incoming = stream::iter(first.map(Ok)).chain(incoming);
+            let write = async {
+                let Err(error) = mux.write(&mut outgoing).await else { return End::Known };
+                // What came before the socket broke is still read.
+                sleep(FAREWELL_WITHIN).await;
+                failed(error)
+            };
             let ended = tokio::select! {
-                biased;
                 read = mux.read(&mut incoming) => read,
-                written = mux.write(&mut outgoing) => Ok(written.map_or_else(failed, |()| End::Known)),
+                end = write => Ok(end),
             };
             let why = ended.as_ref().err().map(|rule| CloseFrame { code: CloseCode::Protocol, reason: (*rule).into() });
             mux.lock().finish(&ended.unwrap_or_else(failed));
