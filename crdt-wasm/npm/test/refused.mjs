@@ -1,4 +1,4 @@
-// A program for any runtime: it dials a port that refuses, and prints the protocol that it asks for once the port listens.
+// A program for any runtime: it dials a port that refuses, and prints the first protocol that it asks for once the port listens.
 import { once } from "node:events";
 import { createServer } from "node:net";
 import process from "node:process";
@@ -20,4 +20,4 @@ await until(() => failures >= 2, "two attempts fail", 25_000);
 
 const [socket] = await once(server.listen(port, "127.0.0.1"), "connection");
 const [request] = await once(socket, "data");
-process.stdout.write(/^sec-websocket-protocol: *(.*)/im.exec(request)[1], () => process.exit());
+process.stdout.write(/^sec-websocket-protocol: *([^,\r]*)/im.exec(request)[1], () => process.exit());

@@ -1,18 +1,11 @@
 import { CrdtError } from "../base/errors.js";
 import { later, steady } from "../base/host.js";
 import type { Hub, Port } from "../document/port.js";
+import { Channel } from "./channel.js";
+import { type Call, Dialer } from "./dialer.js";
+import { watch, type WebSocketLike } from "./socket.js";
 
-/** The part of `WebSocket` that is used. */
-export interface WebSocketLike {
-  binaryType: string;
-  readonly bufferedAmount: number;
-  onopen: ((event: any) => void) | null;
-  onmessage: ((event: any) => void) | null;
-  onclose: ((event: any) => void) | null;
-  onerror?: ((event: any) => void) | null;
-  send(data: Uint8Array<ArrayBuffer> | string): void;
-  close(code?: number, reason?: string): void;
-}
+export type { WebSocketLike };
 
 type Constructor = new (url: string, protocols: string[]) => WebSocketLike;
 declare const WebSocket: Constructor | undefined;
@@ -29,14 +22,16 @@ export interface WebSocketOptions {
    */
   open?: (url: string, protocols: string[]) => WebSocketLike;
   /**
-   * The token that gives access to the document, or a function that gets one for each new socket. It is sent as the first
+   * The token that gives access to the document, or a function that gets one for each connection. It is sent as the first
    * message, because URLs end up in logs.
    */
   token?: string | (() => string | Promise<string>);
+  /**
+   * Whether documents with the same URL and the same `open` share one socket, if the server can do that. Turn it off if a proxy
+   * has to see a handshake for each document, for example to check a cookie. Default: `true`.
+   */
+  share?: boolean;
 }
-
-/** The frames of version 1. */
-const PROTOCOLS = ["crdt.v1"];
 
 /** The first pause; each next one is at most twice as long, up to the last. */
 const [RETRY_MS, RETRY_MS_MAX] = [250, 30_000];
@@ -44,10 +39,6 @@ const [RETRY_MS, RETRY_MS_MAX] = [250, 30_000];
 const REFUSED_MS = 600_000;
 /** A link that held for this long was a good one: the pauses start anew. */
 const GOOD_MS = 10_000;
-/** A socket that is not open after this long is given up: some runtimes do not say that it failed. */
-const OPEN_MS = 15_000;
-/** After an error the runtime may still say with which code the socket was closed, or say nothing more. */
-const ERROR_MS = 100;
 /**
  * With nothing heard for this long the socket is doubted: a laptop that slept leaves sockets half open, and pings are not shown to
  * pages. Replicas that are in step speak at least every 10 seconds, and are answered; so does this one at the latest when it
@@ -66,6 +57,8 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  * Syncs with a server: `crdt-relay`, which holds any number of documents, or your own program in Rust. Each message is one frame.
  * If there is a token, it is sent first, as text.
  *
+ * All documents at one relay share a socket. Each has its own token and status, and a large one does not hold up the others.
+ *
  * If the connection breaks, it is opened again after a random pause. The longest pause grows from a quarter of a second to 30
  * seconds. It is opened at once when the browser is online again or the page becomes visible. When the browser goes offline, the
  * socket is closed, and a new one finds out whether the server can still be reached.
@@ -78,19 +71,23 @@ const [FRAME_BYTES, FRAME_BYTES_MIN] = [32 << 10, 4 << 10];
  * @throws `PLATFORM` if there is no `WebSocket`, `open` is not given, and the package `ws` is not installed.
  */
 export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
-  const open = options.open ?? openOf(findWebSocket());
+  const maker = options.open ?? findWebSocket();
+  const make = options.open ?? openOf(maker as Constructor);
+  const open = (protocols: string[]) => make(url, protocols);
+  const dialer = options.share === false ? new Dialer(open, false) : Dialer.of(maker, url, open);
   return {
     server: true,
-    start(_documentId, host) {
+    start(documentId, host) {
       let pauseMax = RETRY_MS;
       let frameMax = FRAME_BYTES;
       let cancel = () => {};
       let end: ((cause?: unknown) => void) | undefined;
       let stopped = false;
 
-      const again = (refused: boolean, cause: unknown) => {
+      const again = (code: number | undefined, refused: boolean, cause: unknown) => {
         if (stopped) return;
-        const retryMs = refused ? REFUSED_MS : Math.random() * pauseMax;
+        const isOutage = !refused && cause !== undefined && (code === undefined || code === 1001 || code === 1006);
+        const retryMs = refused ? REFUSED_MS : (isOutage ? dialer.sleep(dial) : Math.random()) * pauseMax;
         pauseMax = Math.min(2 * pauseMax, RETRY_MS_MAX);
         cancel = later(dial, retryMs);
         host.status({ state: "offline", retryMs, cause });
@@ -98,17 +95,12 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
 
       const dial = () => {
         cancel();
+        dialer.wake(dial);
         if (stopped || end) return;
         host.status({ state: "connecting" });
         // A listener may have closed the link over that.
         if (stopped) return;
-        let socket: WebSocketLike;
-        try {
-          socket = open(url, PROTOCOLS);
-        } catch (cause) {
-          return again(false, cause);
-        }
-        end = carry(socket, host, options.token, frameMax, (openMs, code, refused, cause, wasAnswered) => {
+        const closed: Closed = (openMs, code, refused, cause, wasAnswered) => {
           end = undefined;
           const isFixed = typeof options.token !== "function";
           if (code === 4001 || (code === 4002 && isFixed && !wasAnswered)) {
@@ -124,8 +116,22 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
           }
           if (code === 1009) frameMax = Math.max(frameMax / 4, FRAME_BYTES_MIN);
           if (openMs >= GOOD_MS) pauseMax = RETRY_MS;
-          again(refused, cause);
-        });
+          again(code, refused, cause);
+        };
+        const call: Call = {
+          documentId,
+          opened(socket) {
+            const carried = carry(socket, host, options.token, frameMax, closed);
+            end = carried.end;
+            void carried.begin();
+          },
+          failed: (code, cause) => closed(0, code, false, cause, false),
+        };
+        end = (cause) => {
+          dialer.hangUp(call);
+          call.failed(undefined, cause);
+        };
+        dialer.call(call);
       };
 
       const now = () => {
@@ -134,12 +140,17 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
           dial();
         }
       };
-      const offline = () => end?.(new Error("the browser is offline"));
+      const offline = () => {
+        const cause = new Error("the browser is offline");
+        end?.(cause);
+        dialer.cut(cause);
+      };
       const events = typeof addEventListener === "function" ? Object.entries({ online: now, visibilitychange: now, pageshow: now, offline }) : [];
       for (const [type, listener] of events) addEventListener(type, listener);
       const stop = () => {
         stopped = true;
         cancel();
+        dialer.wake(dial);
         for (const [type, listener] of events) removeEventListener(type, listener);
         end?.();
       };
@@ -165,17 +176,18 @@ function openOf(Socket: Constructor): (url: string, protocols: string[]) => WebS
   return (url, protocols) => new Socket(url, protocols);
 }
 
-/** One socket from opening to closing, as a port. Returns how to close it. */
+type Closed = (openMs: number, code: number | undefined, refused: boolean, cause: unknown, wasAnswered: boolean) => void;
+
+/** An open socket or channel, as a port. */
 function carry(
   socket: WebSocketLike,
   host: { port(port: Port): void; status(status: { state: "open" }): void },
   token: WebSocketOptions["token"],
   frameMax: number,
-  closed: (openMs: number, code: number | undefined, refused: boolean, cause: unknown, wasAnswered: boolean) => void,
-): (cause?: unknown) => void {
-  socket.binaryType = "arraybuffer";
+  closed: Closed,
+): { begin(): Promise<void>; end(cause?: unknown): void } {
   let receive: ((frame: Uint8Array | null) => void) | undefined;
-  let opened: number | undefined;
+  const opened = Date.now();
   let hush = () => {};
   let over = false;
   let wasAnswered = false;
@@ -183,12 +195,9 @@ function carry(
     if (over) return;
     over = true;
     hush();
-    socket.onopen = socket.onmessage = socket.onclose = null;
-    // In Node an error that nobody listens to ends the program, and closing what is not open yet is one.
-    socket.onerror = () => {};
-    socket.close();
+    close();
     receive?.(null);
-    closed(opened === undefined ? 0 : Date.now() - opened, code, refused, cause, wasAnswered);
+    closed(Date.now() - opened, code, refused, cause, wasAnswered);
   };
   // A timer for each message would cost more than what it says: this is when something was heard last, and when all has arrived that was
   // sent. What is sent into a silence does not prolong it.
@@ -205,14 +214,7 @@ function carry(
       }, ANSWER_MS);
     }, forMs);
   };
-  hush = later(() => end(undefined, new Error(`not open after ${OPEN_MS / 1_000} seconds`)), OPEN_MS);
-  // Browsers say afterwards that it was closed, and with which code. Node 22 says no more where a connection is refused.
-  socket.onerror = (event: { error?: unknown; message?: string }) => {
-    hush();
-    hush = later(() => end(undefined, event.error ?? new Error(event.message || "the connection failed")), ERROR_MS);
-  };
-  socket.onclose = (event: { code?: number; reason?: string }) =>
-    end(event.code, new Error(`closed with ${event.code} ${event.reason ?? ""}`));
+  const close = watch(socket, end);
   socket.onmessage = ({ data }: { data: unknown }) => {
     heardMs = steady();
     wasAnswered = true;
@@ -235,10 +237,10 @@ function carry(
       return (refused) => end(undefined, undefined, refused);
     },
   };
-  socket.onopen = async () => {
-    opened = Date.now();
+  const begin = async () => {
     heardMs = steady();
-    listen(SILENCE_MS);
+    // A shared socket listens for all its channels.
+    if (!(socket instanceof Channel)) listen(SILENCE_MS);
     try {
       const word = typeof token === "function" ? await token() : token;
       if (over) return;
@@ -249,5 +251,5 @@ function carry(
     host.status({ state: "open" });
     if (!over) host.port(port);
   };
-  return (cause) => end(undefined, cause);
+  return { begin, end: (cause) => end(undefined, cause) };
 }

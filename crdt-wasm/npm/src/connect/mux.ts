@@ -1,0 +1,114 @@
+// A shared socket: where a packet goes, and whose turn it is.
+import { utf8 } from "../base/bytes.js";
+import { attempt, later, steady } from "../base/host.js";
+import { Channel, HEAD_BYTES, OPEN, PING, PONG } from "./channel.js";
+import { Flight } from "./flight.js";
+import { watch, type WebSocketLike } from "./socket.js";
+
+const NAME_BYTES_MAX = 2 << 10;
+/** After a silence the server is pinged, and has to answer: a laptop that slept leaves sockets half open. */
+const [SILENCE_MS, ANSWER_MS] = [45_000, 10_000];
+
+/** It closes its socket with the last channel. */
+export class Mux {
+  readonly #socket: WebSocketLike;
+  readonly #close: () => void;
+  readonly #channels = new Map<number, Channel>();
+  /** Large transfers, in the order of their turns. */
+  readonly #large = new Set<Channel>();
+  readonly #flight = new Flight();
+  #newest = 0;
+  #isOpen = true;
+  #heardMs = steady();
+  #isDoubted = false;
+  #hush = () => {};
+
+  constructor(socket: WebSocketLike) {
+    this.#socket = socket;
+    this.#close = watch(socket, (code, cause) => this.end(code, cause));
+    socket.onmessage = ({ data }: { data: unknown }) => {
+      [this.#heardMs, this.#isDoubted] = [steady(), false];
+      if (!this.#receive(data)) this.end(1_002, new Error("the server has broken the rules of crdt.mux.v1"));
+    };
+    this.#listen(SILENCE_MS);
+  }
+
+  get isOpen(): boolean {
+    return this.#isOpen;
+  }
+
+  open(documentId: string): Channel {
+    const number = ++this.#newest;
+    const channel: Channel = new Channel({
+      send: (kind, body) => this.#send(kind, number, body),
+      wantsTurn: () => {
+        while (channel.isUrgent && channel.canSend) channel.turn();
+        if (channel.canSend) this.#large.add(channel);
+        this.#takeTurns();
+      },
+      leave: () => {
+        this.#channels.delete(number);
+        if (this.#channels.size === 0) this.end(undefined, undefined);
+      },
+    });
+    this.#channels.set(number, channel);
+    const name = utf8(documentId);
+    this.#send(OPEN, number, name.length <= NAME_BYTES_MAX ? [0, ...name] : [0]);
+    // Somebody waits for this document, and a new socket would have shown whether the server is there.
+    if (!this.#isDoubted) this.#listen(ANSWER_MS);
+    return channel;
+  }
+
+  /** Closes the socket, and ends all channels. */
+  end(code: number | undefined, cause: unknown): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#hush();
+    this.#close();
+    for (const channel of this.#channels.values()) channel.end({ code, cause });
+  }
+
+  #send(kind: number, number: number, body: ArrayLike<number> = []): void {
+    const packet = new Uint8Array(HEAD_BYTES + body.length);
+    packet.set([kind, number, number >> 8, number >> 16, number >> 24]);
+    packet.set(body, HEAD_BYTES);
+    // A socket that throws is closing, and is about to say so.
+    if (this.#isOpen) attempt(() => this.#socket.send(packet));
+  }
+
+  #takeTurns(): void {
+    for (const channel of this.#large) {
+      if (!this.#flight.hasRoom) return;
+      this.#large.delete(channel);
+      if (channel.canSend) this.#ping(channel.turn());
+      if (channel.canSend) this.#large.add(channel);
+    }
+  }
+
+  #ping(behindBytes: number): void {
+    this.#flight.ping(behindBytes, steady());
+    this.#send(PING, 0);
+  }
+
+  /** Returns whether the packet keeps the rules. */
+  #receive(data: unknown): boolean {
+    if (!(data instanceof ArrayBuffer) || data.byteLength < HEAD_BYTES) return false;
+    const head = new DataView(data);
+    const [kind, number, body] = [head.getUint8(0), head.getUint32(1, true), new Uint8Array(data, HEAD_BYTES)];
+    // A packet may have crossed the one that closed its channel.
+    if (number > 0) return this.#channels.get(number)?.receive(kind, body) ?? number <= this.#newest;
+    if (kind === PING) this.#send(PONG, 0);
+    else if (kind === PONG && this.#flight.pong(this.#heardMs)) this.#takeTurns();
+    else return false;
+    return body.length === 0;
+  }
+
+  #listen(silenceMs: number): void {
+    if (this.#isDoubted) return this.end(undefined, new Error("the server does not answer"));
+    const leftMs = silenceMs - (steady() - this.#heardMs);
+    this.#isDoubted = leftMs <= 1;
+    this.#hush();
+    this.#hush = later(() => this.#listen(SILENCE_MS), this.#isDoubted ? ANSWER_MS : leftMs);
+    if (this.#isDoubted) this.#ping(0);
+  }
+}
