@@ -87,6 +87,7 @@ impl Relay {
         mut seat: Seat,
         peer: IpAddr,
     ) -> io::Result<()> {
+        let Some(stream) = self.serve_http(stream, &seat, peer).await? else { return Ok(()) };
         let (now, mut asked) = (self.settings.borrow().clone(), Asked::default());
         let check = door::check(&now.config, &self.peers, peer, &mut asked);
         let bounds = Some(websocket::bounds(&self.limits));
