@@ -142,6 +142,7 @@ pub use terms::{
 };
 #[cfg(any(test, feature = "sim"))]
 pub use terms::{Fault, Faults};
+pub use wire::Announcement;
 pub use wire::{
     Answer, Ask, AskRights, CancelReason, Cell, DeltaCodec, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,
     Message, ParcelError, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, Stats, SummaryOf, Tier,

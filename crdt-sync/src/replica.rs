@@ -33,6 +33,8 @@ pub use roster::Standing;
 #[cfg(feature = "drive")]
 pub(crate) use session::last_of;
 pub use session::{Session, SessionError};
+#[cfg(feature = "relay")]
+pub(crate) use voting::{Alone, Mandate};
 
 use std::collections::VecDeque;
 

@@ -33,7 +33,7 @@ mod voters;
 
 pub(crate) use propose::Seat;
 pub(crate) use slot::Vote;
-pub(crate) use voters::Handover;
+pub(crate) use voters::{Claim, Handover};
 
 pub use voters::Electorate;
 

@@ -18,7 +18,7 @@ mod token;
 mod voters;
 
 pub use ballot::Ballot;
-pub(crate) use ballot::{DECIDES, group_of};
+pub(crate) use ballot::{DECIDES, group_of, is_group, store_group};
 pub use call::{Ack, Call, Outcome, Receipt};
 pub use config::{Applicant, Authorise, Config, Durability, Limits, Mode, Plan, Timing};
 #[cfg(feature = "relay")]

@@ -1,5 +1,6 @@
 //! What replicas say to each other, and its bytes. `PROTOCOL.md` specifies them.
 
+mod announcement;
 #[cfg(feature = "drive")]
 mod entry;
 pub(crate) mod frame;
@@ -12,6 +13,7 @@ mod rights;
 mod slot;
 mod stats;
 
+pub use announcement::Announcement;
 #[cfg(feature = "drive")]
 pub(crate) use entry::Entry;
 pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};

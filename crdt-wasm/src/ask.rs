@@ -18,8 +18,10 @@ pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> 
     let mut from = In::new(bytes);
     let fresh = f64::from_bits(from.u64()?) as u64;
     config.keep_fresh = Some(fresh).filter(|fresh| *fresh > 0).map(Duration::from_millis);
-    let ids: Result<Vec<ReplicaId>, Code> = from.rest().chunks(16).map(convert::id).collect();
-    config.voters = Some(Voters::new(ids?).map_err(|_| Code::OutOfRange)?);
+    let ids: Vec<ReplicaId> = from.rest().chunks(16).map(convert::id).collect::<Result<_, _>>()?;
+    if !ids.is_empty() {
+        config.voters = Some(Voters::new(ids).map_err(|_| Code::OutOfRange)?);
+    }
     Ok(())
 }
 

@@ -509,6 +509,17 @@ pub fn link_frames(doc: u32, link: u32, bytes_max: f64) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.limit_frames(peer(link), bytes_max as usize))))
 }
 
+/// Asks so many homes for their voters: 1 if there are voters, or may be.
+#[wasm_bindgen]
+pub fn seek_voters(doc: u32, homes: u32, steady: f64, wall: f64) -> f64 {
+    number(at(doc, (steady, wall), |doc| {
+        doc.replica.expect_homes(homes as usize);
+        let may_have = doc.replica.seek_voters(doc.now);
+        doc.settle();
+        Ok(f64::from(u8::from(may_have)))
+    }))
+}
+
 /// Asks a home for an id.
 #[wasm_bindgen]
 pub fn borrow(doc: u32, link: u32) -> f64 {

@@ -9,6 +9,8 @@ mod clock;
 pub(super) mod disk;
 mod events;
 pub(super) mod have;
+#[cfg(feature = "websocket")]
+pub(super) mod home;
 pub(super) mod later;
 pub(super) mod link;
 mod links;

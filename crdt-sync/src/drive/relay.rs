@@ -112,6 +112,7 @@ pub type RelayNode = Node<Document>;
 pub struct Relay {
     documents: Documents,
     peers: Arc<peers::Peers>,
+    electorate: Arc<Electorate>,
     shelf: Arc<Shelf>,
     rooms: Arc<Rooms>,
     /// Reads what was claimed in a document.
@@ -173,12 +174,20 @@ impl Relay {
         let (open_max, peers, electorate) = (
             config.documents_open_max,
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
-            Electorate::new(config)?,
+            Arc::new(Electorate::new(config, None)?),
         );
         let workers = Workers::new().map_err(file)?;
         let engine = engine::Engine::new(config.engine.as_ref())?;
         Ok(Arc::new(Self {
-            documents: Documents::new(Arc::clone(&shelf), open_max, Arc::clone(&peers), electorate, engine, workers),
+            documents: Documents::new(
+                Arc::clone(&shelf),
+                open_max,
+                Arc::clone(&peers),
+                Arc::clone(&electorate),
+                engine,
+                workers,
+            ),
+            electorate,
             peers,
             shelf,
             rooms,
@@ -219,6 +228,7 @@ impl Relay {
                 config.engine.clone(),
                 voters::by_document(config),
                 config.later_voters.clone(),
+                config.vote_alone,
             )
         };
         if bound(&new.config) != bound(&old.config) {
@@ -293,6 +303,10 @@ impl Relay {
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             self.save_rooms().await;
             self.clients.forget();
+            if self.electorate.gains_peers(&self.settings.borrow().config) {
+                let electorate = Arc::clone(&self.electorate);
+                self.documents.each(move |node| drop(electorate.announce(node))).await;
+            }
             self.tell().await;
             if self.shelf.take_failure() {
                 self.documents.fail();

@@ -34,6 +34,7 @@ macro_rules! view {
 }
 
 mod admit;
+mod announce;
 mod ask;
 mod carry;
 mod commit;

@@ -17,7 +17,7 @@ pub struct Health {
     pub edits: Result<(), EditError>,
     /// The replicas at the other ends of open links.
     pub linked: Vec<ReplicaId>,
-    /// How far the voters can be reached; none if none are configured.
+    /// How far the voters can be reached; none if none are configured or announced.
     pub voters: Option<VotersHealth>,
     /// Whether the [sequencer](crate::drive::sequencer) can be used, or why not; none if the node has none.
     #[cfg(feature = "drive")]

@@ -106,6 +106,8 @@ struct Disk {
     /// What took effect here before this time comes in one batch, unless somebody waits for it.
     rests_until: Steady,
     failed: bool,
+    /// The last batch that is made even if it is empty. No answer overtakes it.
+    demanded: Ticket,
     /// False for a store that keeps the state in its own form.
     has_rows: bool,
     /// No timestamp above this is issued before a batch says so.

@@ -1,7 +1,10 @@
 //! What the later parts may read of the earlier ones. It does not name the data type, so code on it is compiled once.
 
+mod homes;
 mod rank;
 mod voters;
+
+pub(super) use homes::Told;
 
 use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore, ReplicaId};

@@ -1,18 +1,35 @@
 //! Who decides the order of commits: the voters that the state names, or a sequencer. `strong/voters.rs` has the rules.
 
-use crdt_core::{DotSet, DotStore, ReplicaId};
+mod alone;
 
-use crate::strong::Electorate;
+pub(crate) use alone::Alone;
+#[cfg(feature = "relay")]
+pub(crate) use alone::Mandate;
+
+use crdt_core::small::Nested as _;
+use crdt_core::{Document, DotSet, DotStore, ReplicaId};
+
+use crate::strong::{Claim, Electorate};
 #[cfg(feature = "drive")]
 use crate::terms::SequencerError;
 use crate::terms::few::Few;
-use crate::terms::{Config, Durability, Mode, Role, group_of};
+use crate::terms::{Config, DECIDES, Durability, Mode, PeerId, Role, group_of};
+use crate::wire::Announcement;
 
 pub(super) struct Voting {
     /// In whose name commits are written.
     group: ReplicaId,
     /// The present voters, with the counter of the commit that named them. The configuration has a copy of the set.
     electorate: Option<(u64, Electorate)>,
+    source: Source,
+    /// The founding voters and the group, as they are told to clients or were heard from a home.
+    announcement: Option<Announcement>,
+    /// The claim that holds, and how many elements its field had when it was read.
+    claim: (Option<Claim>, usize),
+    /// How many homes the driver connects to, and what those that are linked have answered.
+    homes: usize,
+    answers: Few<PeerId, Option<Announcement>>,
+    relay: Option<Relay>,
     /// Ids that the application has reserved for later voters.
     reserved: Few<ReplicaId, ()>,
     /// If a sequencer decides the slots: how the last exchange with it went.
@@ -20,10 +37,37 @@ pub(super) struct Voting {
     sequencer: Option<Result<(), SequencerError>>,
 }
 
+/// Where the voters come from.
+#[derive(Clone, Copy, PartialEq)]
+enum Source {
+    Configured,
+    /// No call has needed any.
+    Unneeded,
+    /// From the homes, or the own store.
+    Sought,
+}
+
+/// What only the replica of a relay has.
+#[derive(Default)]
+struct Relay {
+    alone: Option<Alone>,
+    /// The last dot of the group that it has decided alone.
+    decided: u64,
+    /// The links on which it was asked for the voters.
+    followers: Few<PeerId, ()>,
+    is_fenced: bool,
+}
+
 impl Voting {
     pub(super) fn open<S: DotStore>(state: &S, config: &mut Config) -> Self {
         Self {
             group: group_of(config.scope),
+            source: if config.voters.is_some() { Source::Configured } else { Source::Unneeded },
+            announcement: config.voters.clone().map(|voters| Announcement::new(voters, group_of(config.scope), true)),
+            claim: (None, 0),
+            homes: 0,
+            answers: Few::new(),
+            relay: None,
             electorate: load(state, config),
             reserved: Few::new(),
             #[cfg(feature = "drive")]
@@ -42,7 +86,8 @@ impl Voting {
     /// Takes over a newer step from the state, if it has one. Returns whether the same voters have decided all along.
     pub(super) fn follow<S: DotStore>(&mut self, state: &S, config: &mut Config) -> Option<bool> {
         let (since, before) = self.electorate.as_ref()?;
-        let (since, after) = Electorate::read(state.untyped()?, self.group, *since)?;
+        let (since, after) =
+            Electorate::read(state.untyped()?, self.group, *since).filter(|_| !self.is_of_store(config))?;
         let are_same = after.voters == before.voters && after.revision == before.revision.wrapping_add(1);
         config.voters = Some(after.voters.clone());
         self.electorate = Some((since, after));
@@ -57,8 +102,9 @@ impl Voting {
         self.electorate().is_some_and(|electorate| electorate.is_quorum(answers))
     }
 
+    /// Whether servers decide commits that a client must not bring. A store that votes alone needs no such guard.
     pub(super) fn has_order(&self) -> bool {
-        self.electorate.is_some() || self.is_sequenced()
+        self.source == Source::Configured || self.is_sequenced()
     }
 
     /// The dots of the group up to this one.
@@ -96,6 +142,134 @@ impl Voting {
     #[cfg(feature = "drive")]
     pub(super) fn note_sequencer(&mut self, went: Result<(), SequencerError>) {
         self.sequencer = Some(went);
+    }
+}
+
+/// Announced voters.
+impl Voting {
+    pub(super) fn announcement(&self) -> Option<&Announcement> {
+        self.announcement.as_ref()
+    }
+
+    pub(super) fn seeks(&self) -> bool {
+        self.source == Source::Sought
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn begin_to_seek(&mut self) -> bool {
+        let begins = self.source == Source::Unneeded;
+        if begins {
+            self.source = Source::Sought;
+        }
+        begins
+    }
+
+    /// Whether the group is that of a store which votes alone.
+    pub(super) fn is_of_store(&self, config: &Config) -> bool {
+        self.seeks() && self.group != group_of(config.scope)
+    }
+
+    pub(super) fn adopt<S: DotStore>(
+        &mut self,
+        said: Option<Announcement>,
+        state: &S,
+        received: &DotSet,
+        config: &mut Config,
+    ) {
+        self.group = said.as_ref().map_or_else(|| group_of(config.scope), |said| said.group);
+        config.voters = said.as_ref().map(|said| said.voters.clone());
+        self.electorate = if self.is_of_store(config) {
+            config.voters.clone().map(|voters| (0, Electorate::founding(voters)))
+        } else {
+            load(state, config)
+        };
+        self.announcement = said;
+        self.note_decided(received.last(self.group));
+    }
+
+    /// The claim that [`read_claim`](Self::read_claim) has found.
+    pub(super) fn claim(&self) -> Option<Claim> {
+        self.claim.0
+    }
+
+    pub(super) fn read_claim(&mut self, fields: Option<&Document>) {
+        let count = fields.and_then(|fields| fields.g_set(Document::VOTERS)).map_or(0, |elements| elements.len());
+        if count != self.claim.1 {
+            self.claim = (fields.and_then(Claim::read), count);
+        }
+    }
+
+    pub(super) fn homes(&self) -> usize {
+        self.homes
+    }
+
+    pub(super) fn expect_homes(&mut self, count: usize) {
+        self.homes = count;
+    }
+
+    pub(super) fn answer_of(&self, home: PeerId) -> Option<&Option<Announcement>> {
+        self.answers.get(&home)
+    }
+
+    pub(super) fn note_answer(&mut self, home: PeerId, said: Option<Announcement>) {
+        self.answers.insert(home, said);
+    }
+
+    pub(super) fn forget_link(&mut self, link: PeerId) {
+        self.answers.remove(&link);
+        self.relay.iter_mut().for_each(|relay| _ = relay.followers.remove(&link));
+    }
+}
+
+/// At a relay.
+impl Voting {
+    #[inline(always)]
+    fn relay(&self) -> Option<&Relay> {
+        self.relay.as_ref().filter(|_| DECIDES)
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn serve(&mut self, alone: Option<Alone>) {
+        self.relay.get_or_insert_default().alone = alone.filter(|_| self.source != Source::Configured);
+    }
+
+    pub(super) fn serves(&self) -> bool {
+        self.relay().is_some()
+    }
+
+    #[inline(always)]
+    pub(super) fn alone(&self) -> Option<Alone> {
+        self.relay()?.alone
+    }
+
+    pub(super) fn decided(&self) -> u64 {
+        self.relay().map_or(0, |relay| relay.decided)
+    }
+
+    pub(super) fn note_decided(&mut self, last: u64) {
+        self.relay.iter_mut().for_each(|relay| relay.decided = last);
+    }
+
+    /// Returns whether it is a new one.
+    pub(super) fn add_follower(&mut self, link: PeerId) -> bool {
+        let Some(relay) = self.relay.as_mut().filter(|relay| !relay.followers.contains_key(&link)) else {
+            return false;
+        };
+        relay.followers.insert(link, ());
+        true
+    }
+
+    pub(super) fn followers(&self) -> Vec<PeerId> {
+        self.relay().map_or_else(Vec::new, |relay| relay.followers.iter().map(|(link, ())| *link).into_vec())
+    }
+
+    #[cfg(feature = "relay")]
+    pub(super) fn fence_answers(&mut self) {
+        self.relay.get_or_insert_default().is_fenced = true;
+    }
+
+    pub(super) fn is_fenced(&self) -> bool {
+        self.relay().is_some_and(|relay| relay.is_fenced)
     }
 }
 

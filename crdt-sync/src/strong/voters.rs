@@ -16,11 +16,13 @@
 //!
 //! The scheme is "stop, transfer, start" of Lamport, Malkhi and Zhou, *Reconfiguring a State Machine* (2010).
 
+mod claim;
 mod field;
 mod handover;
 #[cfg(test)]
 mod model;
 
+pub(crate) use claim::Claim;
 pub(crate) use handover::Handover;
 
 use crate::terms::{Config, Voters};

@@ -13,6 +13,16 @@ pub(crate) fn group_of(scope: ScopeId) -> ReplicaId {
     ReplicaId::from_u128(xxh3_128(&[&scope.to_bytes()[..], b"commits"].concat()))
 }
 
+/// A group of a store that votes alone. It shares its first half with the scope's own.
+pub(crate) fn store_group(scope: ScopeId, random: u64) -> ReplicaId {
+    ReplicaId::from_u128(u128::from_be_bytes(group_of(scope).to_bytes()) ^ u128::from(random | 1))
+}
+
+/// Whether commits of this scope may be written under an id.
+pub(crate) fn is_group(scope: ScopeId, id: ReplicaId) -> bool {
+    id.to_bytes()[..8] == group_of(scope).to_bytes()[..8]
+}
+
 /// One attempt to have slots decided. A ballot of a later round counts more; within a round, that of the higher id.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ballot {

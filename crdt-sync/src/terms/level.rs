@@ -296,7 +296,7 @@ pub enum LevelError {
 impl fmt::Display for LevelError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::NoVoters => "the level needs voters, and none are configured",
+            Self::NoVoters => "the level needs voters, and none are configured or announced",
             Self::NeedsCausal => "the level needs edits to be applied in causal order",
         })
     }

@@ -47,6 +47,9 @@ impl Open {
     /// The feature bit of a replica that takes a message in several frames, if it names more writers than fit one.
     pub const LONG_FRAMES: u64 = 4;
 
+    /// The feature bit of a relay that [announces](crate::Announcement) its voters when it is asked.
+    pub const VOTERS: u64 = 16;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -34,6 +34,7 @@ use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 use pack::{Packer, Past};
 
 use crate::terms::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
+use crate::wire::announcement::{ASK_VOTERS, VOTERS};
 use crate::wire::record::codec::read_extensions;
 use crate::wire::rights::ASK_RIGHTS;
 use crate::wire::{Message, VOTES};
@@ -53,7 +54,7 @@ const HEARD: u8 = 128;
 
 /// Whether this build knows frames of a kind.
 fn is_known(kind: u8) -> bool {
-    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD
+    kind <= ASK_RIGHTS && (DECIDES || !VOTES.contains(&kind)) || kind == HEARD || matches!(kind, ASK_VOTERS | VOTERS)
 }
 
 const OPEN: u8 = 0;

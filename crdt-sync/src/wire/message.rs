@@ -123,6 +123,10 @@ pub enum Message<S: DotStore> {
     Slot(SlotMessage<Arc<Record<S>>>),
     /// (34) Asks for rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter).
     AskRights(Box<AskRights<S>>),
+    /// (48) Asks a relay who votes. Only for a peer with [`Open::VOTERS`].
+    AskVoters,
+    /// (49) Says who votes, if anybody does. It is sent again whenever that changes.
+    Voters(Option<super::Announcement>),
     /// (128) Says how far an opening of a store has got. If that is the receiver's store and it does not know this, it was
     /// restored from an older copy. Other receivers remember the message and pass it on.
     Heard(Opening),

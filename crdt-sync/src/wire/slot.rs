@@ -9,14 +9,14 @@
 //! 33 Accepted := ballot · reply u8 (0 accepted, 1 outbid, 2 decided) · at varint, or the newer ballot
 //! ballot      := round varint · index
 //! ```
-//! Each record stands as the first of a frame, and is one of the scope's group.
+//! Each record stands as the first of a frame, and is of one of the scope's groups.
 
 use std::sync::Arc;
 
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 
-use crate::terms::{Ballot, DECIDES, FrameError, Limits, ScopeId, group_of};
+use crate::terms::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::{Payload, Record};
 
@@ -301,7 +301,7 @@ fn read_record<S: DotStore>(
     from: &mut Decoder<'_>,
 ) -> Result<Arc<Record<S>>, FrameError> {
     let record = Record::read(&mut Before::default(), limits, from)?;
-    if record.own.replica != group_of(scope) || !matches!(record.payload, Payload::Edit(_)) {
+    if !is_group(scope, record.own.replica) || !matches!(record.payload, Payload::Edit(_)) {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }
     Ok(Arc::new(record))

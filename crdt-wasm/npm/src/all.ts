@@ -55,6 +55,8 @@ export {
 } from "./fields/schema.js";
 export { copyOf, createSeed, plantSeed } from "./document/seed.js";
 export type { Session } from "./calls/session.js";
+export type { Governed, Policies, PolicyReport, Written } from "./calls/policies.js";
+export type { PolicyLevel, PolicyLevelPart, PolicyRule, PolicyWrite } from "./calls/rules.js";
 export type { Span } from "./calls/span.js";
 export type { Splice } from "./fields/splice.js";
 export type { Status } from "./document/status.js";

@@ -69,6 +69,10 @@ any_replica! {
     fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
     #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "websocket")]
+    fn homes_expected(self: &Self) -> usize;
+    #[cfg(feature = "websocket")]
+    fn expect_homes(self: &mut Self, count: usize);
 
     #[cfg(feature = "relay")]
     fn limit_to_reading(self: &mut Self, peer: PeerId, now: Now);

@@ -79,7 +79,7 @@ pub(in crate::drive) fn echo_protocol(request: &Request, mut response: Response)
 /// service is dropped.
 ///
 /// The server also asks [voters](crate::Config::voters) for this node, as far as they are linked there and not here; see
-/// [`Replica::set_home`](crate::Replica::set_home).
+/// [`Replica::set_home`](crate::Replica::set_home). A node without voters takes those of a relay, once a call needs some.
 ///
 /// # Panics
 /// If it is called outside a tokio runtime.
@@ -138,7 +138,9 @@ impl Greeting for Client {
 
 pub(in crate::drive) fn dial(core: Arc<Driver>, route: Route, greeting: Box<dyn Greeting>) -> Service {
     let address = route.address().unwrap_or_default();
+    let home = greeting.is_to_home().then(|| core.expect_home());
     let link = async move {
+        let _home = home;
         let mut backoff = Backoff::new().renewing(greeting.token_source().is_some());
         while !core.is_closed() {
             backoff.begin();

@@ -273,7 +273,7 @@ impl<S: Data> Shared<S> {
     /// its caller commit once more.
     async fn show_commit(&self) -> Result<(), NodeError> {
         match self.show().await {
-            Err(NodeError::StoreStalled) => Ok(()),
+            Err(NodeError::StoreStalled) if !self.read(crate::replica::Replica::votes_alone) => Ok(()),
             shown => shown,
         }
     }
@@ -320,6 +320,15 @@ async fn decide<S: Data, R, E>(
             let proposed = replica.propose(now, by, &mut f)?;
             Ok(proposed.map(|(value, call)| (value, call.map(|call| (call, calls.expect(call))))))
         });
+        if matches!(proposed, Ok(Err(EditError::NoOrder)))
+            && !is_up_to_date
+            && !core.read(crate::replica::Replica::is_sequenced)
+        {
+            // A relay may still announce voters.
+            catch_up(core, by).await?;
+            is_up_to_date = true;
+            continue;
+        }
         let refused = |error: EditError| CommitError::Node(NodeError::Refused(error));
         let (value, call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
             Ok((value, Some((call, answering)))) => (value, call, answering),
@@ -371,6 +380,9 @@ async fn catch_up<S: Data, E>(core: &Shared<S>, by: Steady) -> Result<(), Commit
         Outcome::Here(_) => Ok(()),
         Outcome::Busy => Err(CommitError::Busy),
         Outcome::Closed => Err(CommitError::Node(core.end())),
+        _ if core.read(|replica| replica.check_level(&Level::linearizable()).is_err()) => {
+            Err(CommitError::Node(NodeError::Refused(EditError::NoOrder)))
+        }
         _ => Err(CommitError::NoMajority),
     }
 }

@@ -243,6 +243,7 @@ pub(in crate::drive) fn read<'a, S: Data, R: Send + 'a>(
     if let Some(replica) = core.while_open()
         && let Some(newest) = replica.newest_if_durable()
         && replica.check_level(&level).is_ok()
+        && !replica.is_fenced()
     {
         // Only the age depends on the time, and there is none without voters.
         let now = if replica.config().voters.is_some() { core.now() } else { Now::default() };
@@ -360,7 +361,13 @@ impl Reader<'_> {
         replica.check_level(&self.level)?;
         let token = self.session.as_ref().map(|session| session.seen());
         let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
-        let achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
+        let mut achieved = Achieved { quorum: self.heard.clone(), linearizable, ..replica.achieved(token, now) };
+        // A fenced voter knows the age of its data only by a batch.
+        if self.level.age().is_some() {
+            replica.fence(now);
+        } else if replica.is_fenced() && self.heard.is_empty() {
+            achieved.age = None;
+        }
         let is_met = achieved.meets(&self.level.before_reading());
         // The rest may have come a moment too late, and still before the read.
         self.missed.take_if(|_| is_met);

@@ -49,7 +49,7 @@ impl fmt::Display for ChangeError {
 impl std::error::Error for ChangeError {}
 
 impl<S: Data> Node<S> {
-    /// The present voters, as far as this node knows. `None` if it was opened without [voters](crate::Config::voters).
+    /// The present voters, as far as this node knows. `None` if none are [configured](crate::Config::voters) or announced.
     #[must_use]
     pub fn electorate(&self) -> Option<Electorate> {
         self.core.read(|replica| replica.electorate().cloned())

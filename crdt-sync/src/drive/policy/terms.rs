@@ -120,6 +120,10 @@ impl Policy {
             _ if self.cut_off != CutOff::Wait => Level::linearizable(),
             _ => Level::session(),
         };
+        if !node.core.read(|replica| replica.config().voters.is_some()) && least.needs_voters() {
+            // Without voters it would take itself for cut off, and never ask. A closed node fails each call anyway.
+            let _ = node.core.ask(|replica, _, now| replica.seek_voters(now));
+        }
         // Each alone: a sequencer answers linearizable reads where there is no quorum.
         let mut all = self.levels.iter().chain([&least]);
         node.core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;

@@ -76,6 +76,9 @@ pub struct RelayConfig {
     /// The ids that get a vote by a change of the voters. No client may use them. Default: none.
     #[serde(deserialize_with = "relays")]
     pub later_voters: Option<Voters>,
+    /// Whether this relay's store is the only voter of the documents without `voters`. By default it is, unless somebody else
+    /// has decided commits in the document. `true` takes those over, too.
+    pub vote_alone: Option<bool>,
     /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
     /// Default: none.
     pub servers: Tokens,
@@ -442,6 +445,7 @@ impl Default for RelayConfig {
             peers: Vec::new(),
             voters: None,
             later_voters: None,
+            vote_alone: None,
             servers: Tokens::default(),
             trust_writers: false,
             engine: None,
@@ -530,15 +534,16 @@ impl RelayConfig {
                     .to_owned(),
             );
         }
+        if self.vote_alone == Some(true) && !voters::is_lone(self) {
+            return no(
+                "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned()
+            );
+        }
         // With `servers`, the voters need not be relays.
         for voters in voters::by_document(self).into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
             if count == 1 {
-                return no(
-                    "a relay can't vote alone, as no other one could tell after a restart that its disk is the \
-                           newest: name two voters or more"
-                        .to_owned(),
-                );
+                return no(voters::ONE_VOTER.to_owned());
             }
             if self.peers.len() + 1 < count {
                 return no(format!(

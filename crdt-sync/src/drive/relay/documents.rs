@@ -197,7 +197,7 @@ impl Documents {
         shelf: Arc<Shelf>,
         open_max: usize,
         peers: Arc<Peers>,
-        electorate: Electorate,
+        electorate: Arc<Electorate>,
         engine: Engine,
         workers: Workers,
     ) -> Self {
@@ -290,6 +290,16 @@ impl Documents {
         for (_, place) in self.0.all() {
             if let Some(core) = place.0.try_lock().ok().and_then(|opened| Some(opened.as_ref()?.node.core.driver())) {
                 core.post(|core| core.done(Done::Failed(StorageFault::Poisoned.into())));
+            }
+        }
+    }
+
+    /// Has a worker call `f` for each open document.
+    pub(super) async fn each(&self, f: impl FnOnce(&RelayNode) + Clone + Send + 'static) {
+        for (_, place) in self.0.all() {
+            if let Some(opened) = &*place.0.lock().await {
+                let (node, f) = (Arc::clone(&opened.node), f.clone());
+                opened.node.core.driver().post(move |_| f(&node));
             }
         }
     }

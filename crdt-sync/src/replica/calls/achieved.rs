@@ -94,7 +94,8 @@ impl Calls {
                     best.guarantees = best.guarantees.and(level.guarantees());
                 }
                 if level.asks_quorum() && !view.voting.is_quorum(heard.len()) {
-                    return Outcome::NoMajority { heard: heard.clone(), of: view.majority(), best };
+                    let of = view.config.voters.as_ref().map_or(1, |voters| voters.majority());
+                    return Outcome::NoMajority { heard: heard.clone(), of, best };
                 }
                 if !Self::has(view, &waiting.need) {
                     let missing = waiting.need.difference(view.received);

@@ -27,6 +27,10 @@ impl Calls {
         let to_voters = to_voters && !faulty!(cx.view.config, NonVoterCounted);
         let passed = if let Aim::PassedOn(passed) = &waiting.aim { Some(passed) } else { None };
         let voters = cx.view.config.voters.as_ref().filter(|_| to_voters && passed.is_none());
+        if to_voters && passed.is_none() && voters.is_none() {
+            // It asks when a home has announced some.
+            return;
+        }
         if voters.is_some() && cx.view.voting.is_sealed() {
             // The end of the change asks again.
             return;
@@ -136,6 +140,16 @@ impl Calls {
         }
         self.covered = None;
         self.wake_at(now.steady);
+    }
+
+    /// The homes have no voters, so the calls that wait for some end now.
+    pub(crate) fn give_up_on_voters(&mut self, now: Now) {
+        for (call, waiting) in self.waiting.iter_mut() {
+            if is_bounded(waiting) || asks_voters(waiting) == Some(true) && !matches!(waiting.aim, Aim::PassedOn(_)) {
+                waiting.by = now.steady;
+                self.woken.push(*call);
+            }
+        }
     }
 
     /// A link is down: nobody waits there for an answer. What a voter said last may be lost with it, so it is not asked for

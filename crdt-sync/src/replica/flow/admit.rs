@@ -90,6 +90,8 @@ impl<S: DotStore> Replica<S> {
             | Message::Write(_)
             | Message::Written(_)
             | Message::Gossip(_) => Some(message),
+            Message::AskVoters => Some(message),
+            Message::Voters(_) => None,
             Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
             Message::Refuse(ref refuse) => {
                 (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)
@@ -204,7 +206,8 @@ impl<S: DotStore> Replica<S> {
             return false;
         }
         // One that cannot be decided would keep its place for a minute, here and at the leader.
-        let is_early = record.own.first > self.view().slot() + 1 || !record.after.is_subset(self.journal.received());
+        let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
+            || !record.after.is_subset(self.journal.received());
         let is_greedy = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
         let waits =
             self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now) || is_early || is_greedy;

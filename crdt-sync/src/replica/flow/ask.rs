@@ -47,6 +47,7 @@ impl<S: DotStore> Replica<S> {
     /// Looks at all calls for which something has come. At the end of each input, so that an answer is about the state
     /// that its reader finds.
     pub(super) fn look_at_calls(&mut self, now: Now) {
+        self.look_at_voters(now);
         self.look_at_order(now);
         if DECIDES {
             self.look_at_change(now);
@@ -75,6 +76,10 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// If this replica can never answer at that level.
     pub fn ask(&mut self, level: &Level, token: Option<&Token>, by: Steady, now: Now) -> Result<Call, LevelError> {
+        if level.needs_voters() {
+            self.seek_voters(now);
+            self.fence(now);
+        }
         self.check_level(level)?;
         let mut need = DotSet::new();
         let Guarantees { read_your_writes, monotonic_reads, monotonic_writes, writes_follow_reads } =
@@ -107,7 +112,7 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// If it needs voters, and there are none.
     pub fn acknowledge(&mut self, dots: &DotSet, ack: Ack, by: Steady, now: Now) -> Result<Call, LevelError> {
-        if matches!(ack, Ack::Majority | Ack::All) && self.config.voters.is_none() {
+        if matches!(ack, Ack::Majority | Ack::All) && !self.seek_voters(now) {
             return Err(LevelError::NoVoters);
         }
         self.commit(now);
@@ -185,6 +190,7 @@ impl<S: DotStore> Replica<S> {
             // What is in the open record is acknowledged to nobody.
             self.journal.move_frontier();
             frontier = self.in_few_dots(self.journal.frontier().clone(), now);
+            self.fence(now);
         }
         let fits = frontier.run_count() <= self.config.limits.ask_dots_max;
         let (verdict, frontier) = if fits { (Verdict::Yes, frontier) } else { (Verdict::Busy, DotSet::new()) };
@@ -209,7 +215,7 @@ impl<S: DotStore> Replica<S> {
     #[inline]
     pub(crate) fn check_level(&self, level: &Level) -> Result<(), LevelError> {
         let of_voters = if self.is_sequenced() { level.beside_order(false) } else { *level };
-        if of_voters.needs_voters() && self.config.voters.is_none() {
+        if of_voters.needs_voters() && !self.view().may_have_voters() {
             return Err(LevelError::NoVoters);
         }
         let is_ordered = self.config.mode == Mode::Causal || *level == Level::eventual();

@@ -119,7 +119,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Makes a batch of what this input has brought, unless the disk is busy or the last batch is recent.
     pub(super) fn commit_received(&mut self, now: Now) {
-        if !self.delivery.outbox.is_empty() || self.journal.has_news() {
+        if !self.delivery.outbox.is_empty() || self.journal.has_news() || self.journal.is_batch_demanded() {
             let rests = self.journal.is_idle() && now.steady < self.rests_until();
             if !self.journal.put_off(rests) {
                 self.commit_and_rest(now);
@@ -130,6 +130,9 @@ impl<S: DotStore> Replica<S> {
     /// The earliest time for the next batch of received records. There is no wait without a disk, for a call, or for a commit.
     fn rests_until(&self) -> Steady {
         if !self.calls.is_empty() || self.is_committing() || !self.journal.has_disk() {
+            return Steady(0);
+        }
+        if self.journal.is_batch_demanded() {
             return Steady(0);
         }
         self.journal

@@ -45,6 +45,7 @@ impl<S: DotStore> Replica<S> {
         self.delivery.fetches.forget(peer);
         self.calls.forget_asked(&view!(self), peer, replica);
         self.order.forget_in_order(peer);
+        self.voting.forget_link(peer);
         self.lose_ways(peer, replica);
         if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
             self.set_checkpoint_now(now);
@@ -91,6 +92,9 @@ impl<S: DotStore> Replica<S> {
         let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
         open.schema = self.schema();
         open.features |= Open::LONG_FRAMES;
+        if self.voting.serves() {
+            open.features |= Open::VOTERS;
+        }
         open.former = self.identity.former().map(|former| former.replica);
         open
     }
@@ -155,6 +159,7 @@ impl<S: DotStore> Replica<S> {
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
         self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+        self.ask_for_voters(from);
         self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
         if self.roster.retired().contains_key(&replica) {
             // It may read on; to write, it needs a fresh id.

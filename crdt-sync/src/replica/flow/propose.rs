@@ -9,8 +9,8 @@ use super::receive::News;
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
-use crate::strong::Electorate;
-use crate::terms::{Call, DECIDES, EditError, FrameError, Mode, Now, Own, PeerId, SealError, Steady, Voters};
+use crate::strong::{Claim, Electorate};
+use crate::terms::{Call, DECIDES, EditError, FrameError, Mode, Now, Own, PeerId, SealError, Steady, Voters, group_of};
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 /// Why a closure's changes were undone.
@@ -42,6 +42,8 @@ impl<S: DotStore> Replica<S> {
     /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
     /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
     /// before you run the closure again.
+    ///
+    /// Without configured voters, ask for that level first, too: it waits until a home has [named some](Self::seek_voters).
     ///
     /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
     /// [`BoundedCounter`](crdt_core::BoundedCounter), whose rights belong to replicas.
@@ -87,6 +89,7 @@ impl<S: DotStore> Replica<S> {
     /// The writer of a commit for the slot that is open.
     fn writer_in_order(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;
+        self.seek_voters(now);
         if self.config.voters.is_none() && !self.is_sequenced() || self.config.mode != Mode::Causal {
             return Err(EditError::NoOrder);
         }
@@ -151,10 +154,13 @@ impl<S: DotStore> Replica<S> {
 
     /// Somebody wants a record in a slot.
     fn take_proposal(&mut self, from: PeerId, call: u64, hops: u8, within_ms: u32, record: Arc<Record<S>>, now: Now) {
-        if self.config.voters.is_none() || self.is_sequenced() {
+        // Whoever proposes under the scope's own group has other voters than a store.
+        let is_for_others = record.own.replica != self.voting.group()
+            && (!self.voting.serves() || record.own.replica == group_of(self.config.scope));
+        if self.config.voters.is_none() || self.is_sequenced() || is_for_others {
             return self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Dropped }));
         }
-        if hops == 0 {
+        if hops == 0 && record.own.replica == self.voting.group() {
             // Whoever made it has all that it was made on.
             let mut has = record.after.clone();
             has.union_with(&self.voting.slots_to(record.own.first - 1));
@@ -170,7 +176,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Does what there is to do about slots. After each input, before calls are answered: they see what it brings.
     pub(super) fn look_at_order(&mut self, now: Now) {
-        if self.config.voters.is_none() && !self.is_sequenced() || self.journal.has_failed() {
+        if !self.voting.has_order() && !self.voting.seeks() || self.journal.has_failed() {
             return;
         }
         while self.advance(now) {}
@@ -185,14 +191,23 @@ impl<S: DotStore> Replica<S> {
             self.with_order(now, |order, cx| order.pass_on(cx, now));
             return false;
         }
+        if self.view().slot() == 0 {
+            self.begin_group(now);
+        }
+        if self.voting.alone().is_some() {
+            // The batch with the record decides it: nobody hears of it before that is durable.
+            let Some(record) = self.order.next_in_turn(&self.view(), now) else { return false };
+            self.with_order(now, |order, cx| order.offered(cx, &record));
+            self.voting.note_decided(record.own.last);
+            self.take_chosen(record, now);
+            self.look_at_voters(now);
+            return true;
+        }
         self.with_order(now, Order::take_early_offer);
         let durable = self.journal.durable_ticket();
         self.with_order(now, |order, cx| order.count_own_vote(cx, durable, now));
         if let Some(record) = self.order.take_chosen(&view!(self)) {
-            let mut news = News::default();
-            self.take_fresh(record, None, &mut news, now);
-            self.tell(news);
-            self.commit(now);
+            self.take_chosen(record, now);
             return true;
         }
         self.with_order(now, |order, cx| order.pass_on(cx, now));
@@ -201,6 +216,29 @@ impl<S: DotStore> Replica<S> {
         }
         self.with_order(now, |order, cx| order.ask_voters(cx, now));
         false
+    }
+
+    fn take_chosen(&mut self, record: Arc<Record<S>>, now: Now) {
+        let mut news = News::default();
+        self.take_fresh(record, None, &mut news, now);
+        self.tell(news);
+        self.commit(now);
+    }
+
+    /// Proposes the first commit of the group, if others wait for that.
+    fn begin_group(&mut self, now: Now) {
+        self.voting.read_claim(self.state.untyped());
+        if !self.order.needs_first_commit(&self.view()) {
+            return;
+        }
+        let Ok(mut writer) = self.writer_in_order(now) else { return };
+        let claim = self.voting.alone().map(|alone| alone.next_claim(&self.view()));
+        let Ok(delta) = Delta::decode(&Claim::write(claim, &mut writer)) else { return };
+        if let Some(claim) = claim {
+            self.with_order(now, |order, cx| order.note_claim(cx, claim.store));
+        }
+        // After a refusal, the next input tries again.
+        let _ = self.propose_record(delta, false, Steady(u64::MAX), now);
     }
 
     /// A message about slots.
@@ -243,6 +281,9 @@ impl<S: DotStore> Replica<S> {
             return Ok(());
         }
         match message {
+            SlotMessage::Accept { value, .. }
+            | SlotMessage::Promise { promise: Promise { accepted: Some((_, value)), .. }, .. }
+                if value.own.replica != self.voting.group() => {}
             SlotMessage::Prepare { ballot, voters } if voters == hash => {
                 self.with_order(now, |order, cx| order.take_prepare(cx, from, ballot))
             }
@@ -288,7 +329,7 @@ impl<S: DotStore> Replica<S> {
         Ok(())
     }
 
-    /// The present voters, as far as this replica knows. `None` if it was opened without [voters](crate::Config::voters).
+    /// The present voters, as far as this replica knows. `None` if none are [configured](crate::Config::voters) or announced.
     #[must_use]
     pub fn electorate(&self) -> Option<&Electorate> {
         self.voting.electorate()
@@ -301,6 +342,10 @@ impl<S: DotStore> Replica<S> {
             self.with_order(now, Order::reseat);
         }
         self.refuse_impostors();
+        self.ask_present_voters(now);
+    }
+
+    pub(super) fn ask_present_voters(&mut self, now: Now) {
         let (counts, open, is_doubted) = (
             DECIDES && self.order.knows_order(&self.view()),
             self.order.open_slot(&self.view()),
@@ -320,7 +365,11 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// See [`SealError`]. Nothing was proposed.
     pub fn propose_voters(&mut self, next: &Voters, by: Steady, now: Now) -> Result<Call, SealError> {
-        let present = self.voting.electorate().ok_or(SealError::Refused(EditError::NoOrder))?;
+        let present = self
+            .voting
+            .electorate()
+            .filter(|_| !self.voting.is_of_store(&self.config))
+            .ok_or(SealError::Refused(EditError::NoOrder))?;
         if self.state.untyped().is_none() {
             return Err(SealError::NotARecord);
         }

@@ -124,6 +124,8 @@ impl<S: DotStore> Replica<S> {
             Message::Ask(ask) => return self.take_ask(from, ask, now),
             Message::Answer(answer) => return self.take_answer(from, answer, now),
             Message::Slot(message) => return self.take_slot(from, message, now),
+            Message::AskVoters => self.take_ask_for_voters(from, now),
+            Message::Voters(said) => self.take_voters(from, said),
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
             Message::Heard(opening) => self.take_opening(opening, false, now),
@@ -325,7 +327,8 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn tell_equivocation(&mut self, dot: Dot) {
-        if dot.replica() == self.voting.group() {
+        // A store that votes alone knows its own commits, whatever a writer says.
+        if dot.replica() == self.voting.group() && self.voting.alone().is_none() {
             self.order.note_contradicted();
         }
         self.events.push_back(Event::Equivocation(dot));

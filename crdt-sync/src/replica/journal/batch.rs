@@ -61,6 +61,7 @@ impl<S: DotStore> Journal<S> {
         let pending = &self.pending;
         self.open.is_some()
             || pending.meta
+            || self.is_batch_demanded()
             || !pending.put.is_empty()
             || !pending.remove.is_empty()
             || !pending.batch.is_empty()
@@ -77,7 +78,9 @@ impl<S: DotStore> Journal<S> {
             // It shows no dot, and a slow disk is no sign of death.
             Message::Gossip(_) => self.disk.durable,
             // That something is on disk was seen before it was said.
-            Message::Answer(answer) if answer.frontier.is_empty() || answer.of.is_some() => self.disk.durable,
+            Message::Answer(answer) if answer.frontier.is_empty() || answer.of.is_some() => {
+                self.disk.durable.max(self.disk.demanded)
+            }
             _ if self.disk.is_awaited => self.next_ticket(),
             _ => self.disk.last,
         }
@@ -92,6 +95,15 @@ impl<S: DotStore> Journal<S> {
     pub(crate) fn save_meta_first(&mut self) {
         (self.pending.meta, self.disk.is_awaited) = (true, true);
         self.disk.lease.1 = self.next_ticket();
+    }
+
+    /// Has the next batch made even if it is empty.
+    pub(crate) fn demand_batch(&mut self) {
+        self.disk.demanded = self.next_ticket();
+    }
+
+    pub(crate) fn is_batch_demanded(&self) -> bool {
+        self.disk.demanded > self.disk.last
     }
 
     /// Stores whether the replica was closed.

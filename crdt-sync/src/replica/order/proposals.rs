@@ -157,6 +157,12 @@ impl<S: DotStore> Order<S> {
         self.proposals.waiting.iter().any(|one| !matches!(one.origin, Origin::Here { waiting: None, .. }))
     }
 
+    /// Commits are written under another group from now on.
+    pub(crate) fn forget_slots(&mut self) {
+        self.proposals.decided.clear();
+        self.proposals.turns = Turns::default();
+    }
+
     pub(crate) fn count_from(&self, link: PeerId) -> usize {
         self.proposals.waiting.iter().filter(|one| matches!(one.origin, Origin::Peer(from, _) if from == link)).count()
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotStore};
+use crdt_core::{Dot, DotStore, ReplicaId};
 
 use super::{Action, Context, Order};
 use crate::replica::delivery::inbox::missing_cause;
@@ -48,6 +48,16 @@ impl<S: DotStore> Order<S> {
         self.write_vote(cx);
     }
 
+    /// The store under whose id this copy of the scope last made a claim. It lies in the vote, so backups have it and peers do not.
+    pub(crate) fn claimed_as(&self) -> ReplicaId {
+        self.seat.vote.promised.by
+    }
+
+    pub(crate) fn note_claim(&mut self, cx: &mut Context<'_, S>, store: ReplicaId) {
+        self.seat.vote.promised = self.seat.vote.promised.next(store);
+        cx.actions.push(Action::SaveVote(self.seat.vote.encode()));
+    }
+
     fn is_doubted(&self) -> bool {
         self.seat.vote.is_doubted
     }
@@ -69,6 +79,9 @@ impl<S: DotStore> Order<S> {
 
     /// Whether this replica can say what the newest commit is: it votes, and has forgotten nothing.
     pub(crate) fn knows_order(&self, view: &View<'_>) -> bool {
+        if view.voting.alone().is_some() {
+            return view.votes();
+        }
         view.votes() && !self.seat.vote.is_doubted && !view.voting.is_sequenced()
     }
 
@@ -86,7 +99,7 @@ impl<S: DotStore> Order<S> {
     /// What has to be here before somebody is told what the newest commit is, beside what is here.
     pub(crate) fn open_slot(&self, view: &View<'_>) -> Option<Dot> {
         let settled = self.seat.vote.settled_at(&view.here());
-        Dot::new(view.voting.group(), settled).filter(|_| settled > view.slot())
+        Dot::new(view.voting.group(), settled).filter(|_| settled > view.slot() && view.voting.alone().is_none())
     }
 
     /// Whether the message has a ballot that is made up.

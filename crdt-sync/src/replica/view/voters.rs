@@ -36,6 +36,11 @@ impl View<'_> {
         last > 0 && !Own { replica: self.voting.group(), first: 1, last }.is_within(self.received)
     }
 
+    /// Whether the open slot is kept for a commit that comes after those of all earlier groups; see `voting/alone.rs`.
+    pub(crate) fn awaits_first_commit(&self) -> bool {
+        self.slot() == 0 && (self.voting.alone().is_some() || self.voting.claim().is_some())
+    }
+
     /// Whether this replica has a vote on slots.
     #[inline(always)]
     pub(crate) fn decides(&self) -> bool {

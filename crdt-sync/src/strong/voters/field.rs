@@ -74,7 +74,7 @@ impl Electorate {
     }
 }
 
-fn adding(step: Vec<u8>, writer: &mut Writer) -> Delta<Document> {
+pub(super) fn adding(step: Vec<u8>, writer: &mut Writer) -> Delta<Document> {
     Causal::<Document>::new().edit(writer, |fields| fields.g_set(FIELD).insert(Value::Bytes(step))).0
 }
 

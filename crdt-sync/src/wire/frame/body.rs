@@ -7,6 +7,7 @@ use crdt_core::{DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
 use crate::terms::{FrameError, Limits, Mode, Open, Plan, RefuseReason, Role, ScopeId, Voters};
+use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::rights::ASK_RIGHTS;
 use crate::wire::{
@@ -128,6 +129,8 @@ impl<S: DotStore> Message<S> {
             Self::Ask(_) => 26,
             Self::Answer(_) => 27,
             Self::Slot(message) => message.kind(),
+            Self::AskVoters => ASK_VOTERS,
+            Self::Voters(_) => VOTERS,
             Self::AskRights(_) => ASK_RIGHTS,
             Self::Heard(_) => super::HEARD,
         }
@@ -158,6 +161,8 @@ impl<S: DotStore> Message<S> {
                 answer.of.into_iter().for_each(take);
             }
             Self::Slot(message) => message.each_id(take),
+            Self::AskVoters => {}
+            Self::Voters(said) => said.iter().flat_map(Announcement::ids).for_each(take),
             Self::AskRights(ask) => ask.each_id(take),
             Self::Heard(opening) => take(opening.replica),
             Self::Finish(finish) => {
@@ -271,6 +276,8 @@ impl<S: DotStore> Message<S> {
                 to.few_dots(&answer.frontier);
             }
             Self::Slot(message) => message.write(to),
+            Self::AskVoters => {}
+            Self::Voters(said) => Announcement::write(said.as_ref(), to),
             Self::AskRights(ask) => ask.write(to),
             Self::Heard(opening) => {
                 to.id(opening.replica);
@@ -366,6 +373,8 @@ impl<S: DotStore> Message<S> {
                 let of = if code & 0x80 == 0 { None } else { Some(from.replica()?) };
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
+            ASK_VOTERS => Self::AskVoters,
+            VOTERS => Self::Voters(Announcement::read(from)?),
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(from)?)),
             super::HEARD => Self::Heard(crate::terms::Opening {
                 replica: from.replica()?,

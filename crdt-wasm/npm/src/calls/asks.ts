@@ -200,10 +200,14 @@ export class Asks {
     this.#isDelivering = false;
   }
 
-  #needsVoters(asked: unknown): void {
-    if (!this.hasVoters && NEED_VOTERS.includes(asked)) {
-      throw new CrdtError("UNAVAILABLE", `"${String(asked)}" needs the option voters of the document`);
-    }
+  /** Asks the servers for voters, if this needs some and the document has none. Throws once it is known that they name none. */
+  needsVoters(asked: unknown): void {
+    if (this.hasVoters || !NEED_VOTERS.includes(asked)) return;
+    this.core.notInEdit(String(asked));
+    if (this.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
+    const mayHave = ok(seam.seek_voters(this.core.doc, this.#links?.serverCount ?? 0, steady(), Date.now()));
+    this.core.machine.wake();
+    if (!mayHave) throw new CrdtError("UNAVAILABLE", `"${String(asked)}" needs the option voters of the document, or one relay that votes on it`);
   }
 
   /** Reads for the client of this token. */
@@ -222,13 +226,14 @@ export class Asks {
   #read<R>(token: string, levels: readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
     const within = msOf("within", options.within);
     const age = levels.includes("bounded") ? msOf("ms", options.ms) : -1;
-    levels.forEach((one) => this.#needsVoters(one));
+    levels.forEach((one) => this.needsVoters(one));
     const by = steady() + within;
     const quorum = levels.includes("linearizable") ? 2 : levels.includes("quorum") ? 1 : 0;
     return this.call(
       "reading at a level",
       (now) => seam.ask(this.core.doc, utf8(token), quorum, age, within, ...now),
       (ended) => {
+        if (ended.end !== End.Here) levels.forEach((one) => this.needsVoters(one));
         const left = Math.max(0, by - steady());
         // Something else was done since it was fresh enough.
         if (ended.end === End.Here && age >= 0 && (ended.ageMs ?? Infinity) > age) return this.#read(token, levels, { ms: age, within: left }, f);
@@ -249,6 +254,7 @@ export class Asks {
     const confirmed = parts.flatMap(([part], at) => (ends[at]?.end === End.Acked ? part : []));
     const answer = Object.freeze({ value, achieved: Object.freeze([...achieved, ...confirmed]), ageMs: ended.ageMs, token });
     if (ended.end === End.Here && confirmed.length === parts.length) return answer;
+    levels.forEach((one) => this.needsVoters(one));
     const why = WHY[ended.end] ?? "too few replicas have confirmed in time that they have what was read";
     throw new CrdtError("NOT_YET", why, { best: answer });
   }
@@ -272,7 +278,7 @@ export class Asks {
 
   /** Waits for all that the client of this token has seen, and for every commit that was answered. Gives up when it is shut out. */
   catchUp(token: string, within: number): Promise<End> {
-    this.#needsVoters("commit");
+    this.needsVoters("commit");
     const isShutOut = () => this.isRefused && this.#links?.state !== "synced";
     return new Promise((resolve, reject) => {
       const stop = this.#conditions.add(() => {
@@ -305,10 +311,11 @@ export class Asks {
 
   /** Waits until others have the edits of a replica up to a counter; without a replica, all that is here. */
   async acked(replica: string, last: number, ack: Ack, { within }: Within): Promise<Acked> {
-    this.#needsVoters(ack);
+    this.needsVoters(ack);
     const { end, by } = await this.#acknowledge(replica, last, ack, msOf("within", within));
     const receipt = Object.freeze({ by });
     if (end === End.Acked) return receipt;
+    this.needsVoters(ack);
     throw new CrdtError("UNKNOWN", `${by.length} replicas have confirmed the edit in time, which is too few; it stands`, { receipt });
   }
 

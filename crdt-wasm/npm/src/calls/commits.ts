@@ -38,6 +38,7 @@ export class Commits {
     const by = steady() + within;
     // A page is often far behind. If it proposed at once, nobody might remember who got that place, and the answer would be UNKNOWN.
     const end = await this.asks.catchUp(token, within);
+    if (end === End.NoMajority) this.asks.needsVoters("commit");
     if (end !== End.Here) throw this.#unreached(end === End.NoMajority ? NO_MAJORITY : "earlier edits have not arrived in time");
     return new Promise((resolve, reject) => {
       const cancel = later(() => reject(notYet(CONTENDED)), Math.max(0, by - steady()));

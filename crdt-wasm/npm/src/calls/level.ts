@@ -13,7 +13,7 @@ import { CrdtError } from "../base/errors.js";
  * | `committed` | only what a majority of the voters has on disk | one round trip | `NOT_YET` |
  * | `stable` | only what every active server has on disk | none, but it waits for the slowest one | `NOT_YET` |
  *
- * `bounded`, `quorum`, `linearizable` and `committed` need {@link VoterOptions.voters}.
+ * `bounded`, `quorum`, `linearizable` and `committed` need a relay, or {@link VoterOptions.voters}.
  */
 export type Level = "eventual" | "bounded" | "quorum" | "sequential" | "linearizable" | "committed" | "stable";
 
@@ -57,7 +57,7 @@ export interface Answer<R> {
 
 /**
  * Who must have an edit on disk: more than half of the voters, all voters, every server that was active in the last 24 hours, or so
- * many servers, whoever they are. Only the first two need {@link VoterOptions.voters}.
+ * many servers, whoever they are. Only the first two need a relay, or {@link VoterOptions.voters}.
  */
 export type Ack = "majority" | "all" | "active" | number;
 
@@ -73,6 +73,8 @@ export interface VoterOptions {
    * The `replicaId` of each voter, or what `crdt-relay --id` prints; three or five are usual. It must be the same at all replicas of the
    * document. Only servers can be voters: replicas in Rust, and Node programs with a `fileStore`.
    * Only those in Rust, such as `crdt-relay`, decide commits.
+   *
+   * A client of `crdt-relay` can leave this out: the relay names its voters.
    */
   voters?: readonly string[];
   /**

@@ -56,7 +56,12 @@ export class Session {
    * @throws as {@link Doc.readAt}.
    */
   async read<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
-    const before = this.#seen();
+    return this.readAfter(true, level, options, f);
+  }
+
+  /** @internal The token records the read, also if it does not wait for what the client has seen. */
+  async readAfter<R>(waits: boolean, level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
+    const before = waits ? this.#seen() : "";
     try {
       const answer = await this.asks.spans.around("read", () => this.asks.read(before, level, options, f), level);
       this.#note(before, answer.token);
@@ -75,7 +80,17 @@ export class Session {
    * {@link Doc.edit} throws, and `STORAGE`. After `STORE_STALLED` the edit stands.
    */
   edit<R>(f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
-    return this.#track(this.asks.spans.around("edit", () => this.#edit(f, options)));
+    return this.editAfter(true, f, options);
+  }
+
+  /** @internal As {@link readAfter}. */
+  editAfter<R>(waits: boolean, f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
+    return this.#track(this.asks.spans.around("edit", () => this.#edit(waits, f, options)));
+  }
+
+  /** @internal */
+  isOf(asks: Asks): boolean {
+    return this.asks === asks;
   }
 
   #track<R>(edit: Promise<R>): Promise<R> {
@@ -87,8 +102,8 @@ export class Session {
     return edit;
   }
 
-  async #edit<R>(f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
-    const before = this.#seen();
+  async #edit<R>(waits: boolean, f: () => R, options: Within & { origin?: unknown }): Promise<Receipt<R>> {
+    const before = waits ? this.#seen() : "";
     let seen: Seen | undefined;
     try {
       return await this.asks.after(before, options, () => {

@@ -17,6 +17,8 @@ import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
 import { Inside } from "./replica.js";
 import { type AssignOptions, checkSchema, type Data, type Root, type Schema, type Snapshot } from "../fields/schema.js";
+import { Policies } from "../calls/policies.js";
+import type { PolicyRule } from "../calls/rules.js";
 import { Session } from "../calls/session.js";
 import type { Span } from "../calls/span.js";
 import type { Status } from "./status.js";
@@ -273,6 +275,22 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   session(token = ""): Session {
     const { inside } = this;
     return new Session(inside.asks, inside.commits, (f, options) => this.edit(f, options), () => inside.made, token);
+  }
+
+  /**
+   * Says once which consistency some data needs. Calls then only name their data.
+   *
+   * ```ts
+   * const policies = doc.policy([{ data: "*", read: ["quorum", "eventual"], write: "majority", cutOff: "answer" }]);
+   * const { value } = await policies.of("title").read({ within: 300 }, () => doc.root.title.value);
+   * ```
+   * @throws `BAD_VALUE` if a rule never applies or can't be kept, or if some calls have no rule.
+   */
+  policy(rules: readonly PolicyRule[]): Policies {
+    return new Policies(rules, this.inside.asks, this.session(), () => {
+      const { voters } = this.health();
+      return voters ? voters.reached >= voters.majority : ["syncing", "synced"].includes(this.status.snapshot().server);
+    });
   }
 
   /**

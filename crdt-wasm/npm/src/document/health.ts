@@ -12,7 +12,7 @@ export interface Health {
   readonly violations: number;
   /** The ids of the replicas at the other ends of open links. */
   readonly linked: readonly string[];
-  /** `null` without the option `voters`. */
+  /** `null` without the option `voters`, until a call has needed those of the relay. */
   readonly voters: {
     /** Whether this replica has a vote. */
     readonly votes: boolean;

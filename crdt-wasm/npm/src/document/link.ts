@@ -412,6 +412,11 @@ export class Links {
     return (["synced", "syncing", "connecting", "refused", "offline"] as const).find((state) => states.includes(state)) ?? "none";
   }
 
+  /** To how many servers it connects, whether they can be reached or not. */
+  get serverCount(): number {
+    return [...this.#links].filter(({ isServer }) => isServer).length;
+  }
+
   get hasLocal(): boolean {
     return [...this.#wires.values()].some(({ isLocal }) => isLocal);
   }

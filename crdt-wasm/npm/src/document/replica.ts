@@ -639,11 +639,12 @@ export class Inside implements Outputs {
 
 /** As the seam takes them: how fresh to be, and the ids. */
 function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
-  if (!voters) return new Uint8Array();
+  if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return new Uint8Array();
+  if (voters?.length === 0) throw new CrdtError("OUT_OF_RANGE", "the option voters needs at least one id");
   const fresh = keepFresh === undefined ? 0 : msOf("keepFresh", keepFresh);
   const to = new Writer(1024);
   to.float(fresh);
-  for (const voter of voters) {
+  for (const voter of voters ?? []) {
     // Rust prints ids with hyphens.
     const id = String(voter).replaceAll("-", "");
     if (!/^[0-9a-f]{32}$/.test(id)) throw new CrdtError("BAD_VALUE", "voters are given by their replicaId, 32 hex digits each");

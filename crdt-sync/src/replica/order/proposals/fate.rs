@@ -6,8 +6,24 @@ use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
 use crate::replica::journal::log::Log;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
-use crate::terms::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady};
+use crate::terms::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
 use crate::wire::{Fate, Message, Record, SlotMessage};
+
+impl<S: DotStore> Proposal<S> {
+    pub(super) fn is_decided(&self, view: &View<'_>) -> bool {
+        self.record.own.first <= view.received.last(self.record.own.replica)
+    }
+
+    /// Whether its slot stays open for good, as another group has followed. The first commit of that one comes after all
+    /// earlier commits, and the first slot of a store's group is the store's own.
+    fn is_void(&self, view: &View<'_>) -> bool {
+        let own = self.record.own;
+        let is_unsent = matches!(self.origin, Origin::Here { .. }) && !self.may_be_out();
+        let is_followed = view.config.voters.is_some() && view.slot() > 0;
+        own.replica != view.voting.group()
+            && (is_unsent || own.replica != group_of(view.config.scope) && (is_followed || own.first == 1))
+    }
+}
 
 impl<S: DotStore> Order<S> {
     /// A record of the group has taken effect here: it has its slot.
@@ -65,7 +81,13 @@ impl<S: DotStore> Order<S> {
     fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
         let own = proposal.record.own;
         let logged = || Dot::new(own.replica, own.first).and_then(|first| log.hash_of(first));
-        let hash = self.proposals.decided.get(&own.first).copied().or_else(logged);
+        let hash = self
+            .proposals
+            .decided
+            .get(&own.first)
+            .copied()
+            .filter(|_| own.replica == view.voting.group())
+            .or_else(logged);
         match hash {
             _ if faulty!(view.config, PassedIsCommitted) => Some(Fate::Chosen),
             Some(hash) if hash == proposal.hash => Some(Fate::Chosen),
@@ -76,10 +98,13 @@ impl<S: DotStore> Order<S> {
 
     /// Answers whoever waits for a slot that is decided, or for longer than it wanted to.
     pub(crate) fn settle(&mut self, cx: &mut Context<'_, S>, now: Now) {
-        let slot = cx.view.slot();
         for mut proposal in core::mem::take(&mut self.proposals.waiting) {
-            let is_decided = proposal.record.own.first <= slot;
-            let fate = if is_decided { self.fate_of(cx.view, cx.log, &proposal) } else { None };
+            let is_decided = proposal.is_decided(cx.view);
+            let fate = if is_decided {
+                self.fate_of(cx.view, cx.log, &proposal)
+            } else {
+                proposal.is_void(cx.view).then_some(Fate::Passed)
+            };
             let is_over = proposal.by <= now.steady;
             let can_be_dropped = !is_decided && !proposal.may_be_out();
             match (&mut proposal.origin, fate) {

@@ -8,8 +8,9 @@ use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
 use crate::replica::links::peer::Rank;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
+use crate::strong::Electorate;
 use crate::terms::{DECIDES, LinkKind, Now, PeerId};
-use crate::wire::{Message, Record, SlotMessage};
+use crate::wire::{Message, Payload, Record, SlotMessage};
 
 impl<S: DotStore> Order<S> {
     /// Whether this voter is to put a proposal to the others, or whoever leads.
@@ -22,9 +23,23 @@ impl<S: DotStore> Order<S> {
     fn eligible(&self, view: &View<'_>, now: Now) -> impl Iterator<Item = &Proposal<S>> {
         let next = view.slot() + 1;
         let is_open = move |one: &&Proposal<S>| one.record.own.first == next && one.rests_until <= now.steady;
-        let mut open = self.proposals.waiting.iter().filter(is_open).peekable();
+        let fits = |one: &&Proposal<S>| Self::fits_slot(view, &one.record);
+        let mut open = self.proposals.waiting.iter().filter(is_open).filter(fits).peekable();
         let leader = open.peek().and_then(|_| self.leader_link(view));
         open.filter(move |one| Self::is_led_here(one, leader) && one.record.after.is_subset(view.received))
+    }
+
+    fn fits_slot(view: &View<'_>, record: &Record<S>) -> bool {
+        let begins_group = || matches!(&record.payload, Payload::Edit(delta) if Electorate::is_written_by(delta));
+        record.own.replica == view.voting.group() && (!view.awaits_first_commit() || begins_group())
+    }
+
+    /// Whether proposals wait for the first commit of the group, and that is not among them.
+    pub(crate) fn needs_first_commit(&self, view: &View<'_>) -> bool {
+        let waiting = || self.proposals.waiting.iter().map(|one| &*one.record);
+        view.awaits_first_commit()
+            && waiting().any(|record| record.after.is_subset(view.received))
+            && !waiting().any(|record| Self::fits_slot(view, record))
     }
 
     pub(crate) fn has_proposal(&self, view: &View<'_>, now: Now) -> bool {
@@ -51,10 +66,10 @@ impl<S: DotStore> Order<S> {
         if self.proposals.waiting.is_empty() || cx.view.voting.is_sequenced() {
             return;
         }
-        let (votes, slot, leader) = (cx.view.decides(), cx.view.slot(), self.leader_link(cx.view));
+        let (votes, leader) = (cx.view.decides(), self.leader_link(cx.view));
         for at in 0..self.proposals.waiting.len() {
             let proposal = &self.proposals.waiting[at];
-            let is_decided = proposal.record.own.first <= slot;
+            let is_decided = proposal.is_decided(cx.view);
             let is_awaited = proposal.asked_again_at().is_some_and(|again| now.steady < again);
             if is_awaited
                 || proposal.rests_until > now.steady
@@ -108,6 +123,10 @@ impl<S: DotStore> Order<S> {
             Origin::Peer(link, _) => Some(link),
             Origin::Here { .. } => None,
         };
+        // Only its maker asks about a proposal of an earlier group, and only a home that knows of such groups.
+        if from.is_some() && proposal.record.own.replica != view.voting.group() {
+            return None;
+        }
         // Voters that do not decide would pass it round in a circle.
         if (!DECIDES || view.lacks_a_slot()) && proposal.hops >= HOPS_MAX {
             return None;
@@ -119,6 +138,9 @@ impl<S: DotStore> Order<S> {
         let mut links = view.voter_links();
         if links.is_empty() && proposal.hops < HOPS_MAX {
             links = view.partners(|_, peer| peer.takes_part() && peer.member().is_some() && peer.rank == Rank::Server);
+        }
+        if view.voting.seeks() {
+            links.retain(|link| view.voting.answer_of(*link).is_some_and(Option::is_some));
         }
         links.retain(|link| Some(*link) != from && !proposal.forgotten_by.contains(link));
         let next = match last {
@@ -134,6 +156,9 @@ impl<S: DotStore> Order<S> {
     /// Gives a caller that was passed a place in the line, here and at the leader.
     pub(super) fn line_up(&mut self, cx: &mut Context<'_, S>, proposal: &Proposal<S>, now: Now) {
         let Record { own, after, .. } = &*proposal.record;
+        if own.replica != cx.view.voting.group() {
+            return;
+        }
         // A record without its causes could not have been offered, however early it came.
         let came = if after.is_subset(cx.view.received) { proposal.came } else { now.steady };
         let open = cx.view.slot() + 1;

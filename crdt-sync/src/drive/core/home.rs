@@ -1,0 +1,26 @@
+//! Counts the servers that a node keeps connecting to. Its calls wait for them to announce voters.
+
+use std::sync::Arc;
+
+use super::Driver;
+
+/// One such server, until this is dropped.
+pub(in crate::drive) struct ExpectedHome(Arc<Driver>);
+
+impl Driver {
+    pub(in crate::drive) fn expect_home(self: &Arc<Self>) -> ExpectedHome {
+        self.add_homes(1);
+        ExpectedHome(Arc::clone(self))
+    }
+
+    fn add_homes(&self, change: isize) {
+        let replica = &mut self.lock().replica;
+        replica.expect_homes(replica.homes_expected().saturating_add_signed(change));
+    }
+}
+
+impl Drop for ExpectedHome {
+    fn drop(&mut self) {
+        self.0.post(|core| core.add_homes(-1));
+    }
+}

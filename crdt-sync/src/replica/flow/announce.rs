@@ -1,0 +1,121 @@
+//! Voters that no configuration names: a relay announces them, and its clients follow.
+//!
+//! Nothing of this happens before the first call that needs voters. Until then both ends behave like replicas without any.
+
+use crdt_core::DotStore;
+
+use crate::replica::Replica;
+use crate::replica::view::{Told, View};
+#[cfg(feature = "relay")]
+use crate::replica::voting::Alone;
+use crate::terms::{Now, PeerId, is_group};
+use crate::wire::{Announcement, Message};
+
+impl<S: DotStore> Replica<S> {
+    /// Says how many [homes](Self::set_home) the driver connects to, whether their links are up or not. Without configured
+    /// [voters](crate::Config::voters), a call that needs some waits for the homes to name theirs.
+    pub fn expect_homes(&mut self, count: usize) {
+        self.voting.expect_homes(count);
+    }
+
+    #[cfg(feature = "websocket")]
+    pub(crate) fn homes_expected(&self) -> usize {
+        self.voting.homes()
+    }
+
+    /// Asks the [homes](Self::set_home) for their voters from now on, unless some are configured. Returns whether this replica
+    /// has voters, or may still learn of some. Each call that needs voters does this by itself.
+    pub fn seek_voters(&mut self, now: Now) -> bool {
+        if self.view().may_have_voters() && self.voting.begin_to_seek() {
+            self.view().partners(|_, peer| peer.is_home).into_iter().for_each(|home| self.ask_for_voters(home));
+        }
+        self.look_at_voters(now);
+        self.view().may_have_voters()
+    }
+
+    /// Makes this the replica of a relay, which tells its voters. If it has none, its store may vote `alone`.
+    #[cfg(feature = "relay")]
+    pub(crate) fn announce_voters(&mut self, alone: Option<Alone>, now: Now) {
+        self.voting.serve(alone);
+        self.look_at_voters(now);
+    }
+
+    /// From now on, this voter's word on what is newest counts only once a batch is durable that began after the question. That
+    /// is for a store which another replica can take over, and which refuses the batches of this one then.
+    #[cfg(feature = "relay")]
+    pub(crate) fn fence_answers(&mut self) {
+        self.voting.fence_answers();
+    }
+
+    #[cfg(feature = "drive")]
+    pub(crate) fn is_fenced(&self) -> bool {
+        self.voting.is_fenced()
+    }
+
+    /// If answers are fenced, nothing more is sent or [shown](Self::shown_with) before a new batch is durable.
+    pub(crate) fn fence(&mut self, now: Now) {
+        if self.voting.is_fenced() {
+            self.journal.demand_batch();
+            self.commit_received(now);
+        }
+    }
+
+    #[cfg(feature = "drive")]
+    pub(crate) fn votes_alone(&self) -> bool {
+        self.voting.alone().is_some()
+    }
+
+    pub(super) fn ask_for_voters(&mut self, link: PeerId) {
+        if self.voting.seeks() && self.links.get(link).is_some_and(View::announces) {
+            self.send(link, Message::AskVoters);
+        }
+    }
+
+    /// A client wants to know the voters, now and whenever they change.
+    pub(super) fn take_ask_for_voters(&mut self, from: PeerId, now: Now) {
+        if !self.voting.serves() {
+            return;
+        }
+        self.seek_voters(now);
+        if self.voting.add_follower(from) {
+            self.send(from, Message::Voters(self.voting.announcement().cloned()));
+        }
+    }
+
+    pub(super) fn take_voters(&mut self, from: PeerId, said: Option<Announcement>) {
+        // Nobody gets a vote, or commits under the id of a writer, on the word of a home.
+        let fits =
+            |said: &Announcement| is_group(self.config.scope, said.group) && !said.voters.contains(self.identity.id());
+        self.voting.note_answer(from, said.filter(fits));
+    }
+
+    /// Finds out who votes. Call this before the replica votes or answers again.
+    pub(super) fn look_at_voters(&mut self, now: Now) {
+        if !self.voting.seeks() {
+            return;
+        }
+        self.voting.read_claim(self.state.untyped());
+        let view = view!(self);
+        let said = match self.voting.alone() {
+            _ if self.voting.is_sequenced() => None,
+            Some(alone) => alone.offer(&view, self.order.claimed_as(), &mut self.draw),
+            None => match view.told() {
+                Told::Voters(said) => Some(said.clone()),
+                Told::Nothing => return,
+                Told::Outdated | Told::NoVoters => None,
+            },
+        };
+        if said.as_ref() != self.voting.announcement() {
+            let group = self.voting.group();
+            self.voting.adopt::<S>(said.clone(), &self.state, self.journal.received(), &mut self.config);
+            if group != self.voting.group() {
+                self.order.forget_slots();
+            }
+            self.voting.followers().into_iter().for_each(|link| self.send(link, Message::Voters(said.clone())));
+            self.ask_present_voters(now);
+        }
+        if !self.view().may_have_voters() {
+            self.calls.give_up_on_voters(now);
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! What the homes have said of the voters, and which of it holds.
+
+use super::View;
+use crate::replica::links::peer::Peer;
+use crate::terms::{LinkKind, Open, group_of};
+use crate::wire::Announcement;
+
+pub(crate) enum Told<'a> {
+    Voters(&'a Announcement),
+    /// A home has not answered yet. What was said before still holds.
+    Nothing,
+    /// A home offers to vote, but lacks commits that are here. It answers again when it has them.
+    Outdated,
+    /// No home has voters, or they name different ones.
+    NoVoters,
+}
+
+impl View<'_> {
+    pub(crate) fn announces(peer: &Peer) -> bool {
+        let knows = |open: &Open| open.features & Open::VOTERS != 0;
+        peer.is_home && peer.kind == LinkKind::Stream && peer.open.as_ref().is_some_and(knows)
+    }
+
+    pub(crate) fn told(&self) -> Told<'_> {
+        let (mut homes, mut heard, mut all) = (0, 0, Vec::new());
+        for (link, home) in self.peers.iter().filter(|(_, peer)| peer.is_home) {
+            let answer = self.voting.answer_of(*link);
+            homes += 1;
+            heard += usize::from(answer.is_some() || home.open.is_some() && !Self::announces(home));
+            all.extend(answer.and_then(Option::as_ref));
+        }
+        let claim = self.voting.claim();
+        let is_settled = |said: &&Announcement| said.is_settled || claim.is_some_and(|claim| claim.group == said.group);
+        if all.iter().any(is_settled) {
+            all.retain(is_settled);
+        } else if heard < self.voting.homes().max(homes) || homes == 0 && self.voting.announcement().is_some() {
+            // Two unrelated relays would both offer to vote, so the quicker one must not win.
+            return Told::Nothing;
+        } else if !all.is_empty() && (claim.is_some() || self.seen.last(group_of(self.config.scope)) > 0) {
+            return Told::Outdated;
+        }
+        let agree =
+            |first: &&Announcement| all.iter().all(|said| said.group == first.group && said.voters == first.voters);
+        all.first().copied().filter(agree).map_or(Told::NoVoters, Told::Voters)
+    }
+
+    /// Whether this replica has voters, or may still learn of some.
+    pub(crate) fn may_have_voters(&self) -> bool {
+        if self.config.voters.is_some() || self.voting.is_sequenced() {
+            return self.config.voters.is_some();
+        }
+        if self.voting.alone().is_some() { !self.voting.seeks() } else { !matches!(self.told(), Told::NoVoters) }
+    }
+}
