@@ -1,0 +1,130 @@
+//! What `crdt-relay documents` does in the database. A command that changes a document owns it meanwhile, as a relay would.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use crdt_core::{Causal, Document};
+
+use super::RelayPostgres;
+use crate::drive::relay::backup::Moved;
+use crate::drive::relay::kept::{replayed, set_aside};
+use crate::drive::relay::store::content::Content;
+use crate::drive::relay::store::entry::Entry;
+use crate::drive::relay::store::postgres::{Database, Postgres, Remains, Tables};
+use crate::drive::relay::store::{Along, Archive as _, Stored, Trust, sqlite, wait};
+use crate::drive::relay::{BackedUp, Restored};
+use crate::storage::Rescued;
+use crate::storage::parts::salvaged;
+use crate::terms::{ScopeId, StorageFault};
+
+const FIRST: ScopeId = ScopeId::from_bytes([0; 16]);
+
+fn missing(document: ScopeId) -> StorageFault {
+    io::Error::new(io::ErrorKind::NotFound, format!("the database has no document {document}")).into()
+}
+
+impl Tables {
+    /// A whole document, with its checksums verified.
+    pub(in crate::drive::relay) fn copy(&self, document: ScopeId) -> Stored<Moved> {
+        let Remains { entries, damage } = self.remains(document)?.ok_or_else(|| missing(document))?;
+        damage.map_or(Ok(()), Err)?;
+        Ok(Moved { entries, claims: self.claims(document)? })
+    }
+}
+
+impl RelayPostgres {
+    fn database(&self) -> Stored<Arc<Database>> {
+        Ok(Database::new(self).map_err(io::Error::other)?)
+    }
+
+    pub(in crate::drive::relay) fn tables(&self) -> Stored<Tables> {
+        self.database()?.tables()
+    }
+
+    fn archive(&self) -> Stored<Arc<Postgres>> {
+        Postgres::open(&self.database()?)
+    }
+
+    /// Each document is read at a moment of its own.
+    pub(in crate::drive::relay) fn back_up(&self, mut backup: sqlite::tables::Tables<'_>) -> Stored<BackedUp> {
+        let (tables, mut left_out) = (self.tables()?, BTreeMap::new());
+        for listed in tables.all()? {
+            match tables.copy(listed.id) {
+                Ok(copy) => copy.write(&mut backup, listed.id)?,
+                Err(damage @ StorageFault::Damaged(_)) => _ = left_out.insert(listed.id, damage.into()),
+                // It was deleted meanwhile.
+                Err(StorageFault::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(fault) => return Err(fault),
+            }
+        }
+        tables.tombstones(FIRST, usize::MAX)?.into_iter().try_for_each(|document| backup.bury(document, None))?;
+        let written = backup.state.documents as usize;
+        backup.commit().map(|()| BackedUp { written, left_out })
+    }
+
+    pub(in crate::drive::relay) fn restore(
+        &self,
+        documents: BTreeSet<ScopeId>,
+        tombstones: &[ScopeId],
+        read: impl Fn(ScopeId) -> Stored<Moved>,
+    ) -> Stored<Restored> {
+        let (archive, mut restored, mut problem) = (self.archive()?, Restored::default(), None);
+        // Only the owner can be sure that a document is not there.
+        let own_if_absent = |document| {
+            let tenure = if archive.has(document)? { None } else { Some(archive.own(document)?) };
+            Stored::Ok(if archive.has(document)? { None } else { tenure })
+        };
+        let mut add = |document| {
+            if archive.tombstones(document, 1)? == [document] {
+                restored.deleted += 1;
+            } else if let Some(_tenure) = own_if_absent(document)? {
+                let Moved { entries, claims } = read(document)?;
+                wait(|done| archive.create(document, entries, Trust::COPIED, Along { claims, due: None }, done))?;
+                restored.added += 1;
+            } else {
+                restored.present += 1;
+            }
+            Ok(())
+        };
+        let bury = |&document| own_if_absent(document)?.map_or(Ok(()), |_tenure| wait(|done| archive.bury(document, None, done)));
+        for outcome in tombstones.iter().map(bury).chain(documents.into_iter().map(&mut add)) {
+            match outcome {
+                Err(of_one @ (StorageFault::Damaged(_) | StorageFault::InUse)) => problem = Some(of_one),
+                outcome => outcome?,
+            }
+        }
+        problem.map_or(Ok(restored), Err)
+    }
+
+    pub(in crate::drive::relay) fn rescue(&self, document: ScopeId, folder: &Path) -> Stored<Option<Rescued>> {
+        let tenure = self.archive()?.own(document)?;
+        let tables = &tenure.archive.tables;
+        let Remains { entries, damage } = tables.remains(document)?.ok_or_else(|| missing(document))?;
+        let claims = match tables.claims(document) {
+            // Clients claim them again.
+            Err(StorageFault::Damaged(_)) if damage.is_none() => return tenure.replace(entries, None).map(|()| None),
+            Err(StorageFault::Damaged(_)) => None,
+            claims => claims?,
+        };
+        if damage.is_none() {
+            return Ok(None);
+        }
+        std::fs::create_dir_all(folder)?;
+        let rescued = set_aside(folder, document, &entries)?;
+        tenure.replace(Content::default().encode(), claims).map(|()| Some(rescued))
+    }
+
+    pub(in crate::drive::relay) fn salvage(&self, document: ScopeId, found: &Causal<Document>) -> Stored<u64> {
+        let tenure = self.archive()?.own(document)?;
+        let Moved { mut entries, claims } = tenure.archive.tables.copy(document)?;
+        let Some((batch, count)) = salvaged(found, &replayed(&entries)?) else { return Ok(0) };
+        entries.push(Entry::of(batch).encode());
+        tenure.replace(entries, claims).map(|()| count)
+    }
+
+    pub(in crate::drive::relay) fn delete(&self, document: ScopeId) -> Stored<()> {
+        self.archive()?.own(document)?.delete()
+    }
+}

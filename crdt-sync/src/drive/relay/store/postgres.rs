@@ -1,0 +1,236 @@
+//! An archive in PostgreSQL, which many relays share.
+//!
+//! Each relay has a *lease*. Under it, the relay *owns* the documents that it has open, and nobody else writes to those. Each flush
+//! checks the lease under a lock, so a relay whose lease was ended stores nothing and acknowledges nothing. Clocks decide only when
+//! a lease may be ended. `postgres/schema.sql` has the tables and the flush.
+
+mod database;
+mod lease;
+mod pool;
+mod tables;
+mod writer;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+pub(in crate::drive::relay) use self::database::Database;
+pub(in crate::drive::relay) use self::lease::Member;
+pub(in crate::drive::relay) use self::tables::{Remains, Tables};
+
+use self::lease::Lease;
+use self::writer::{Change, Job, Kind, Outcome, Queue};
+use super::{Along, Archive, Done, Each, Held, Listed, Stored, Trust, Write, wait};
+use crate::drive::core::watch::Watch;
+use crate::terms::{ScopeId, StorageFault};
+
+const RENEW_EVERY_MAX: Duration = Duration::from_secs(1);
+
+/// The archive under one lease.
+pub(in crate::drive::relay) struct Postgres {
+    pub(in crate::drive::relay) tables: Tables,
+    lease: Arc<Lease>,
+    queue: Arc<Watch<Queue>>,
+    writer: Watch<Option<JoinHandle<()>>>,
+}
+
+/// Which relay runs a document.
+pub(in crate::drive::relay) enum Owner {
+    Here(Tenure),
+    There(Member),
+}
+
+/// This relay owns a document while it has one of these, unless it loses its lease.
+pub(in crate::drive::relay) struct Tenure {
+    pub(in crate::drive::relay) archive: Arc<Postgres>,
+    document: ScopeId,
+    _pin: Arc<()>,
+}
+
+impl Tenure {
+    /// Checks that nobody has taken the document over by now, after all earlier changes.
+    pub(in crate::drive::relay) fn confirm(&self, done: Done<()>) {
+        self.archive.change(self.document, Change::default(), done);
+    }
+
+    /// Replaces all entries by those of a copy.
+    pub(in crate::drive::relay) fn replace(&self, entries: Vec<Vec<u8>>, claims: Option<Vec<u8>>) -> Stored<()> {
+        let change = Change { kind: Kind::Replace, first: 0, entries, epoch: Some(0), along: Along { claims, due: None } };
+        wait(|done| self.archive.change(self.document, change, done))
+    }
+
+    /// Deletes the document without a tombstone.
+    pub(in crate::drive::relay) fn delete(&self) -> Stored<()> {
+        wait(|done| self.archive.change(self.document, Change { kind: Kind::Delete, ..Change::default() }, done))
+    }
+}
+
+impl Postgres {
+    pub(in crate::drive::relay) fn open(database: &Arc<Database>) -> Stored<Arc<Self>> {
+        let (tables, lease) = (database.tables()?, Arc::new(Lease::begin(Arc::clone(database))?));
+        let archive = Self { tables, lease, queue: Arc::default(), writer: Watch::default() };
+        let start = |name: &str, run: fn(&Watch<Queue>, &Lease)| {
+            let (queue, lease) = (Arc::clone(&archive.queue), Arc::clone(&archive.lease));
+            thread::Builder::new().name(name.to_owned()).spawn(move || run(&queue, &lease))
+        };
+        let writer = start("crdt-relay store", writer::run)?;
+        archive.writer.update(|place| *place = Some(writer));
+        start("crdt-relay lease", keep_lease)?;
+        Ok(Arc::new(archive))
+    }
+
+    /// Finds the owner of a document. If there is none, that is this relay, or one with room if this one is full.
+    pub(in crate::drive::relay) fn find(self: &Arc<Self>, document: ScopeId) -> Stored<Owner> {
+        let capacity = self.lease.database.offer.read(|offer| offer.capacity);
+        if self.queue.read(|queue| queue.owned.len() >= capacity && !queue.owned.contains_key(&document))
+            && self.tables.owner(document)?.is_none()
+            && let Some(member) = self.lease.roomiest()
+        {
+            return Ok(Owner::There(member));
+        }
+        match self.try_own(document)? {
+            Ok(tenure) => Ok(Owner::Here(tenure)),
+            Err(owner) => self.lease.member(owner)?.map(Owner::There).ok_or(StorageFault::InUse),
+        }
+    }
+
+    /// Fails with `InUse` if the document has another owner.
+    pub(in crate::drive::relay) fn own(self: &Arc<Self>, document: ScopeId) -> Stored<Tenure> {
+        self.try_own(document)?.map_err(|_| StorageFault::InUse)
+    }
+
+    fn try_own(self: &Arc<Self>, document: ScopeId) -> Stored<Result<Tenure, i64>> {
+        let _pin = match self.queue.read(|queue| queue.owned.get(&document).cloned()) {
+            Some(pin) => pin,
+            None => match wait(|done| self.submit(document, Change::default(), done))? {
+                Outcome::Done { pin, .. } => pin,
+                Outcome::Refused { owner } => return Ok(Err(owner)),
+            },
+        };
+        Ok(Ok(Tenure { archive: Arc::clone(self), document, _pin }))
+    }
+
+    fn submit(&self, document: ScopeId, change: Change, done: Done<Outcome>) {
+        if let Some(refused) = self.queue.update(|queue| queue.push(Job { document, change, done })) {
+            (refused.done)(Err(StorageFault::Poisoned));
+        }
+    }
+
+    fn change(&self, document: ScopeId, change: Change, done: Done<()>) {
+        self.submit(document, change, Box::new(|outcome| done(held(outcome).map(drop))));
+    }
+}
+
+fn held(outcome: Stored<Outcome>) -> Stored<Option<Held>> {
+    match outcome? {
+        Outcome::Done { held, .. } => Ok(held),
+        Outcome::Refused { .. } => Err(StorageFault::InUse),
+    }
+}
+
+fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
+    let every = RENEW_EVERY_MAX.min(lease.database.lease / 5);
+    let mut address = None;
+    loop {
+        // Others can't forward to this relay before they have its address.
+        let has_moved = |offer: &mut database::Offer| (offer.address != address).then(|| address.clone_from(&offer.address));
+        lease.database.offer.wait(Some(Instant::now() + every), has_moved);
+        let owned = queue.update(|queue| {
+            queue.is_sweep_due = true;
+            (!queue.is_closed).then_some(queue.owned.len())
+        });
+        let Some(owned) = owned else { return lease.others().clear() };
+        if let Err(fault) = lease.renew(owned) && !queue.read(|queue| queue.is_closed) {
+            writer::fail(queue, Vec::new(), &fault);
+        }
+    }
+}
+
+/// Whoever holds a document also has its [`Tenure`].
+impl Archive for Postgres {
+    fn has(&self, document: ScopeId) -> Stored<bool> {
+        Ok(self.tables.size(document)?.is_some())
+    }
+
+    fn count(&self) -> Stored<usize> {
+        self.tables.count()
+    }
+
+    fn hold(&self, document: ScopeId, done: Done<Option<Held>>) {
+        self.submit(document, Change { kind: Kind::Hold, ..Change::default() }, Box::new(|outcome| done(held(outcome))));
+    }
+
+    fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, along: Along, done: Done<()>) {
+        let epoch = Some(if trust == Trust::Newest { self.lease.epoch } else { 0 });
+        self.change(document, Change { kind: Kind::Create, first: 0, entries, epoch, along }, done);
+    }
+
+    fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, along: Along, done: Done<()>) {
+        let (kind, epoch) = match kind {
+            Write::Append => (Kind::Append, None),
+            Write::Opening { epoch } => (Kind::Append, Some(epoch.cast_signed())),
+            Write::Fold => (Kind::Fold, None),
+        };
+        self.change(document, Change { kind, first, entries, epoch, along }, done);
+    }
+
+    fn release(&self, _: ScopeId) {}
+
+    fn read(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
+        self.tables.entries(document, numbers, each).or_else(|fault| {
+            // It is no damage if a new owner has folded them.
+            wait(|done| self.change(document, Change::default(), done)).and(Err(fault))
+        })
+    }
+
+    fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.tables.claims(document)
+    }
+
+    fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
+        self.change(document, Change { along: Along { claims: Some(claims), due: None }, ..Change::default() }, done);
+    }
+
+    fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {
+        self.tables.list(prefix, after, limit)
+    }
+
+    fn bury(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
+        self.change(document, Change { kind: Kind::Bury, along: Along { claims: None, due }, ..Change::default() }, done);
+    }
+
+    fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
+        self.tables.tombstones(from, limit)
+    }
+
+    fn due(&self, after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
+        self.tables.due(self.lease.share(), after, limit)
+    }
+
+    fn delivered(&self, document: ScopeId, due: Vec<u8>, done: Done<()>) {
+        done(self.tables.delivered(document, due));
+    }
+
+    fn has_failed(&self) -> bool {
+        self.queue.read(|queue| queue.is_closed)
+    }
+
+    fn close(&self) {
+        let has_failed = self.queue.update(|queue| {
+            queue.is_closed = true;
+            queue.has_failed
+        });
+        // After a failure, the next lease ends this one.
+        if let Some(writer) = self.writer.update(Option::take).filter(|writer| !has_failed && writer.thread().id() != thread::current().id()) {
+            let _ = writer.join();
+            self.lease.end();
+        }
+    }
+}
+
+impl Drop for Postgres {
+    fn drop(&mut self) {
+        self.close();
+    }
+}

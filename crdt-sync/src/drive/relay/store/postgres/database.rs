@@ -1,0 +1,77 @@
+//! The database as one process knows it, through all of its leases.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio_postgres_rustls::MakeRustlsConnect;
+
+use super::pool::{Pool, column};
+use super::tables::Tables;
+use crate::drive::core::random::random;
+use crate::drive::core::watch::Watch;
+use crate::drive::net::postgres::{Address, Hosts};
+use crate::drive::relay::RelayPostgres;
+use crate::drive::relay::store::Stored;
+use crate::terms::StorageFault;
+
+const VERSION: i32 = 1;
+
+/// Relays that start together take turns. `to_regclass` would answer the second question from a cache.
+const SET_UP: &str = concat!(
+    "do $set_up$ begin
+    if to_regclass('crdt_store') is not null then return; end if;
+    perform pg_advisory_xact_lock(hashtext('crdt_store'));
+    if exists (select from pg_tables where tablename = 'crdt_store' and schemaname = current_schema()) then return; end if;\n",
+    include_str!("schema.sql"),
+    "end $set_up$"
+);
+
+/// A small statement gets so long, even if leases are shorter.
+const ANSWER_WITHIN_MIN: Duration = Duration::from_secs(10);
+
+pub(in crate::drive::relay) struct Database {
+    hosts: Hosts,
+    tls: MakeRustlsConnect,
+    readers_max: usize,
+    pub(super) lease: Duration,
+    /// Only those who can read the database learn it. It also marks the leases of this process.
+    pub(in crate::drive::relay) secret: String,
+    pub(in crate::drive::relay) offer: Watch<Offer>,
+}
+
+/// What this relay tells the others.
+#[derive(Clone, Default)]
+pub(in crate::drive::relay) struct Offer {
+    pub(in crate::drive::relay) address: Option<String>,
+    /// How many documents it wants to own at most.
+    pub(in crate::drive::relay) capacity: usize,
+}
+
+impl Database {
+    /// Reads the files for TLS, and does not connect yet.
+    pub(in crate::drive::relay) fn new(config: &RelayPostgres) -> Result<Arc<Self>, String> {
+        let Address { hosts, tls } = Address::parse(&config.url)?.with_tls_only_if_required();
+        Ok(Arc::new(Self {
+            hosts: Hosts::new(hosts),
+            tls: tls.connector().map_err(|error| error.to_string())?,
+            readers_max: config.connections_max.saturating_sub(2).max(1),
+            lease: Duration::from_secs(config.lease_seconds),
+            secret: format!("{:032x}", u128::from_le_bytes(random())),
+            offer: Watch::default(),
+        }))
+    }
+
+    pub(super) fn pool(&self, size: usize) -> Pool {
+        Pool::new(self.hosts.clone(), self.tls.clone(), size, self.lease.max(ANSWER_WITHIN_MIN))
+    }
+
+    /// Connects, and makes the tables if there are none.
+    pub(in crate::drive::relay) fn tables(&self) -> Stored<Tables> {
+        let pool = self.pool(self.readers_max);
+        pool.query(SET_UP, Vec::new())?;
+        match column(&pool.one("select version from crdt_store", Vec::new())?, 0)? {
+            VERSION => Ok(Tables(pool)),
+            version => Err(StorageFault::newer(format_args!("format {version} of a relay's database"))),
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Statements on pooled connections, for threads that may block.
+
+use std::io;
+use std::sync::{LazyLock, Mutex, PoisonError};
+use std::time::Duration;
+
+use deadpool::managed::{self, Manager, Metrics, Object, RecycleError, RecycleResult};
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+use tokio_postgres::Row;
+use tokio_postgres::types::{FromSql, ToSql, Type};
+use tokio_postgres_rustls::MakeRustlsConnect;
+
+use crate::drive::net::postgres::{Hosts, Session, explain};
+use crate::drive::relay::store::{Stored, wait};
+use crate::terms::StorageFault;
+
+/// Drives all connections. The caller may have no runtime, or one that is blocked by this very call.
+static RUNTIME: LazyLock<io::Result<Runtime>> =
+    LazyLock::new(|| Builder::new_multi_thread().worker_threads(1).thread_name("crdt-relay postgres").enable_all().build());
+
+/// Each statement finds its rows by a key. A plan that was made while a table was small must do so, too.
+const SETTINGS: &str = "set enable_seqscan = off; set jit = off; set plan_cache_mode = force_generic_plan; set lock_timeout = '30s'";
+
+/// A parameter of a statement.
+pub(super) type Value = (Box<dyn ToSql + Send + Sync>, Type);
+
+pub(super) fn value(value: impl ToSql + Send + Sync + 'static, kind: Type) -> Value {
+    (Box::new(value), kind)
+}
+
+pub(super) fn column<'r, T: FromSql<'r>>(row: &'r Row, at: usize) -> Stored<T> {
+    row.try_get(at).map_err(|error| StorageFault::Foreign(format!("its tables were changed: {}", explain(&error))))
+}
+
+struct Dialer {
+    hosts: Mutex<Hosts>,
+    tls: MakeRustlsConnect,
+}
+
+impl Manager for Dialer {
+    type Type = Session;
+    type Error = String;
+
+    async fn create(&self) -> Result<Session, String> {
+        let open = |config| async {
+            let session = Session::open(config, self.tls.clone()).await.map_err(|error| explain(&error))?;
+            session.client.batch_execute(SETTINGS).await.map_err(|error| explain(&error))?;
+            Ok(session)
+        };
+        let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let session = hosts.connect(open).await?;
+        *self.hosts.lock().unwrap_or_else(PoisonError::into_inner) = hosts;
+        Ok(session)
+    }
+
+    async fn recycle(&self, session: &mut Session, _: &Metrics) -> RecycleResult<String> {
+        if session.client.is_closed() { Err(RecycleError::message("closed")) } else { Ok(()) }
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct Pool {
+    sessions: managed::Pool<Dialer>,
+    within: Duration,
+}
+
+impl Pool {
+    /// It connects when it is needed. A statement fails if it takes longer than `within`.
+    pub(super) fn new(hosts: Hosts, tls: MakeRustlsConnect, size: usize, within: Duration) -> Self {
+        let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
+        Self { sessions: pool.expect("only timeouts need more"), within }
+    }
+
+    /// The same pool, with time to move so many bytes over a slow line.
+    pub(super) fn for_bytes(&self, bytes: u64) -> Self {
+        Self { sessions: self.sessions.clone(), within: self.within + Duration::from_micros(bytes) }
+    }
+
+    /// Runs one statement in one round trip, so a relay that is paused holds no lock.
+    pub(super) fn query(&self, sql: &'static str, values: Vec<Value>) -> Stored<Vec<Row>> {
+        let (runtime, pool) = (RUNTIME.as_ref().map_err(io::Error::other)?, self.clone());
+        let fault = |why| io::Error::other(format!("PostgreSQL: {why}")).into();
+        wait(|done| drop(runtime.spawn(async move { done(pool.run(sql, &values).await.map_err(fault)) })))
+    }
+
+    /// The same for a statement that always has one row.
+    pub(super) fn one(&self, sql: &'static str, values: Vec<Value>) -> Stored<Row> {
+        self.query(sql, values)?.pop().ok_or_else(|| StorageFault::Damaged("the table crdt_store is empty".to_owned()))
+    }
+
+    async fn run(&self, sql: &str, values: &[Value]) -> Result<Vec<Row>, String> {
+        let late = |_| format!("no answer within {:?}", self.within);
+        let session = timeout(self.within, self.sessions.get()).await.map_err(late)?.map_err(|error| match error {
+            managed::PoolError::Backend(why) => why,
+            other => other.to_string(),
+        })?;
+        let values: Vec<_> = values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
+        let rows = timeout(self.within, session.client.query_typed(sql, &values)).await.map_err(late);
+        let rows = rows.and_then(|rows| session.check_replicated().and(rows.map_err(|error| explain(&error))));
+        if rows.is_err() {
+            drop(Object::take(session));
+        }
+        rows
+    }
+}

@@ -1,0 +1,81 @@
+// What a relay promises whatever its store is: each test runs on one relay with a folder, and on two with PostgreSQL.
+import assert from "node:assert/strict";
+import { after, describe, test } from "node:test";
+
+import { chance } from "../chance.mjs";
+import { sleep, until } from "../wait.mjs";
+import { crdt, documents, enter, LONG, newest, put, schema, startRelays, visit } from "./help.mjs";
+import { startPostgres, tableOf } from "./postgres.mjs";
+
+const postgres = await startPostgres();
+after(postgres.stop);
+
+const inFolder = (context, settings = "") => startRelays(context, 1, settings);
+const inDatabase = (context, settings = "") => startRelays(context, 2, settings + tableOf(postgres.create().url, 2));
+
+for (const [store, start, startOther] of [["a folder", inFolder, inDatabase], ["PostgreSQL", inDatabase, inFolder]]) {
+  describe(store, () => {
+    test("documents agree with a model over edits, folds, kills, shutdowns and a move to the other store", async (context) => {
+      const [relays, below] = [await start(context, "document_idle_seconds = 0\n"), chance(7)];
+      const models = new Map(["a", "it's \\ %_ ü", "team/c"].map((name) => [name, {}]));
+      for (let step = 1; step <= (process.env.SHORT ? 45 : 600); step++) {
+        const [[name, model], key, relay] = [[...models][below(3)], `k${below(4)}`, relays[below(relays.length)]];
+        await visit(relay, name, async (doc) => {
+          assert.deepEqual(await newest(doc), model, `step ${step}`);
+          if (key in model && below(3) === 0) {
+            delete model[key];
+            await doc.edit(() => doc.root.map.delete(key)).acked("majority", LONG);
+          } else await put(doc, key, (model[key] = `${step}`.padEnd([1, 100_000][below(2)], "x")));
+        });
+        if (step % 20 === 0) await relay.kill(step % 40 ? "SIGKILL" : "SIGTERM").then(() => relay.start());
+      }
+      const [file, [other]] = [`${relays[0].config}.backup`, await startOther(context)];
+      assert.match((await documents(relays[0], "backup", file)).text, /^3 documents/);
+      assert.match((await documents(other, "restore", file)).text, /^3 documents restored/);
+      assert.match((await documents(other, "restore", file)).text, /^0 documents restored; 3/);
+      for (const [name, model] of models) assert.deepEqual(await visit(other, name), model);
+      const { text } = await documents(other, "list");
+      for (const name of models.keys()) assert.ok(text.includes(`  ${name}\n`), text);
+    });
+
+    test("one commit wins, and each level shows it, without any id in a client", async (context) => {
+      const relays = await start(context);
+      const docs = [0, 1, 2, 3].map((at) => enter(context, relays[at % relays.length], "names"));
+      const claim = (doc, at) => doc.commit(() => !doc.root.map.has("ada") && (doc.root.map.set("ada", at), true), LONG);
+      const won = await Promise.all(docs.map(claim));
+      assert.equal(won.filter(Boolean).length, 1);
+      const { token } = await docs[0].readAt("linearizable", LONG, () => {});
+      for (const level of ["eventual", "bounded", "quorum", "sequential", "linearizable", "committed", "stable"]) {
+        const read = (doc) => doc.session(token).read(level, { ...LONG, ms: 5_000 }, () => doc.root.map.get("ada"));
+        for (const relay of relays) assert.equal((await visit(relay, "names", read)).value, won.indexOf(true), level);
+      }
+    });
+
+    test("ranks, refusals and presence hold at each relay", async (context) => {
+      const relays = await start(context, 'documents.a = { tokens = "writes", readers = "reads" }\n');
+      const writer = enter(context, relays[0], "a", { token: "writes" });
+      await put(writer, "by", "writer");
+      const [reader, stranger] = ["reads", "guess"].map((token) => enter(context, relays.at(-1), "a", { token }));
+      assert.deepEqual(await newest(reader), { by: "writer" });
+      await assert.rejects(put(reader, "by", "reader", { within: 500 }));
+      await until(() => stranger.status.snapshot().server === "refused");
+      assert.deepEqual([await newest(writer), stranger.root.map.size], [{ by: "writer" }, 0]);
+      const presences = [writer, reader].map((doc) => crdt.openPresence(doc));
+      for (const presence of presences) presence.set("here");
+      await until(() => presences.every((presence) => presence.snapshot().length === 1));
+    });
+
+    test("commands read an open document, and delete only a closed one", async (context) => {
+      const [relay] = await start(context, "document_idle_seconds = 0\n");
+      await visit(relay, "a", async (doc) => {
+        await put(doc, "key", 1);
+        const copy = crdt.createDoc({ schema, documentId: "a", initial: (await documents(relay, "export", "a", "-")).bytes });
+        assert.equal(copy.root.map.get("key"), 1);
+        assert.match((await documents(relay, "check")).text, /1 good, 0 damaged/);
+        assert.match((await documents(relay, "delete", "a")).text, /has this document open/);
+      });
+      await until(async () => (await documents(relay, "delete", "a")).status === 0 || sleep(200));
+      assert.deepEqual([(await documents(relay, "list")).text, await visit(relay, "a")], ["", {}]);
+    });
+  });
+}

@@ -1,0 +1,58 @@
+// A PostgreSQL server of the test's own, in a temporary folder. It ends with the test's process.
+import { execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+
+import { freePort } from "../browser/relay.mjs";
+import { sleep, until } from "../wait.mjs";
+
+/** Debian keeps the programs off the path. */
+const DEBIAN = "/usr/lib/postgresql";
+const folders = [...(existsSync(DEBIAN) ? readdirSync(DEBIAN).map((version) => join(DEBIAN, version, "bin")) : []), ...process.env.PATH.split(delimiter)];
+const program = (name) => folders.map((folder) => join(folder, name)).find(existsSync) ?? name;
+/** PostgreSQL refuses to run as root. */
+const user = process.getuid() === 0 ? { uid: 65_534, gid: 65_534 } : {};
+/** Runs its arguments until its input ends. SIGQUIT ends the server as a crash does. */
+const KEEPER = '"$@" & read _; kill -QUIT $!; wait';
+
+export async function startPostgres() {
+  const [folder, port] = [mkdtempSync(join(tmpdir(), "crdt-postgres-")), await freePort()];
+  if (user.uid) chownSync(folder, user.uid, user.gid);
+  const run = (name, args, input) => execFileSync(program(name), args, { cwd: folder, encoding: "utf8", stdio: "pipe", maxBuffer: 1 << 28, input, ...user }).trim();
+  run("initdb", "-D data -U postgres -A trust -E UTF8 --no-sync --no-locale".split(" "));
+  const url = `postgresql://postgres@127.0.0.1:${port}`;
+  const sql = (address, text) => run("psql", [address, "-XAtq", "-v", "ON_ERROR_STOP=1"], text);
+  let [keeper, count] = [undefined, 0];
+  const server = {
+    folder,
+    port,
+    run,
+    async start(...more) {
+      // A relay must turn synchronous commits on by itself, or a crash loses some.
+      const args = `-D data -h 127.0.0.1 -p ${port} --unix_socket_directories= --dynamic_shared_memory_type=mmap --synchronous_commit=off`.split(" ");
+      keeper = spawn("sh", ["-c", KEEPER, "keeper", program("postgres"), ...args, ...more], { cwd: folder, stdio: ["pipe", "ignore", "ignore"], ...user });
+      await until(() => spawnSync(program("pg_isready"), ["-d", url]).status === 0 || sleep(50), "PostgreSQL answers");
+    },
+    async crash() {
+      keeper.stdin.end();
+      if (keeper.exitCode === null) await once(keeper, "exit");
+    },
+    /** A new, empty database. */
+    create() {
+      const name = `relay${count++}`;
+      sql(url, `create database ${name}`);
+      return { url: `${url}/${name}`, sql: (text) => sql(`${url}/${name}`, text) };
+    },
+    async stop() {
+      await server.crash();
+      rmSync(folder, { recursive: true });
+    },
+  };
+  await server.start();
+  return server;
+}
+
+/** The lines of a relay's configuration. */
+export const tableOf = (url, leaseSeconds = 10) => `[postgres]\nurl = "${url}"\nlease_seconds = ${leaseSeconds}\n`;

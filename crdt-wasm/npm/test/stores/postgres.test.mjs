@@ -1,0 +1,146 @@
+// What only relays on PostgreSQL do.
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, test } from "node:test";
+
+import { sleep, until } from "../wait.mjs";
+import { documents, enter, LONG, newest, put, run, startRelays, visit } from "./help.mjs";
+import { startPostgres, tableOf } from "./postgres.mjs";
+
+const postgres = await startPostgres();
+after(postgres.stop);
+
+const answers = (database, sql, expected) => until(() => database.sql(sql) === expected || sleep(100), `${sql} gives ${expected}`);
+
+test("three relays hold three times the open documents of one, though all clients come to the first", async (context) => {
+  const [database, each] = [postgres.create(), process.env.SHORT ? 10 : 80];
+  const settings = `documents_open_max = ${each}\n${tableOf(database.url)}`;
+  await startRelays(context, 2, settings);
+  await answers(database, "select count(address) from crdt_relays", "2");
+  const [first] = await startRelays(context, 1, settings);
+  const docs = Array.from({ length: 3 * each }, (_, at) => enter(context, first, `document ${at}`));
+  await Promise.all(docs.map((doc) => put(doc, "key", 1)));
+  await answers(database, "select count(*) from crdt_owners group by relay", [each, each, each].join("\n"));
+  await assert.rejects(put(enter(context, first, "one too many"), "key", 1, { within: 500 }));
+  assert.ok(docs.every((doc) => doc.status.snapshot().link === "synced"));
+});
+
+test("while the database is away, nothing is acknowledged or passed on, and nothing is lost", async (context) => {
+  const relays = await startRelays(context, 2, tableOf(postgres.create().url));
+  const docs = relays.map((relay) => enter(context, relay, "a"));
+  await Promise.all(docs.map((doc, at) => put(doc, `before ${at}`, 1)));
+  await postgres.crash();
+  const outcomes = await Promise.allSettled(docs.map((doc, at) => put(doc, `during ${at}`, 1, { within: 700 })));
+  const seen = docs.map((doc, at) => [outcomes[at].status, doc.status.snapshot().unacked, doc.root.map.has(`during ${1 - at}`)]);
+  await postgres.start();
+  assert.deepEqual(seen, [["rejected", 1, false], ["rejected", 1, false]]);
+  await until(() => docs.every((doc) => doc.status.snapshot().unacked === 0));
+  assert.equal(Object.keys(await visit(relays[0], "a")).length, 4);
+});
+
+test("nobody takes over while a flush of the paused owner is under way", async (context) => {
+  const database = postgres.create();
+  const [owner, heir] = await startRelays(context, 2, tableOf(database.url, 2));
+  const doc = enter(context, owner, "a");
+  await put(doc, "first", 1);
+  database.sql(`create table gate as select 1;
+    create function slow() returns trigger language plpgsql as $$
+      begin while exists (select from gate) loop perform pg_sleep(0.05); end loop; return new; end $$;
+    create trigger slow before insert on crdt_journal for each row when (position('late' in new.entry) > 0) execute function slow()`);
+  doc.root.map.set("late", 1);
+  await answers(database, "select count(*) from pg_stat_activity where wait_event = 'PgSleep'", "1");
+  owner.pause();
+  await answers(database, "select count(*) from crdt_relays where expires < now() - interval '1 s'", "1");
+  assert.equal(database.sql("select count(*) from pg_locks where not granted"), "0", "the other relay does not wait for it");
+  database.sql("delete from gate");
+  assert.deepEqual(await visit(heir, "a"), { first: 1, late: 1 });
+});
+
+test("after a dump is put back, commits go on, and a client brings back what came after it", async (context) => {
+  const database = postgres.create();
+  const [relay] = await startRelays(context, 1, tableOf(database.url, 2));
+  const commit = (key) => (doc) => doc.commit(() => doc.root.map.set(key, 1), LONG);
+  await visit(relay, "a", commit("dumped"));
+  const dump = postgres.run("pg_dump", ["--clean", database.url]);
+  const kept = await visit(relay, "a", (doc) => commit("lost")(doc).then(() => doc.encode()));
+  await relay.kill();
+  database.sql(dump);
+  await relay.start();
+  await visit(relay, "a", commit("new"));
+  enter(context, relay, "a").merge(kept);
+  await until(async () => Object.keys(await visit(relay, "a")).length === 3 || sleep(100), "all three are there");
+});
+
+test("damage stops one document, is never served as a deletion, and can be rescued", async (context) => {
+  const database = postgres.create();
+  const [relay] = await startRelays(context, 1, tableOf(database.url));
+  const last = "number = (select next - 1 from crdt_documents where document = crdt_journal.document) and";
+  const damages = { changed: `update crdt_journal set entry = entry || 'x' where ${last}`, cut: `delete from crdt_journal where ${last}`, headless: "delete from crdt_documents where" };
+  const names = Object.keys(damages);
+  for (const name of [...names, "whole"]) await visit(relay, name, (doc) => put(doc, "key", name));
+  await relay.kill("SIGTERM");
+  for (const name of names) database.sql(`${damages[name]} document = (select document from crdt_documents where name = '${name}')`);
+  assert.match((await documents(relay, "check")).text, /1 good, 3 damaged/);
+  await relay.start();
+  await Promise.all(names.map((name) => assert.rejects(visit(relay, name, (doc) => doc.readAt("quorum", { within: 500 }, () => {})))));
+  assert.deepEqual(await visit(relay, "whole"), { key: "whole" });
+  await relay.kill("SIGTERM");
+  for (const name of names) {
+    const [, file] = (await documents(relay, "rescue", name)).text.match(/salvage \w+ (.*)`/);
+    assert.match((await documents(relay, "salvage", name, file)).text, /^1 entries added/);
+  }
+  await relay.start();
+  for (const name of names) assert.deepEqual(await visit(relay, name), { key: name });
+});
+
+test("a relay that would serve wrongly does not start, and says why without the password", async (context) => {
+  const [newer, { url }] = [postgres.create(), postgres.create()];
+  newer.sql("create table crdt_store as select 2 as version");
+  const [relay] = await startRelays(context, 1, "");
+  await visit(relay, "a", (doc) => put(doc, "key", 1));
+  await relay.kill();
+  for (const [settings, expected] of [
+    [`data = "data"\n${tableOf(url)}`, /would open empty.*documents backup/],
+    [tableOf(`${url}x`), /does not exist/],
+    [tableOf(newer.url), /newer/],
+    [tableOf("mysql://ada@localhost"), /must be a postgresql:\/\/ URL/],
+    [tableOf(url, 0), /lease_seconds/],
+    [`${tableOf(url)}advertise = "http://localhost"`, /advertise/],
+    [`${tableOf(url)}[[peers]]\naddress = "127.0.0.1:1"\ntokens = "a long random word"`, /remove \[\[peers/],
+  ]) {
+    writeFileSync(relay.config, `address = "127.0.0.1:0"\n${settings.replace("@", ":sesame@")}`);
+    const { status, text } = await run(relay, relay.config);
+    assert.match(text, expected);
+    assert.deepEqual([status, text.includes("sesame")], [1, false]);
+  }
+});
+
+test("a socket without the owner's secret is not believed", async (context) => {
+  const [relay] = await startRelays(context, 1, tableOf(postgres.create().url));
+  const { default: WebSocket } = await import("ws");
+  for (const secret of ["", "0".repeat(32)]) {
+    const socket = new WebSocket(relay.url, ["crdt.mux.v1"], { headers: { "crdt-relay-owner": secret } });
+    assert.match(String(await new Promise((resolve) => socket.on("error", resolve).on("open", resolve))), /421/);
+  }
+});
+
+test("clients, relays and the database speak TLS", async (context) => {
+  const make = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+  for (const name of ["ours", "other"]) postgres.run("openssl", `${make} -keyout ${name}.key -out ${name}.pem`.split(" "));
+  const [certificate, key] = ["ours.pem", "ours.key"].map((file) => join(postgres.folder, file));
+  await postgres.crash();
+  await postgres.start("--ssl=on", `--ssl_cert_file=${certificate}`, `--ssl_key_file=${key}`);
+  const database = postgres.create();
+  const relays = await startRelays(context, 2, (relay) => {
+    relay.url = relay.url.replace("ws:", "wss:");
+    const table = tableOf(`${database.url}?sslmode=verify-full&sslrootcert=${certificate}`);
+    return `${table}advertise = "${relay.url}"\nauthority = "${certificate}"\n[tls]\ncertificate = "${certificate}"\nkey = "${key}"\n`;
+  });
+  const docs = relays.map((relay) => enter(context, relay, "a", { ca: readFileSync(certificate) }));
+  await put(docs[0], "key", 1);
+  assert.deepEqual(await newest(docs[1]), { key: 1 });
+  assert.equal(database.sql("select bool_and(ssl) from pg_stat_ssl"), "t");
+  writeFileSync(relays[0].config, readFileSync(relays[0].config, "utf8").replace("ours.pem", "other.pem"));
+  assert.match((await documents(relays[0], "list")).text, /certificate/);
+});
