@@ -55,7 +55,7 @@ export {
 } from "./fields/schema.js";
 export { copyOf, createSeed, plantSeed } from "./document/seed.js";
 export type { Session } from "./calls/session.js";
-export type { Governed, Policies, PolicyReport, Written } from "./calls/policies.js";
+export type { Governed, Policies, PolicyReport, PolicyWritten } from "./calls/policies.js";
 export type { PolicyLevel, PolicyLevelPart, PolicyRule, PolicyWrite } from "./calls/rules.js";
 export type { Span } from "./calls/span.js";
 export type { Splice } from "./fields/splice.js";

@@ -16,11 +16,11 @@ export interface Governed {
    * Edits or commits. The function may run several times. If it throws, an edit keeps what was written so far, and a commit nothing.
    * @throws as {@link Session.edit}, {@link Receipt.acked} or {@link Doc.commit}.
    */
-  write<R>(f: () => R, options: Within): Promise<Written<R>>;
+  write<R>(f: () => R, options: Within): Promise<PolicyWritten<R>>;
 }
 
 /** What a write returned, and how far it got. */
-export interface Written<R> {
+export interface PolicyWritten<R> {
   readonly value: R;
   /** What the rule wants. With `cutOff: "answer"`, it may also be `stored`. */
   readonly achieved: PolicyWrite;
@@ -146,7 +146,7 @@ async function read<R>(call: Call, f: () => R): Promise<[Answer<R>, boolean]> {
   }
 }
 
-async function write<R>({ rule, needs, session, isCutOff, left }: Call, f: () => R): Promise<[Written<R>, boolean]> {
+async function write<R>({ rule, needs, session, isCutOff, left }: Call, f: () => R): Promise<[PolicyWritten<R>, boolean]> {
   const { write: wanted = "stored", cutOff } = rule;
   if (wanted === "commit") return [{ value: await session.commit(f, { within: left() }), achieved: wanted }, true];
   const receipt = await session.editAfter(needs.every((need) => need.session), f, { within: left() });

@@ -42,6 +42,7 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
   const relay = {
     url: `ws://127.0.0.1:${port}`,
     config,
+    program,
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
     configure: (lines) => appendFileSync(config, lines),
     /** It stands still, and its connections stay open. */
@@ -60,7 +61,7 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
       await until(() => out.includes("listening"), "the relay listens");
     },
     async kill() {
-      if (running.exitCode !== null || running.signalCode !== null) return;
+      if (!running || running.exitCode !== null || running.signalCode !== null) return;
       const gone = new Promise((resolve) => running.on("close", resolve));
       running.kill("SIGKILL");
       await gone;
