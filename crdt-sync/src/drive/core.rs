@@ -22,7 +22,7 @@ pub(super) mod observer;
 mod pool;
 pub(super) mod random;
 pub(super) mod refusal;
-mod store;
+pub(super) mod store;
 #[cfg(feature = "tracing")]
 mod tell;
 #[cfg(test)]

@@ -16,7 +16,8 @@
 //! client receives all edits, and the relay accepts none of its own. Only other relays and those with a token of
 //! [`servers`](RelayConfig::servers) may vote.
 //!
-//! **Several relays.** Relays can name each other as peers. While a client is in a document, its relay links the document
+//! **Several relays.** Relays with one PostgreSQL database are one service ([`RelayPostgres`]).
+//! Without it, relays can name each other as peers. While a client is in a document, its relay links the document
 //! with the same document at each peer. So it does not matter which of them a client connects to. Relays can also be the
 //! [`Voters`](crate::Voters) of their documents. Many relays can share documents through NATS instead ([`RelayEngine`]).
 //!
@@ -41,7 +42,7 @@
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_requests` | counter | `status` |
 //! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
-//! | `crdt_relay_stores_failed`, `crdt_relay_flushes` | counter | |
+//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded` | counter | |
 
 mod access;
 mod allowance;
@@ -49,8 +50,8 @@ mod annex;
 mod api;
 mod backup;
 mod blocking;
-mod channels;
 mod burial;
+mod channels;
 mod claims;
 mod clients;
 mod config;
@@ -69,6 +70,7 @@ mod peers;
 mod presence;
 mod receipts;
 mod rooms;
+mod shared;
 mod shelf;
 mod signed;
 mod store;
@@ -98,6 +100,7 @@ pub use config::{
 pub use documents::Guest;
 pub use engine::RelayEngine;
 pub use kept::KeptDocument;
+pub use shared::RelayPostgres;
 pub use webhook::RelayWebhook;
 
 use self::access::Rules;
@@ -126,6 +129,7 @@ pub struct Relay {
     documents: Documents,
     peers: Arc<peers::Peers>,
     electorate: Arc<Electorate>,
+    to_owners: shared::forward::Sockets,
     shelf: Arc<Shelf>,
     rooms: Arc<Rooms>,
     api: api::Api,
@@ -172,27 +176,34 @@ impl Relay {
     /// # Errors
     /// If the configuration is invalid, or a file can't be used.
     pub fn check(config: RelayConfig) -> Result<(), RelayConfigError> {
-        engine::Engine::new(Settings::read(config)?.config.engine.as_ref()).map(drop)
+        let settings = Settings::read(config)?;
+        shared::database(&settings.config)?;
+        engine::Engine::new(settings.config.engine.as_ref()).map(drop)
     }
 
-    /// Creates a relay: creates the data folder, and reads certificates and keys. Documents are opened when a client
+    /// Creates a relay: creates the data folder or connects to the database, and reads certificates and keys. Documents are opened when a client
     /// needs them. Call [`serve`](Self::serve) to accept clients.
     ///
     /// # Errors
-    /// If the configuration is invalid, the folder can't be created, or a file can't be used.
+    /// If the configuration is invalid, the folder can't be created, or a file or the database can't be used.
     pub fn new(config: RelayConfig) -> Result<Arc<Self>, RelayConfigError> {
         describe();
         let settings = Settings::read(config)?;
         let config = &settings.config;
         let file = |error| RelayConfigError::File(config.data.clone(), error);
-        std::fs::create_dir_all(&config.data).map_err(file)?;
-        let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
+        let (shelf, store_id) = match shared::database(config)? {
+            Some(database) => shared::shelf(database, config).map(|(shelf, id)| (Arc::new(shelf), Some(id)))?,
+            None => {
+                std::fs::create_dir_all(&config.data).map_err(file)?;
+                (Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?), None)
+            }
+        };
         shelf.annexes.follow(config);
         let rooms = Arc::clone(&shelf.annexes.rooms);
         let (open_max, peers, electorate) = (
             config.documents_open_max,
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
-            Arc::new(Electorate::new(config, None)?),
+            Arc::new(Electorate::new(config, store_id)?),
         );
         let workers = Workers::new().map_err(file)?;
         let engine = engine::Engine::new(config.engine.as_ref())?;
@@ -210,7 +221,9 @@ impl Relay {
             shelf,
             rooms,
             api: api::Api::new(),
-            reading: Blocking::new(2),
+            to_owners: Default::default(),
+            // With a database, each waits for a flush.
+            reading: Blocking::new(if store_id.is_some() { 16 } else { 2 }),
             clients: Clients::new(),
             limits: Limits::default(),
             settings: watch::Sender::new(settings),
@@ -239,7 +252,7 @@ impl Relay {
         }
         let new = Settings::read(config)?;
         let bound = |config: &RelayConfig| {
-            let files = (config.data.clone(), config.documents_max, config.documents_open_max);
+            let files = (config.data.clone(), config.postgres.clone(), config.documents_max, config.documents_open_max);
             (
                 config.address,
                 config.status,
@@ -252,7 +265,7 @@ impl Relay {
         };
         if bound(&new.config) != bound(&old.config) {
             tracing::warn!(
-                "new addresses, data folder, engine, voters or maximum numbers of documents take effect after a restart"
+                "new addresses, store, engine, voters or maximum numbers of documents take effect after a restart"
             );
         }
         self.peers.set(new.config.peers.clone());
@@ -266,6 +279,9 @@ impl Relay {
     /// # Panics
     /// If it is called outside a tokio runtime.
     pub fn serve(self: &Arc<Self>, listener: TcpListener) -> Service {
+        if let (Some(database), Ok(listens)) = (self.shelf.database(), listener.local_addr()) {
+            shared::advertise(database, listens);
+        }
         let relay = Arc::clone(self);
         Service::spawn(async move {
             // In a task of its own, because it may wait for a busy document.
@@ -323,6 +339,10 @@ impl Relay {
                 self.settings.borrow().config;
             let bytes = self.documents.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
+            if let Some(database) = self.shelf.database() {
+                let capacity = if bytes > bytes_max { 0 } else { self.settings.borrow().config.documents_open_max };
+                database.offer.update(|offer| offer.capacity = capacity);
+            }
             self.save_rooms().await;
             self.clients.forget();
             if self.electorate.gains_peers(&self.settings.borrow().config) {
@@ -376,6 +396,13 @@ impl Relay {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
+        if self.shelf.database().is_none() {
+            self.probe_folder().await?;
+        }
+        self.with_shelf(Shelf::count).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn probe_folder(&self) -> Result<(), String> {
         let probe = self
             .shelf
             .folder()
@@ -385,8 +412,7 @@ impl Relay {
             written.and(std::fs::remove_file(&probe))
         });
         let written = written.await.unwrap_or_else(|panic| Err(std::io::Error::other(panic)));
-        written.map_err(|error| format!("the data folder can't be written to: {error}"))?;
-        self.with_shelf(Shelf::count).await.map(drop).map_err(|error| error.to_string())
+        written.map_err(|error| format!("the data folder can't be written to: {error}"))
     }
 
     /// The number of connected clients.
@@ -399,7 +425,8 @@ impl Relay {
     /// guest is dropped.
     ///
     /// # Errors
-    /// If too many documents are open or stored, or the store of this one can't be opened.
+    /// If too many documents are open or stored, or the store of this one can't be opened. With a database, that includes
+    /// [`InUse`](crate::StorageFault::InUse) while another relay has it open; the HTTP API works at every relay.
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
         // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
         let _place = self.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
@@ -429,6 +456,15 @@ fn store_failed(document: ScopeId, error: &NodeError) {
     tracing::error!(%document, %error, "the store of a document failed");
 }
 
+/// What a client is told of an error of the store.
+fn store_refusal(document: ScopeId, error: StorageError) -> farewell::Farewell {
+    if matches!(error.fault(), crate::terms::StorageFault::InUse) && error.path() == Some(Path::new(shelf::DATABASE)) {
+        return farewell::Farewell::MOVED;
+    }
+    store_failed(document, &error.into());
+    farewell::Farewell::STORE_FAILED
+}
+
 fn count_refused(reason: &'static str) {
     counter!("crdt_relay_refused", "reason" => reason).increment(1);
 }
@@ -441,6 +477,11 @@ fn describe() {
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
+    describe_counter!(
+        "crdt_relay_forwarded",
+        Unit::Count,
+        "Clients and requests that were passed to the owner of their document."
+    );
     describe_counter!("crdt_relay_entered", Unit::Count, "Clients that entered a document.");
     describe_counter!("crdt_relay_refused", Unit::Count, "Connections that were refused or ended by the relay.");
     describe_counter!("crdt_relay_stores_failed", Unit::Count, "Stores that failed.");

@@ -31,7 +31,7 @@ impl Durable {
 }
 
 /// How the answers of a store reach its node.
-pub(super) fn reporter(core: Weak<Driver>) -> Report {
+pub(in crate::drive) fn reporter(core: Weak<Driver>) -> Report {
     Arc::new(move |done| {
         let Some(core) = core.upgrade() else { return };
         if let (Done::Failed(error), true) = (&done, core.shares_workers) {

@@ -52,9 +52,9 @@ pub struct Rebuilt {
 }
 
 /// A document on its way from one store to another.
-struct Moved {
-    entries: Vec<Vec<u8>>,
-    claims: Option<Vec<u8>>,
+pub(super) struct Moved {
+    pub(super) entries: Vec<Vec<u8>>,
+    pub(super) claims: Option<Vec<u8>>,
 }
 
 impl Moved {
@@ -67,7 +67,7 @@ impl Moved {
         Ok(Self { entries: Content::without_log(RedbStorage::look(&files.store)?).encode(), claims })
     }
 
-    fn write(&self, to: &mut Tables<'_>, document: ScopeId) -> Stored<()> {
+    pub(super) fn write(&self, to: &mut Tables<'_>, document: ScopeId) -> Stored<()> {
         to.create(document, &self.entries, Trust::COPIED)?;
         to.set_claims(document, self.claims.as_deref())
     }
@@ -98,6 +98,9 @@ impl RelayConfig {
         let path = file::path_in(&self.data);
         if to.exists() {
             return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
+        }
+        if let Some(postgres) = &self.postgres {
+            return Ok(file::make(to, |connection| postgres.back_up(Tables::write(connection)?))?);
         }
         let made = file::make(to, |connection| {
             let (mut backup, mut unread) = (Tables::write(connection)?, BTreeMap::new());
@@ -154,6 +157,10 @@ impl RelayConfig {
                     );
                 }
             }
+            if let Some(postgres) = &self.postgres {
+                let tombstones = if only.is_none() { whole(backup.tombstones())? } else { Vec::new() };
+                return Ok(postgres.restore(documents, &tombstones, |document| Moved::read(backup, tails, document))?);
+            }
             std::fs::create_dir_all(&self.data).map_err(at(&self.data))?;
             let (connection, mut restored) = (file::connect_or_make(&path).map_err(at(&path))?, Restored::default());
             if only.is_none() {
@@ -191,6 +198,9 @@ impl RelayConfig {
     /// # Errors
     /// If they are damaged, or can't be read.
     pub fn check_store(&self) -> Result<(), StorageError> {
+        if let Some(postgres) = &self.postgres {
+            return Ok(postgres.tables().map(drop)?);
+        }
         let path = file::path_in(&self.data);
         if file::exists(&path).map_err(at(&path))? {
             file::check_newest(&path).map_err(at(&path))?;
@@ -209,7 +219,7 @@ impl RelayConfig {
     /// If a relay runs on the store, its first page can't be read, or the new store can't be written.
     pub fn rebuild(&self) -> Result<Option<Rebuilt>, StorageError> {
         match self.check_store() {
-            Err(error) if matches!(error.fault(), StorageFault::Damaged(_)) => {}
+            Err(error) if matches!(error.fault(), StorageFault::Damaged(_)) && self.postgres.is_none() => {}
             checked => return checked.map(|()| None),
         }
         let path = file::path_in(&self.data);

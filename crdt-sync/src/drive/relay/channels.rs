@@ -21,8 +21,9 @@ const CHECKS_MAX: usize = 4;
 
 impl Relay {
     pub(super) async fn serve_channels(self: &Arc<Self>, socket: Link, first: Message, seat: Seat, caller: Caller) {
-        let is_relay = caller.asked.relay.is_some()
-            && self.settings.borrow().rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
+        let is_relay = caller.asked.is_forwarded
+            || caller.asked.relay.is_some()
+                && self.settings.borrow().rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
         let (mux, checks, mut visits) = (Mux::server(), Arc::new(Semaphore::new(CHECKS_MAX)), JoinSet::new());
         let mut running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         // Without channels, the socket has the seat of the last one, until the client has read why that has ended.
@@ -64,7 +65,11 @@ impl Relay {
             };
             let relay = Arc::clone(self);
             visits.spawn(async move {
-                relay.attend(Box::new(channel), Ok(None), &mut seat, &caller).await;
+                if caller.asked.is_forwarded && caller.asked.label.purpose == super::shared::forward::REQUEST {
+                    Box::pin(relay.answer_forwarded(Box::new(channel), &seat)).await;
+                } else {
+                    relay.attend(Box::new(channel), Ok(None), &mut seat, &caller).await;
+                }
                 seat
             });
         }

@@ -48,6 +48,8 @@ pub struct RelayConfig {
     pub status: Option<SocketAddr>,
     /// The data folder. One relay at a time can use it. Default: `crdt-relay-data`.
     pub data: PathBuf,
+    /// A database that holds the documents instead, for any number of relays. Default: none.
+    pub postgres: Option<super::RelayPostgres>,
     /// The origins of web pages that may connect, such as `https://app.example`. Default: empty, which permits all.
     pub origins: Vec<String>,
     /// The addresses or networks of trusted reverse proxies. The relay takes a client's address from their
@@ -423,12 +425,14 @@ pub enum RelayConfigError {
     File(PathBuf, io::Error),
     /// The settings contradict each other.
     Contradiction(String),
+    /// The database can't be used.
+    Database(String),
 }
 
 impl fmt::Display for RelayConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Text(why) | Self::Contradiction(why) => f.write_str(why),
+            Self::Text(why) | Self::Contradiction(why) | Self::Database(why) => f.write_str(why),
             Self::File(path, error) => write!(f, "{}: {error}", path.display()),
         }
     }
@@ -442,6 +446,7 @@ impl Default for RelayConfig {
             address: SocketAddr::from(([127, 0, 0, 1], 8787)),
             status: None,
             data: PathBuf::from("crdt-relay-data"),
+            postgres: None,
             origins: Vec::new(),
             proxies: ["127.0.0.0/8", "::1"]
                 .iter()
@@ -511,6 +516,7 @@ impl RelayConfig {
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
         files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
+        files.extend(config.postgres.as_mut().and_then(|postgres| postgres.authority.as_mut()));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
         files.extend(config.peers.iter_mut().filter_map(|peer| peer.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));

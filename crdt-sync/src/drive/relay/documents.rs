@@ -17,6 +17,7 @@ use super::shelf::Shelf;
 use super::vitals::Vitals;
 use super::voters::Electorate;
 use crate::drive::core::disk::Done;
+use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
@@ -209,7 +210,12 @@ impl Documents {
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
+            let tenure = store.tenure.clone();
             let node = Node::<Document>::start(&workers, Box::new(store), config)?;
+            if let Some(tenure) = tenure {
+                let report = reporter(Arc::downgrade(&node.core.driver()));
+                tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
+            }
             electorate.join(&node)?;
             node.core.observe(Presence::default())?;
             Ok(Some(node))

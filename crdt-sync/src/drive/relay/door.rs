@@ -38,6 +38,8 @@ pub(super) struct Asked {
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
     pub(super) has_channels: bool,
+    /// It is a relay with the same database, and has shown this one's secret.
+    pub(super) is_forwarded: bool,
     /// The token by which a relay frees its channels from the limits of its address.
     pub(super) bearer: Option<String>,
 }
@@ -85,6 +87,7 @@ pub(super) fn as_sent(origin: &str) -> Option<String> {
 pub(super) fn check<'a>(
     config: &'a RelayConfig,
     relays: &'a Peers,
+    secret: Option<&'a String>,
     peer: IpAddr,
     asked: &'a mut Asked,
 ) -> impl FnOnce(&Request, Response) -> Result<Response, ErrorResponse> + Unpin + 'a {
@@ -92,6 +95,14 @@ pub(super) fn check<'a>(
         let (headers, origins) = (request.headers(), &config.origins);
         if let Some(refusal) = relays.refuse_own(headers) {
             return Err(refusal);
+        }
+        match super::shared::forward::is_for(secret, headers) {
+            Some(false) => {
+                let mut refusal = ErrorResponse::new(Some("this is not the relay that was meant".to_owned()));
+                *refusal.status_mut() = StatusCode::MISDIRECTED_REQUEST;
+                return Err(refusal);
+            }
+            shown => asked.is_forwarded = shown.is_some(),
         }
         let origin = headers.get(header::ORIGIN).map(|origin| String::from_utf8_lossy(origin.as_bytes()));
         let is_ours = |origin: &str| origins.iter().any(|ours| as_sent(ours) == as_sent(origin));

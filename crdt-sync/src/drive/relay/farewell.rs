@@ -31,6 +31,8 @@ impl Farewell {
     pub(super) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(super) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");
+    pub(super) const MOVED: Self =
+        Self::new(1013, "moved", "the document is in use elsewhere, or on its way to another relay: try again");
     pub(super) const EARLY: Self = Self::new(1013, "early", "the token is not valid yet: try again later");
     pub(super) const UNCHECKED: Self = Self::new(1013, "unchecked", "the token cannot be checked now: try again later");
     pub(super) const FULL: Self =

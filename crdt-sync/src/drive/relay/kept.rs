@@ -36,6 +36,7 @@ pub struct KeptDocument {
     /// The time of the last change, if it is known.
     pub changed: Option<SystemTime>,
     folder: PathBuf,
+    postgres: Option<super::RelayPostgres>,
 }
 
 impl RelayConfig {
@@ -48,8 +49,23 @@ impl RelayConfig {
         let listed: BTreeMap<_, _> = self.documents.keys().map(|name| (ScopeId::named(name), name.as_str())).collect();
         let mut add = |id, claims: Option<Claims>, bytes, changed| {
             let name = listed.get(&id).copied().or(claims.as_ref().and_then(Claims::name)).map(str::to_owned);
-            kept.insert(id, KeptDocument { id, name, bytes, changed, folder: self.data.clone() });
+            kept.insert(
+                id,
+                KeptDocument { id, name, bytes, changed, folder: self.data.clone(), postgres: self.postgres.clone() },
+            );
         };
+        if let Some(postgres) = &self.postgres {
+            for one in postgres.tables().and_then(|tables| tables.all()).map_err(StorageError::from).map_err(io::Error::other)? {
+                let (bytes, changed) = one.size_and_time.unzip();
+                add(
+                    one.id,
+                    Some(one.name).filter(|name| !name.is_empty()).map(Claims::named),
+                    bytes.unwrap_or(0),
+                    changed,
+                );
+            }
+            return Ok(newest_first(kept));
+        }
         for id in files::list(&self.data)? {
             match std::fs::metadata(Files::of(&self.data, id).store) {
                 Ok(about) => add(id, None, about.len(), about.modified().ok()),
@@ -69,9 +85,7 @@ impl RelayConfig {
             });
             listed.map_err(io::Error::other)?;
         }
-        let mut kept = Vec::from_iter(kept.into_values());
-        kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
-        Ok(kept)
+        Ok(newest_first(kept))
     }
 
     /// [Checks](KeptDocument::check) many documents of this data folder, and reads what they share only once.
@@ -79,6 +93,13 @@ impl RelayConfig {
     /// # Errors
     /// If what they share is damaged. Otherwise each document has a result, in the same order.
     pub fn check_documents(&self, documents: &[KeptDocument]) -> Result<Vec<Result<(), StorageError>>, StorageError> {
+        if let Some(postgres) = &self.postgres {
+            let tables = postgres.tables()?;
+            return Ok(documents
+                .iter()
+                .map(|document| Ok(replayed(&tables.copy(document.id)?.entries).map(drop)?))
+                .collect());
+        }
         // These first: one that the relay migrates meanwhile is in the store by then.
         let of_files: Vec<_> = documents.iter().map(|document| document.own_file().map(RedbStorage::check)).collect();
         if of_files.iter().all(Option::is_some) {
@@ -95,6 +116,12 @@ impl RelayConfig {
                 .collect())
         })
     }
+}
+
+fn newest_first(kept: BTreeMap<ScopeId, KeptDocument>) -> Vec<KeptDocument> {
+    let mut kept = Vec::from_iter(kept.into_values());
+    kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
+    kept
 }
 
 /// Makes an error name this file, unless it names one.
@@ -127,9 +154,12 @@ impl KeptDocument {
     /// # Errors
     /// If it can't be read.
     pub fn export(&self) -> Result<Vec<u8>, NodeError> {
-        let (loaded, path) = match self.own_file() {
-            Some(file) => (RedbStorage::look(&file)?, file),
-            None => (look(&self.store(), |store, tails| Ok(store.replay(self.id, tails)?.loaded()))?, self.store()),
+        let (loaded, path) = match (&self.postgres, self.own_file()) {
+            (Some(postgres), _) => (self.load_from(postgres)?, super::shelf::DATABASE.into()),
+            (None, Some(file)) => (RedbStorage::look(&file)?, file),
+            (None, None) => {
+                (look(&self.store(), |store, tails| Ok(store.replay(self.id, tails)?.loaded()))?, self.store())
+            }
         };
         let opened = Replica::<Document>::open(loaded, Config::new(self.id), fresh_id(), fresh_seed(), Now::default());
         let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
@@ -141,6 +171,9 @@ impl KeptDocument {
     /// # Errors
     /// If it is damaged.
     pub fn check(&self) -> Result<(), StorageError> {
+        if let Some(postgres) = &self.postgres {
+            return self.load_from(postgres).map(drop);
+        }
         if let Some(file) = self.own_file() {
             return RedbStorage::check(file);
         }
@@ -155,6 +188,9 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or the new file can't be written.
     pub fn rescue(&self) -> Result<Option<Rescued>, StorageError> {
+        if let Some(postgres) = &self.postgres {
+            return Ok(postgres.rescue(self.id, &self.folder)?);
+        }
         if let Some(file) = self.own_file() {
             return RedbStorage::rescue(file);
         }
@@ -167,18 +203,10 @@ impl KeptDocument {
                 Err(StorageFault::Damaged(_)) => {}
                 read => return read.map(|_| None),
             }
-            let (remains, set_aside) =
-                (store.remains(self.id, tails)?, free_name(&self.folder.join(self.id.to_string()))?);
-            let entries = replayed(&remains)?.live().len() as usize;
+            let remains = store.remains(self.id, tails)?;
             store.remove(self.id, &self.store())?;
             store.create(self.id, &Content::default().encode(), Trust::COPIED)?;
-            let (new, ()) = file::make(&set_aside, |connection| {
-                let mut aside = Tables::write(connection)?;
-                aside.create(self.id, &remains, Trust::COPIED)?;
-                aside.commit()
-            })?;
-            new.take_name(&set_aside)?;
-            Ok(Some(Rescued { entries, set_aside }))
+            set_aside(&self.folder, self.id, &remains).map(Some)
         })
     }
 
@@ -189,6 +217,9 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or the damaged file is missing or of another document.
     pub fn salvage(&self, damaged: &Path) -> Result<u64, StorageError> {
+        if let Some(postgres) = &self.postgres {
+            return Ok(postgres.salvage(self.id, &self.intact(damaged).map_err(at(damaged))?)?);
+        }
         if let Some(file) = self.own_file() {
             return RedbStorage::salvage::<Document>(file, damaged);
         }
@@ -210,6 +241,9 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or a file can't be deleted.
     pub fn delete(self) -> Result<(), StorageError> {
+        if let Some(postgres) = &self.postgres {
+            return Ok(postgres.delete(self.id)?);
+        }
         let had_file = self.own_file().map(RedbStorage::delete).transpose()?.is_some();
         let (path, files) = (self.store(), Files::of(&self.folder, self.id));
         if had_file && !path.exists() {
@@ -229,6 +263,10 @@ impl KeptDocument {
         with_room(&remove)?;
         files.delete_remains()?;
         with_room(&|| room::shrink(&path).map_err(at(&path)))
+    }
+
+    fn load_from(&self, postgres: &super::RelayPostgres) -> Result<Loaded, StorageError> {
+        Ok(replayed(&postgres.tables()?.copy(self.id)?.entries)?)
     }
 
     fn store(&self) -> PathBuf {
@@ -265,7 +303,20 @@ impl KeptDocument {
     }
 }
 
-fn replayed(entries: &[Vec<u8>]) -> Stored<Loaded> {
+/// Writes what is left of a document to a new file.
+pub(super) fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
+    let (entries, set_aside) =
+        (replayed(remains)?.live().len() as usize, free_name(&folder.join(document.to_string()))?);
+    let (new, ()) = file::make(&set_aside, |connection| {
+        let mut aside = Tables::write(connection)?;
+        aside.create(document, remains, Trust::COPIED)?;
+        aside.commit()
+    })?;
+    new.take_name(&set_aside)?;
+    Ok(Rescued { entries, set_aside })
+}
+
+pub(super) fn replayed(entries: &[Vec<u8>]) -> Stored<Loaded> {
     let mut replay = Replay::default();
     entries.iter().try_for_each(|entry| replay.take(entry))?;
     Ok(replay.loaded())

@@ -21,6 +21,9 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     {
         return Some(format!("the peer {} has an `authority`, so its address must begin with wss://", peer.address));
     }
+    if let Some(mistake) = config.postgres.as_ref().and_then(|postgres| postgres.mistake(config)) {
+        return Some(mistake);
+    }
     if has_placeholder(&config.servers) || config.servers.iter().any(|token| token.len() < 16) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
     }

@@ -82,6 +82,15 @@ impl Peers {
         (route, ToPeer { peers: Arc::clone(self), socket, address: peer.address.clone(), document, why })
     }
 
+    pub(super) fn warn(&self, address: &str, error: &std::io::Error) {
+        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        warned.retain(|_, last| last.elapsed() < WARN_EVERY);
+        warned.entry(address.to_owned()).or_insert_with(|| {
+            tracing::warn!(%address, %error, "a link to this peer failed");
+            Instant::now()
+        });
+    }
+
     fn is_own(&self, headers: &HeaderMap) -> bool {
         headers.get(MARK) == Some(&self.mark)
     }
@@ -140,11 +149,7 @@ impl Greeting for ToPeer {
     }
 
     fn failed(&self, error: &std::io::Error) {
-        let mut warned = self.peers.warned.lock().unwrap_or_else(PoisonError::into_inner);
-        if warned.get(&self.address).is_none_or(|last| last.elapsed() >= WARN_EVERY) {
-            warned.insert(self.address.clone(), Instant::now());
-            tracing::warn!(address = %self.address, %error, "a link to this peer failed");
-        }
+        self.peers.warn(&self.address, error);
     }
 
     fn gives_up(&self, error: &Error) -> bool {

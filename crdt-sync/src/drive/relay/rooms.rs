@@ -9,6 +9,8 @@ use super::access::{Access, Pass};
 use super::claims::{Claims, User};
 use super::farewell::Farewell;
 use super::shelf::Shelf;
+use super::store::Archive as _;
+use super::store::postgres::Tenure;
 use crate::replica::Owners;
 use crate::terms::ScopeId;
 
@@ -24,8 +26,16 @@ pub(super) struct Rooms {
 #[derive(Default)]
 struct Room {
     claims: Claims,
+    /// While it holds, no other relay changes the claims.
+    tenure: Option<Tenure>,
     readers: usize,
     writers: usize,
+}
+
+impl Room {
+    fn is_stale(&self) -> bool {
+        self.tenure.as_ref().is_some_and(|tenure| tenure.archive.has_failed())
+    }
 }
 
 /// One connection's place in a document. It is free again when this is dropped.
@@ -48,22 +58,23 @@ impl Rooms {
     pub(super) fn census(&self) -> Vec<(ScopeId, Option<String>, usize, usize)> {
         let all = lock(&self.rooms).clone();
         let count = |(document, room): (ScopeId, Arc<Mutex<Room>>)| {
-            let Room { claims, readers, writers } = &*lock(&room);
+            let Room { claims, readers, writers, .. } = &*lock(&room);
             (readers + writers > 0).then(|| (document, claims.name().map(str::to_owned), *writers, *readers))
         };
         all.into_iter().filter_map(count).collect()
     }
 
     fn room(&self, shelf: &Shelf, document: ScopeId) -> Result<Arc<Mutex<Room>>, Farewell> {
-        if let Some(room) = lock(&self.rooms).get(&document) {
+        if let Some(room) = lock(&self.rooms).get(&document).filter(|room| !lock(room).is_stale()) {
             return Ok(Arc::clone(room));
         }
-        let claims = shelf.claims(document).map_err(|error| {
-            super::store_failed(document, &error.into());
-            Farewell::STORE_FAILED
-        })?;
-        let new = || Arc::new(Mutex::new(Room { claims, ..Room::default() }));
-        Ok(Arc::clone(lock(&self.rooms).entry(document).or_insert_with(new)))
+        let failed = |error| super::store_refusal(document, error);
+        let (tenure, claims) = (shelf.own(document).map_err(failed)?, shelf.claims(document).map_err(failed)?);
+        let new = || Arc::new(Mutex::new(Room { claims, tenure, ..Room::default() }));
+        let mut rooms = lock(&self.rooms);
+        let room = rooms.remove(&document).filter(|room| !lock(room).is_stale()).unwrap_or_else(new);
+        rooms.insert(document, Arc::clone(&room));
+        Ok(room)
     }
 
     /// Gives a place to somebody who knows the document by these names. Servers always get one.
@@ -75,10 +86,7 @@ impl Rooms {
         pass: &Pass,
         places: usize,
     ) -> Result<Place, Farewell> {
-        let failed = |error: crate::terms::StorageError| {
-            super::store_failed(document, &error.into());
-            Farewell::STORE_FAILED
-        };
+        let failed = |error| super::store_refusal(document, error);
         if shelf.is_buried(document).map_err(failed)? {
             return Err(Farewell::DELETED);
         }
@@ -107,6 +115,7 @@ impl Rooms {
     /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It reads the disk.
     pub(super) fn save(&self, shelf: &Shelf, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);
+        lock(&self.rooms).retain(|_, room| !lock(room).is_stale());
         let all = lock(&self.rooms).clone();
         let mut never_stored = HashSet::new();
         for (document, room) in all.into_iter().filter(|(_, room)| lock(room).claims.is_unsaved) {
@@ -122,6 +131,7 @@ impl Rooms {
             }
             lock(&room).claims.is_unsaved = false;
             let claims = lock(&room).claims.encode();
+            let tenure = lock(&room).tenure.clone();
             // This keeps the room until its claims can be read from the store.
             let done = move |written| {
                 if let Err(error) = written {
@@ -129,7 +139,10 @@ impl Rooms {
                     lock(&room).claims.is_unsaved = true;
                 }
             };
-            shelf.set_claims(document, claims, Box::new(done));
+            match tenure {
+                Some(tenure) => tenure.archive.set_claims(document, claims, Box::new(done)),
+                None => shelf.set_claims(document, claims, Box::new(done)),
+            }
         }
         lock(&self.rooms).retain(|document, room| {
             Arc::strong_count(room) > 1

@@ -1,4 +1,4 @@
-//! Relays that share one store in PostgreSQL. This file has the settings.
+//! Relays that share one store in PostgreSQL. This file has their settings and their start.
 
 pub(super) mod commands;
 pub(super) mod forward;
@@ -8,11 +8,13 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crdt_core::ReplicaId;
 use serde::Deserialize;
 
-use super::store::files;
-use super::store::postgres::Database;
+use super::shelf::{DATABASE, Shelf};
+use super::store::postgres::{Database, Leased};
 use super::store::sqlite::file;
+use super::store::{files, reason};
 use super::{RelayConfig, RelayConfigError, voters};
 use crate::drive::net::trust;
 use crate::drive::net::websocket::Route;
@@ -61,16 +63,26 @@ impl RelayPostgres {
         };
         Some(why.to_owned())
     }
+}
 
-    /// The URL for other relays. It may look up the database's name.
-    pub(super) fn address(&self, mut listens: SocketAddr, database: &Database) -> String {
-        self.advertise.clone().unwrap_or_else(|| {
-            if listens.ip().is_unspecified() {
-                listens.set_ip(database.local_ip(listens.is_ipv4()).unwrap_or(IpAddr::from([127, 0, 0, 1])));
-            }
-            format!("ws://{listens}")
-        })
-    }
+/// Tells the other relays where this one is. It may look up the database's name.
+pub(super) fn advertise(database: &Database, mut listens: SocketAddr) {
+    let address = database.config.advertise.clone().unwrap_or_else(|| {
+        if listens.ip().is_unspecified() {
+            listens.set_ip(database.local_ip(listens.is_ipv4()).unwrap_or(IpAddr::from([127, 0, 0, 1])));
+        }
+        format!("ws://{listens}")
+    });
+    tracing::info!(address, "other relays reach this one here");
+    database.offer.update(|offer| offer.address = Some(address));
+}
+
+/// Connects. Also returns the id under which the database votes.
+pub(super) fn shelf(database: Arc<Database>, config: &RelayConfig) -> Result<(Shelf, ReplicaId), RelayConfigError> {
+    database.offer.update(|offer| offer.capacity = config.documents_open_max);
+    let opened = Leased::open(database).and_then(|leased| Ok((leased.archive()?.tables.id()?, leased)));
+    let (id, leased) = opened.map_err(|fault| RelayConfigError::Database(format!("{DATABASE}: {}", reason(&fault))))?;
+    Ok((Shelf::with(Some(leased), config.data.clone(), config.documents_max), id))
 }
 
 /// The database of a relay that is about to start. This reads files, and does not connect.
@@ -84,7 +96,9 @@ pub(super) fn database(config: &RelayConfig) -> Result<Option<Arc<Database>>, Re
         )));
     }
     if let Some(file) = &postgres.authority {
-        std::fs::read(file).and_then(|pem| trust::roots(&pem)).map_err(|error| RelayConfigError::File(file.clone(), error))?;
+        std::fs::read(file)
+            .and_then(|pem| trust::roots(&pem))
+            .map_err(|error| RelayConfigError::File(file.clone(), error))?;
     }
     Database::new(postgres).map(Some).map_err(|why| RelayConfigError::Database(format!("[postgres]: {why}")))
 }

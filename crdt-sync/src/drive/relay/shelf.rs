@@ -1,4 +1,4 @@
-//! The data folder: which documents it has, and room for how many more.
+//! The data folder or the database: which documents it has, and room for how many more.
 //!
 //! A document is stored from its first edit on, so whoever only looks leaves nothing behind. Where this relay votes, it is stored
 //! from the first promise on: a vote that is forgotten may decide twice.
@@ -14,6 +14,7 @@ use super::annex::{Annex, Annexes};
 use super::claims::Claims;
 use super::store::document::Shelved;
 use super::store::files::{self, Files};
+use super::store::postgres::{Database, Leased, Owner, Tenure};
 use super::store::sqlite::{Sqlite, file, room};
 use super::store::{Archive, Done, Stored, wait};
 use crate::drive::core::disk::{self, Committed};
@@ -22,12 +23,17 @@ use crate::storage::parts::remove_if_there;
 use crate::storage::{Batch, Loaded, LogRecord, Meta, RedbStorage, Snapshot, Stage, Storage};
 use crate::terms::{ScopeId, StorageError, StorageFault};
 
+/// What errors name in the place of a file.
+pub(super) const DATABASE: &str = "[postgres]";
+
 pub(super) struct Shelf {
     folder: PathBuf,
     path: Arc<Path>,
     documents_max: usize,
     /// It is opened when it is needed, and again after it has failed.
     archive: Mutex<Option<Arc<dyn Archive>>>,
+    /// In its place.
+    shared: Option<Leased>,
     is_closed: AtomicBool,
     has_failed: AtomicBool,
     /// Each open document that is not stored yet holds a clone.
@@ -40,9 +46,15 @@ pub(super) struct Shelf {
 
 impl Shelf {
     pub(super) fn new(folder: PathBuf, documents_max: usize) -> std::io::Result<Self> {
-        Ok(Self {
-            path: file::path_in(&folder).into(),
-            unmigrated: Watch::new(files::list(&folder)?.into_iter().collect()),
+        let unmigrated = Watch::new(files::list(&folder)?.into_iter().collect());
+        Ok(Self { unmigrated, ..Self::with(None, folder, documents_max) })
+    }
+
+    pub(super) fn with(shared: Option<Leased>, folder: PathBuf, documents_max: usize) -> Self {
+        Self {
+            path: if shared.is_some() { Path::new(DATABASE).into() } else { file::path_in(&folder).into() },
+            unmigrated: Watch::default(),
+            shared,
             folder,
             documents_max,
             archive: Mutex::default(),
@@ -51,7 +63,27 @@ impl Shelf {
             promised: Mutex::default(),
             migrating: Mutex::default(),
             annexes: Arc::default(),
-        })
+        }
+    }
+
+    pub(super) fn database(&self) -> Option<&Database> {
+        Some(&self.shared.as_ref()?.database)
+    }
+
+    pub(super) fn find(&self, document: ScopeId) -> Result<Owner, StorageError> {
+        self.named(
+            self.shared.as_ref().ok_or(StorageFault::Unsupported)?.archive().and_then(|archive| archive.find(document)),
+        )
+    }
+
+    /// Keeps other relays from a document. That takes nothing in a data folder.
+    pub(super) fn own(&self, document: ScopeId) -> Result<Option<Tenure>, StorageError> {
+        self.named(self.shared.as_ref().map(|shared| shared.archive()?.own(document)).transpose())
+    }
+
+    /// What was read under one lease must not be written under the next.
+    fn archive_of(&self, tenure: Option<&Tenure>) -> Stored<Arc<dyn Archive>> {
+        tenure.map_or_else(|| self.archive(), |tenure| Ok(tenure.archive.clone()))
     }
 
     pub(super) fn folder(&self) -> &Path {
@@ -64,6 +96,9 @@ impl Shelf {
 
     /// Opens the archive, or makes it.
     fn archive(&self) -> Stored<Arc<dyn Archive>> {
+        if let Some(shared) = &self.shared {
+            return Ok(shared.archive()?);
+        }
         let mut archive = self.archive.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(failed) = archive.take_if(|archive| archive.has_failed()) {
             failed.close();
@@ -79,7 +114,7 @@ impl Shelf {
     /// Asks the archive. If there is none yet, none is made, and the answer is the default.
     pub(super) fn ask<T: Default>(&self, f: impl FnOnce(Arc<dyn Archive>) -> Stored<T>) -> Result<T, StorageError> {
         let is_open = self.archive.lock().unwrap_or_else(PoisonError::into_inner).is_some();
-        if is_open || self.named(file::exists(&self.path))? {
+        if is_open || self.shared.is_some() || self.named(file::exists(&self.path))? {
             self.named(self.archive().and_then(f))
         } else {
             Ok(T::default())
@@ -87,6 +122,7 @@ impl Shelf {
     }
 
     pub(super) fn close(&self) {
+        self.shared.iter().for_each(Leased::close);
         self.is_closed.store(true, Ordering::SeqCst);
         if let Some(archive) = self.archive.lock().unwrap_or_else(PoisonError::into_inner).take() {
             archive.close();
@@ -149,9 +185,10 @@ impl Shelf {
     /// The store of a document; none if it would be one too many, or is buried.
     pub(super) fn take(self: &Arc<Self>, document: ScopeId) -> Result<Option<Store>, StorageError> {
         self.migrate(document)?;
-        let shelved = self.ask(|archive| Shelved::hold(archive, document))?;
+        let tenure = self.own(document)?;
+        let shelved = self.ask(|_| Shelved::hold(self.archive_of(tenure.as_ref())?, document))?;
         let annex = self.annexes.open(document);
-        let mut store = Store { shelved, annex, document, said: None, room: None, shelf: Arc::clone(self) };
+        let mut store = Store { shelved, tenure, annex, document, said: None, room: None, shelf: Arc::clone(self) };
         if store.shelved.is_none() {
             if self.is_buried(document)? {
                 return Ok(None);
@@ -203,6 +240,8 @@ impl Shelf {
 pub(super) struct Store {
     /// `None` while there is nothing to keep but who writes.
     shelved: Option<Shelved>,
+    /// It is dropped after the last write.
+    pub(super) tenure: Option<Tenure>,
     annex: Annex,
     document: ScopeId,
     /// Who writes, until then.
@@ -221,8 +260,19 @@ fn is_worth_keeping(batch: &Batch) -> bool {
 }
 
 impl Store {
+    /// Ends a write that stores nothing. It still proves that no other relay has taken the document over.
+    fn confirm(&self, done: Done<()>) {
+        match &self.tenure {
+            Some(tenure) => tenure.confirm(done),
+            None => done(Ok(())),
+        }
+    }
+
     fn write(&mut self, mut batches: Vec<Batch>, done: Done<()>) {
         let done = self.shelf.annexes.store_lag.of(done);
+        if self.tenure.is_some() && batches.iter().all(Batch::is_empty) {
+            return self.confirm(done);
+        }
         let along = self.annex.write(&mut batches, self.shelved.is_none());
         if let Some(shelved) = &mut self.shelved {
             return shelved.commit(batches, along, done);
@@ -233,13 +283,13 @@ impl Store {
         if !batches.iter().any(is_worth_keeping) {
             // The newest says all.
             (self.said, self.room) = (batches.into_iter().rev().find_map(|batch| batch.meta), Some(room));
-            return done(Ok(()));
+            return self.confirm(done);
         }
         let done: Done<()> = Box::new(move |created| {
             drop(room);
             done(created);
         });
-        match self.shelf.archive() {
+        match self.shelf.archive_of(self.tenure.as_ref()) {
             Ok(archive) => self.shelved = Some(Shelved::create(archive, self.document, batches, along, done)),
             Err(fault) => done(Err(fault)),
         }

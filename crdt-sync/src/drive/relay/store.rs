@@ -7,12 +7,14 @@
 //!
 //! A stored document is a run of numbered entries, each of which holds a batch. To load it is to apply them in order. When they
 //! have doubled in size, they are *folded*: replaced by entries of bounded size that have the same effect. An [`Archive`] keeps
-//! entries as plain bytes, and knows nothing of replicas.
+//! entries as plain bytes, and knows nothing of replicas. `postgres.rs` is an archive that many relays share.
 
 pub(super) mod content;
 pub(super) mod document;
 pub(super) mod entry;
 pub(super) mod files;
+mod pace;
+pub(super) mod postgres;
 pub(super) mod sqlite;
 #[cfg(test)]
 mod tests;
@@ -143,6 +145,11 @@ pub(super) fn wait<T: Send + 'static>(start: impl FnOnce(Done<T>)) -> Stored<T> 
     let (send, outcome) = std::sync::mpsc::sync_channel(1);
     start(Box::new(move |done| drop(send.send(done))));
     outcome.recv().unwrap_or(Err(StorageFault::Poisoned))
+}
+
+/// The text of a fault, to make more of its kind from.
+pub(super) fn reason(fault: &StorageFault) -> String {
+    if let StorageFault::Io(error) = fault { error.to_string() } else { fault.to_string() }
 }
 
 fn damaged(document: ScopeId, what: impl std::fmt::Display) -> StorageFault {

@@ -26,6 +26,7 @@ use super::door::{self, Asked};
 use super::farewell::Farewell;
 use super::hook::Question;
 use super::rooms::Place;
+use super::shared::forward::{self, Way};
 use super::signed::time_until;
 use super::{Guest, Relay, Settings, count_refused, store_failed};
 use crate::drive::net::websocket::{self, Alive, Ear, FRAME_BYTES, Link, PACE, mux};
@@ -44,18 +45,20 @@ pub(super) struct Caller {
 }
 
 /// A client that may enter a document, and is counted.
-struct Visit {
-    document: ScopeId,
-    name: Option<String>,
-    who: Who,
+pub(super) struct Visit {
+    pub(super) document: ScopeId,
+    pub(super) name: Option<String>,
+    pub(super) who: Who,
     /// The frame that named the document.
-    open: Bytes,
-    token: Option<String>,
-    is_local: bool,
-    pass: Pass,
-    trusts_writers: bool,
+    pub(super) open: Bytes,
+    pub(super) token: Option<String>,
+    pub(super) is_local: bool,
+    /// Another relay has checked its token, and watches over that.
+    pub(super) is_forwarded: bool,
+    pub(super) pass: Pass,
+    pub(super) trusts_writers: bool,
     /// What it uses of the limits of its token.
-    by_token: Option<Share>,
+    pub(super) by_token: Option<Share>,
 }
 
 impl Relay {
@@ -89,7 +92,13 @@ impl Relay {
     ) -> io::Result<()> {
         let Some(stream) = self.serve_http(stream, &seat, peer).await? else { return Ok(()) };
         let (now, mut asked) = (self.settings.borrow().clone(), Asked::default());
-        let check = door::check(&now.config, &self.peers, peer, &mut asked);
+        let check = door::check(
+            &now.config,
+            &self.peers,
+            self.shelf.database().map(|database| &database.secret),
+            peer,
+            &mut asked,
+        );
         let bounds = Some(websocket::bounds(&self.limits));
         let greeting = Box::pin(accept_hdr_async_with_config(Ear::new(stream), check, bounds));
         let mut link: Link = tokio::select! {
@@ -127,7 +136,19 @@ impl Relay {
             let served = async {
                 let mut settings = self.settings.subscribe();
                 let now = settings.borrow_and_update().clone();
-                let visit = self.admit(&mut link, first?, seat, caller, &now).await?;
+                let (visit, way) = if caller.asked.is_forwarded {
+                    (Box::pin(self.admit_forwarded(&mut link, seat, &now)).await?, None)
+                } else {
+                    let visit = self.admit(&mut link, first?, seat, caller, &now).await?;
+                    let way = self.way_to(visit.document, forward::CLIENT).await?;
+                    (visit, Some(way))
+                };
+                if let Some(Way::There(owner)) = way {
+                    return Ok(tokio::select! {
+                        farewell = Box::pin(owner.carry(&visit, caller.address, &mut link)) => farewell,
+                        farewell = self.over(&visit, settings) => Some(farewell),
+                    });
+                }
                 let (place, guest) = self.enter(&visit, &now).await?;
                 Ok(self.stay(&visit, &place, &guest, seat, settings, &mut link).await)
             };
@@ -236,7 +257,7 @@ impl Relay {
             if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
-        Ok(Visit { document, name, who, open, token, is_local, pass, trusts_writers, by_token })
+        Ok(Visit { document, name, who, open, token, is_local, is_forwarded: false, pass, trusts_writers, by_token })
     }
 
     /// Takes a place in the room, and opens the document.
@@ -258,7 +279,7 @@ impl Relay {
     }
 
     /// Counts a document among those of a client, for its address and for its token.
-    fn count(
+    pub(super) fn count(
         &self,
         document: ScopeId,
         is_new: bool,
@@ -343,7 +364,7 @@ impl Relay {
             tokio::select! {
                 _ = closing.wait_for(|closing| *closing) => return Farewell::SHUTDOWN,
                 () = &mut expired => return Farewell::EXPIRED,
-                changed = settings.changed() => {
+                changed = settings.changed(), if !visit.is_forwarded => {
                     let now = settings.borrow_and_update().clone();
                     let may_stay = now.rules.still_give(&visit.pass, visit.document, visit.token.as_deref(), visit.is_local);
                     if changed.is_err() || !may_stay || now.config.trust_writers != visit.trusts_writers {

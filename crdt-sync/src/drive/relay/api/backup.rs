@@ -21,8 +21,9 @@ impl Relay {
     pub(super) async fn send_backup(&self, config: &RelayConfig) -> Result<Response, Reply> {
         let turn = Arc::clone(&self.api.backups).try_acquire_owned();
         let turn = turn.map_err(|_| Reply::problem(429, "backup_running", "another backup is under way"))?;
-        // A reload may have named another folder, which is not in use yet.
-        let config = RelayConfig { data: self.shelf.folder().to_owned(), ..config.clone() };
+        // A reload may have named another store, which is not in use yet.
+        let postgres = self.shelf.database().map(|database| database.config.clone());
+        let config = RelayConfig { data: self.shelf.folder().to_owned(), postgres, ..config.clone() };
         let ((file, bytes, BackedUp { written, left_out }), turn) =
             self.with_shelf(move |_| Ok((write(&config)?, turn))).await?;
         for (document, error) in &left_out {

@@ -23,6 +23,7 @@ use crate::drive::relay::documents::Who;
 use crate::drive::relay::farewell::Farewell;
 use crate::drive::relay::receipts::{Receipt, Receipts};
 use crate::drive::relay::rooms::Place;
+use crate::drive::relay::shared::forward::{self, Way};
 use crate::drive::relay::{Guest, Relay};
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
 
@@ -31,6 +32,14 @@ type Outcome = Result<Reply, Reply>;
 impl Relay {
     /// Every request about one document comes here.
     pub(in crate::drive::relay) async fn about_document(&self, request: DocumentRequest) -> Reply {
+        match self.way_to(request.document(), forward::REQUEST).await {
+            Ok(Way::There(owner)) => owner.ask(&request).await,
+            Ok(_here) => self.about_own_document(request).await,
+            Err(refusal) => refusal.into(),
+        }
+    }
+
+    pub(in crate::drive::relay) async fn about_own_document(&self, request: DocumentRequest) -> Reply {
         self.carry_out(request).await.unwrap_or_else(|problem| problem)
     }
 

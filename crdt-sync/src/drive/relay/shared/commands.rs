@@ -88,7 +88,9 @@ impl RelayPostgres {
             }
             Ok(())
         };
-        let bury = |&document| own_if_absent(document)?.map_or(Ok(()), |_tenure| wait(|done| archive.bury(document, None, done)));
+        let bury = |&document| {
+            own_if_absent(document)?.map_or(Ok(()), |_tenure| wait(|done| archive.bury(document, None, done)))
+        };
         for outcome in tombstones.iter().map(bury).chain(documents.into_iter().map(&mut add)) {
             match outcome {
                 Err(of_one @ (StorageFault::Damaged(_) | StorageFault::InUse)) => problem = Some(of_one),

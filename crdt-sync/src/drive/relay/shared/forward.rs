@@ -22,7 +22,8 @@ use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{Link, Route, SharedSocket};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 use crate::drive::relay::access::{Access, Pass};
-use crate::drive::relay::api::{DocumentRequest, Reply};
+use crate::drive::relay::api::reply::Reply;
+use crate::drive::relay::api::request::DocumentRequest;
 use crate::drive::relay::clients::Seat;
 use crate::drive::relay::documents::Who;
 use crate::drive::relay::farewell::Farewell;
@@ -55,7 +56,9 @@ impl Sockets {
 
 pub(in crate::drive::relay) enum Way {
     /// The document stays here while this is kept.
-    Here { _tenure: Option<Tenure> },
+    Here {
+        _tenure: Option<Tenure>,
+    },
     There(ToOwner),
 }
 
@@ -114,7 +117,8 @@ impl Relay {
 
     async fn dial(&self, member: &Member, purpose: &str) -> std::io::Result<ToOwner> {
         let (socket, mut route) = (self.to_owners.to(member), Route::from(member.address.clone()));
-        route.authority = self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
+        route.authority =
+            self.settings.borrow().config.postgres.as_ref().and_then(|postgres| postgres.authority.clone());
         let mut headers = HeaderMap::new();
         headers.insert(FOR_OWNER, member.secret.parse().map_err(std::io::Error::other)?);
         let label = Label { name: String::new(), purpose: purpose.to_owned() };
@@ -123,9 +127,26 @@ impl Relay {
     }
 
     /// Takes another relay's word for a client.
-    pub(in crate::drive::relay) async fn admit_forwarded(&self, link: &mut Link, seat: &mut Seat, settings: &Settings) -> Result<Visit, Farewell> {
-        let said: Introduction = timeout(GREETING_WITHIN, read_json(link)).await.ok().flatten().ok_or(Farewell::NOT_OURS)?;
-        let Introduction { address, document, open, names: [name, in_token], by_prefix, access, trusts_writers, user, token } = said;
+    pub(in crate::drive::relay) async fn admit_forwarded(
+        &self,
+        link: &mut Link,
+        seat: &mut Seat,
+        settings: &Settings,
+    ) -> Result<Visit, Farewell> {
+        seat.refused.map_or(Ok(()), Err)?;
+        let said: Introduction =
+            timeout(GREETING_WITHIN, read_json(link)).await.ok().flatten().ok_or(Farewell::NOT_OURS)?;
+        let Introduction {
+            address,
+            document,
+            open,
+            names: [name, in_token],
+            by_prefix,
+            access,
+            trusts_writers,
+            user,
+            token,
+        } = said;
         let (document, limits) = (ScopeId::from_bytes(document), &settings.config.limits);
         let pass = Pass { user, name: in_token, by_prefix, ..Pass::listed(access.unwrap_or(Access::Serve)) };
         let called = name.clone().unwrap_or_else(|| document.to_string());
@@ -134,7 +155,18 @@ impl Relay {
         seat.keep();
         let by_token = self.count(document, false, &pass, token.as_ref(), seat, limits)?;
         let (who, open) = (Who::Client, open.into());
-        Ok(Visit { document, name, who, open, token, is_local: false, is_forwarded: true, pass, trusts_writers, by_token })
+        Ok(Visit {
+            document,
+            name,
+            who,
+            open,
+            token,
+            is_local: false,
+            is_forwarded: true,
+            pass,
+            trusts_writers,
+            by_token,
+        })
     }
 
     pub(in crate::drive::relay) async fn answer_forwarded(&self, mut link: Link, seat: &Seat) {
@@ -157,7 +189,12 @@ pub(in crate::drive::relay) fn is_for(secret: Option<&String>, headers: &HeaderM
 
 impl ToOwner {
     /// Carries messages both ways. Says what the client is still to be told.
-    pub(in crate::drive::relay) async fn carry(mut self, visit: &Visit, address: IpAddr, client: &mut Link) -> Option<Farewell> {
+    pub(in crate::drive::relay) async fn carry(
+        mut self,
+        visit: &Visit,
+        address: IpAddr,
+        client: &mut Link,
+    ) -> Option<Farewell> {
         let Visit { pass, .. } = visit;
         let introduction = Introduction {
             address,
@@ -206,7 +243,8 @@ impl ToOwner {
             reply = exchange => reply,
             () = self.member.gone() => None,
         };
-        let detail = "the relay that runs this document has not answered; a patch may be stored, so repeat it with its key";
+        let detail =
+            "the relay that runs this document has not answered; a patch may be stored, so repeat it with its key";
         reply.unwrap_or_else(|| Reply::problem(503, "unconfirmed", detail))
     }
 }

@@ -10,8 +10,9 @@ mod pool;
 mod tables;
 mod writer;
 
+use std::io;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -20,11 +21,12 @@ pub(in crate::drive::relay) use self::lease::Member;
 pub(in crate::drive::relay) use self::tables::{Remains, Tables};
 
 use self::lease::Lease;
-use self::writer::{Change, Job, Kind, Outcome, Queue};
-use super::{Along, Archive, Done, Each, Held, Listed, Stored, Trust, Write, wait};
+use self::writer::{Alarm, Change, Job, Kind, Outcome, Queue};
+use super::{Along, Archive, Done, Each, Held, Listed, Stored, Trust, Write, reason, wait};
 use crate::drive::core::watch::Watch;
 use crate::terms::{ScopeId, StorageFault};
 
+const REOPEN_AFTER: Duration = Duration::from_millis(200);
 const RENEW_EVERY_MAX: Duration = Duration::from_secs(1);
 
 /// The archive under one lease.
@@ -35,6 +37,48 @@ pub(in crate::drive::relay) struct Postgres {
     writer: Watch<Option<JoinHandle<()>>>,
 }
 
+/// The archive under the present lease. After a failure, the next call takes a new one.
+pub(in crate::drive::relay) struct Leased {
+    pub(in crate::drive::relay) database: Arc<Database>,
+    last: Mutex<Attempt>,
+}
+
+enum Attempt {
+    Open(Arc<Postgres>),
+    /// All who have waited for it share its fate.
+    Failed(Instant, String),
+    Closed,
+}
+
+impl Leased {
+    pub(in crate::drive::relay) fn open(database: Arc<Database>) -> Stored<Self> {
+        Ok(Self { last: Mutex::new(Attempt::Open(Postgres::open(&database)?)), database })
+    }
+
+    pub(in crate::drive::relay) fn archive(&self) -> Stored<Arc<Postgres>> {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        match &*last {
+            Attempt::Open(archive) if !archive.has_failed() => return Ok(Arc::clone(archive)),
+            Attempt::Failed(at, why) if at.elapsed() < REOPEN_AFTER => return Err(io::Error::other(why.clone()).into()),
+            Attempt::Closed => return Err(io::Error::other("the relay is closed").into()),
+            _ => {}
+        }
+        let opened = Postgres::open(&self.database);
+        *last = match &opened {
+            Ok(archive) => Attempt::Open(Arc::clone(archive)),
+            Err(fault) => Attempt::Failed(Instant::now(), reason(fault)),
+        };
+        opened
+    }
+
+    pub(in crate::drive::relay) fn close(&self) {
+        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Attempt::Open(archive) = std::mem::replace(&mut *last, Attempt::Closed) {
+            archive.close();
+        }
+    }
+}
+
 /// Which relay runs a document.
 pub(in crate::drive::relay) enum Owner {
     Here(Tenure),
@@ -42,6 +86,7 @@ pub(in crate::drive::relay) enum Owner {
 }
 
 /// This relay owns a document while it has one of these, unless it loses its lease.
+#[derive(Clone)]
 pub(in crate::drive::relay) struct Tenure {
     pub(in crate::drive::relay) archive: Arc<Postgres>,
     document: ScopeId,
@@ -49,6 +94,15 @@ pub(in crate::drive::relay) struct Tenure {
 }
 
 impl Tenure {
+    /// Has `alarm` called with the reason when the lease is lost. It replaces the document's earlier alarm.
+    pub(in crate::drive::relay) fn on_loss(&self, alarm: Alarm) {
+        let late = self.archive.queue.update(|queue| {
+            queue.alarms.insert(self.document, alarm);
+            queue.has_failed.then(|| queue.alarms.remove(&self.document))?
+        });
+        late.into_iter().for_each(|alarm| alarm(StorageFault::Poisoned));
+    }
+
     /// Checks that nobody has taken the document over by now, after all earlier changes.
     pub(in crate::drive::relay) fn confirm(&self, done: Done<()>) {
         self.archive.change(self.document, Change::default(), done);
@@ -56,7 +110,8 @@ impl Tenure {
 
     /// Replaces all entries by those of a copy.
     pub(in crate::drive::relay) fn replace(&self, entries: Vec<Vec<u8>>, claims: Option<Vec<u8>>) -> Stored<()> {
-        let change = Change { kind: Kind::Replace, first: 0, entries, epoch: Some(0), along: Along { claims, due: None } };
+        let change =
+            Change { kind: Kind::Replace, first: 0, entries, epoch: Some(0), along: Along { claims, due: None } };
         wait(|done| self.archive.change(self.document, change, done))
     }
 
@@ -134,14 +189,17 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
     let mut address = None;
     loop {
         // Others can't forward to this relay before they have its address.
-        let has_moved = |offer: &mut database::Offer| (offer.address != address).then(|| address.clone_from(&offer.address));
+        let has_moved =
+            |offer: &mut database::Offer| (offer.address != address).then(|| address.clone_from(&offer.address));
         lease.database.offer.wait(Some(Instant::now() + every), has_moved);
         let owned = queue.update(|queue| {
             queue.is_sweep_due = true;
             (!queue.is_closed).then_some(queue.owned.len())
         });
         let Some(owned) = owned else { return lease.others().clear() };
-        if let Err(fault) = lease.renew(owned) && !queue.read(|queue| queue.is_closed) {
+        if let Err(fault) = lease.renew(owned)
+            && !queue.read(|queue| queue.is_closed)
+        {
             writer::fail(queue, Vec::new(), &fault);
         }
     }
@@ -158,7 +216,11 @@ impl Archive for Postgres {
     }
 
     fn hold(&self, document: ScopeId, done: Done<Option<Held>>) {
-        self.submit(document, Change { kind: Kind::Hold, ..Change::default() }, Box::new(|outcome| done(held(outcome))));
+        self.submit(
+            document,
+            Change { kind: Kind::Hold, ..Change::default() },
+            Box::new(|outcome| done(held(outcome))),
+        );
     }
 
     fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, along: Along, done: Done<()>) {
@@ -197,7 +259,11 @@ impl Archive for Postgres {
     }
 
     fn bury(&self, document: ScopeId, due: Option<Vec<u8>>, done: Done<()>) {
-        self.change(document, Change { kind: Kind::Bury, along: Along { claims: None, due }, ..Change::default() }, done);
+        self.change(
+            document,
+            Change { kind: Kind::Bury, along: Along { claims: None, due }, ..Change::default() },
+            done,
+        );
     }
 
     fn tombstones(&self, from: ScopeId, limit: usize) -> Stored<Vec<ScopeId>> {
@@ -222,7 +288,11 @@ impl Archive for Postgres {
             queue.has_failed
         });
         // After a failure, the next lease ends this one.
-        if let Some(writer) = self.writer.update(Option::take).filter(|writer| !has_failed && writer.thread().id() != thread::current().id()) {
+        if let Some(writer) = self
+            .writer
+            .update(Option::take)
+            .filter(|writer| !has_failed && writer.thread().id() != thread::current().id())
+        {
             let _ = writer.join();
             self.lease.end();
         }

@@ -6,7 +6,7 @@
 mod catalog;
 pub(in crate::drive::relay) mod file;
 pub(in crate::drive::relay) mod room;
-mod rows;
+pub(super) mod rows;
 pub(in crate::drive::relay) mod tables;
 mod writer;
 

@@ -1,8 +1,11 @@
 //! The database as one process knows it, through all of its leases.
 
+use std::net::{IpAddr, ToSocketAddrs as _, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio_postgres::Config;
+use tokio_postgres::config::Host;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::pool::{Pool, column};
@@ -30,10 +33,10 @@ const SET_UP: &str = concat!(
 const ANSWER_WITHIN_MIN: Duration = Duration::from_secs(10);
 
 pub(in crate::drive::relay) struct Database {
-    hosts: Hosts,
+    pub(in crate::drive::relay) config: RelayPostgres,
+    hosts: Vec<Config>,
     tls: MakeRustlsConnect,
-    readers_max: usize,
-    pub(super) lease: Duration,
+    pub(in crate::drive::relay) lease: Duration,
     /// Only those who can read the database learn it. It also marks the leases of this process.
     pub(in crate::drive::relay) secret: String,
     pub(in crate::drive::relay) offer: Watch<Offer>,
@@ -52,22 +55,36 @@ impl Database {
     pub(in crate::drive::relay) fn new(config: &RelayPostgres) -> Result<Arc<Self>, String> {
         let Address { hosts, tls } = Address::parse(&config.url)?.with_tls_only_if_required();
         Ok(Arc::new(Self {
-            hosts: Hosts::new(hosts),
+            hosts,
             tls: tls.connector().map_err(|error| error.to_string())?,
-            readers_max: config.connections_max.saturating_sub(2).max(1),
+            config: config.clone(),
             lease: Duration::from_secs(config.lease_seconds),
             secret: format!("{:032x}", u128::from_le_bytes(random())),
             offer: Watch::default(),
         }))
     }
 
+    /// The address of this computer on the route to the database. Connecting a datagram socket sends nothing.
+    pub(in crate::drive::relay) fn local_ip(&self, needs_v4: bool) -> Option<IpAddr> {
+        let first = self.hosts.first()?;
+        let host = match (first.get_hostaddrs(), first.get_hosts()) {
+            ([ip], _) => ip.to_string(),
+            (_, [Host::Tcp(name)]) => name.clone(),
+            _ => return None,
+        };
+        let far = (host, 5432).to_socket_addrs().ok()?.find(|far| far.is_ipv4() || !needs_v4)?;
+        let socket = UdpSocket::bind(if far.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" }).ok()?;
+        socket.connect(far).and_then(|()| socket.local_addr()).ok().map(|near| near.ip())
+    }
+
     pub(super) fn pool(&self, size: usize) -> Pool {
-        Pool::new(self.hosts.clone(), self.tls.clone(), size, self.lease.max(ANSWER_WITHIN_MIN))
+        Pool::new(Hosts::new(self.hosts.clone()), self.tls.clone(), size, self.lease.max(ANSWER_WITHIN_MIN))
     }
 
     /// Connects, and makes the tables if there are none.
     pub(in crate::drive::relay) fn tables(&self) -> Stored<Tables> {
-        let pool = self.pool(self.readers_max);
+        // The flushes and the lease have one each.
+        let pool = self.pool(self.config.connections_max.saturating_sub(2).max(1));
         pool.query(SET_UP, Vec::new())?;
         match column(&pool.one("select version from crdt_store", Vec::new())?, 0)? {
             VERSION => Ok(Tables(pool)),

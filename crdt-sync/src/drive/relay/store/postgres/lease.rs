@@ -56,7 +56,13 @@ type Others = BTreeMap<i64, (Member, watch::Sender<()>)>;
 
 impl Lease {
     pub(super) fn begin(database: Arc<Database>) -> Stored<Self> {
-        let mut lease = Self { pool: database.pool(1), database, id: i64::from_le_bytes(random()), epoch: 0, others: Default::default() };
+        let mut lease = Self {
+            pool: database.pool(1),
+            database,
+            id: i64::from_le_bytes(random()),
+            epoch: 0,
+            others: Default::default(),
+        };
         lease.epoch = column(&lease.pool.one(BEGIN, lease.row(0))?, 0)?;
         lease.look_around().map(|()| lease)
     }
@@ -98,7 +104,10 @@ impl Lease {
             let id = column(row, 0)?;
             let alive = known.remove(&id).map_or_else(|| watch::Sender::new(()), |(_, alive)| alive);
             let room = column::<i64>(row, 3)?.cast_unsigned();
-            others.insert(id, (Member { secret: column(row, 1)?, address: column(row, 2)?, room, alive: alive.subscribe() }, alive));
+            others.insert(
+                id,
+                (Member { secret: column(row, 1)?, address: column(row, 2)?, room, alive: alive.subscribe() }, alive),
+            );
         }
         Ok(())
     }

@@ -16,11 +16,13 @@ use crate::drive::relay::store::{Stored, wait};
 use crate::terms::StorageFault;
 
 /// Drives all connections. The caller may have no runtime, or one that is blocked by this very call.
-static RUNTIME: LazyLock<io::Result<Runtime>> =
-    LazyLock::new(|| Builder::new_multi_thread().worker_threads(1).thread_name("crdt-relay postgres").enable_all().build());
+static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
+    Builder::new_multi_thread().worker_threads(1).thread_name("crdt-relay postgres").enable_all().build()
+});
 
 /// Each statement finds its rows by a key. A plan that was made while a table was small must do so, too.
-const SETTINGS: &str = "set enable_seqscan = off; set jit = off; set plan_cache_mode = force_generic_plan; set lock_timeout = '30s'";
+const SETTINGS: &str =
+    "set enable_seqscan = off; set jit = off; set plan_cache_mode = force_generic_plan; set lock_timeout = '30s'";
 
 /// A parameter of a statement.
 pub(super) type Value = (Box<dyn ToSql + Send + Sync>, Type);
@@ -80,7 +82,7 @@ impl Pool {
     /// Runs one statement in one round trip, so a relay that is paused holds no lock.
     pub(super) fn query(&self, sql: &'static str, values: Vec<Value>) -> Stored<Vec<Row>> {
         let (runtime, pool) = (RUNTIME.as_ref().map_err(io::Error::other)?, self.clone());
-        let fault = |why| io::Error::other(format!("PostgreSQL: {why}")).into();
+        let fault = |why| io::Error::other(why).into();
         wait(|done| drop(runtime.spawn(async move { done(pool.run(sql, &values).await.map_err(fault)) })))
     }
 
@@ -95,7 +97,8 @@ impl Pool {
             managed::PoolError::Backend(why) => why,
             other => other.to_string(),
         })?;
-        let values: Vec<_> = values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
+        let values: Vec<_> =
+            values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
         let rows = timeout(self.within, session.client.query_typed(sql, &values)).await.map_err(late);
         let rows = rows.and_then(|rows| session.check_replicated().and(rows.map_err(|error| explain(&error))));
         if rows.is_err() {

@@ -1,7 +1,7 @@
 -- Version 1 of a relay's store in PostgreSQL. The first relay runs this, in one transaction.
 
-create table crdt_store (version int not null, documents bigint not null);
-insert into crdt_store values (1, 0);
+create table crdt_store (version int not null, id uuid not null, documents bigint not null);
+insert into crdt_store values (1, gen_random_uuid(), 0);
 
 -- A lease. It holds until its row is deleted, which anybody may do after `expires`.
 create table crdt_relays (

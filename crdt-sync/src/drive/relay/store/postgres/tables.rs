@@ -11,9 +11,9 @@ use crate::drive::relay::store::{Each, Listed, Stored, damaged};
 use crate::terms::{ScopeId, StorageFault};
 
 /// Two tables name each document, so damage to one can't make it look new.
-const SIZE: &str =
-    "select (select bytes from crdt_documents where document = $1), exists (select from crdt_journal where document = $1)";
-const ENTRIES: &str = "select number, entry from crdt_journal where document = $1 and number >= $2 and number < $3 order by number";
+const SIZE: &str = "select (select bytes from crdt_documents where document = $1), exists (select from crdt_journal where document = $1)";
+const ENTRIES: &str =
+    "select number, entry from crdt_journal where document = $1 and number >= $2 and number < $3 order by number";
 /// One statement sees one moment, whatever the owner does meanwhile.
 const WHOLE: &str = "
     select number, entry, first, next from (select * from crdt_journal where document = $1) journal
@@ -23,8 +23,7 @@ const LIST: &str = "
     where substr(name, 1, 1024) between substr(greatest($1, $2), 1, 1024) and substr($1, 1, 1024) || '\\xff'::bytea
         and substr(name, 1, length($1)) = $1 and (name, document) > ($2, $3)
     order by substr(name, 1, 1024), name, document limit $4";
-const DUE: &str =
-    "select document, due from crdt_outbox where document > $1 and get_byte(document, 15) % $2 = $3 order by document limit $4";
+const DUE: &str = "select document, due from crdt_outbox where document > $1 and get_byte(document, 15) % $2 = $3 order by document limit $4";
 
 pub(in crate::drive::relay) struct Tables(pub(super) Pool);
 
@@ -63,7 +62,10 @@ fn expect(document: ScopeId, rows: &[Row], numbers: Range<u64>, each: Each<'_>) 
     let mut found = rows.iter().filter_map(|row| intact(document, row));
     for number in numbers {
         let entry = found.next().filter(|(found, _)| *found == number);
-        each(number, entry.ok_or_else(|| damaged(document, format_args!("its entry {number} is lost or was changed")))?.1)?;
+        each(
+            number,
+            entry.ok_or_else(|| damaged(document, format_args!("its entry {number} is lost or was changed")))?.1,
+        )?;
     }
     Ok(())
 }
@@ -78,13 +80,24 @@ impl Tables {
         }
     }
 
+    /// The id under which the store votes.
+    pub(in crate::drive::relay) fn id(&self) -> Stored<crdt_core::ReplicaId> {
+        let id = id_in(&self.0.one("select uuid_send(id) from crdt_store", Vec::new())?)?;
+        Ok(crdt_core::ReplicaId::from_bytes(id.to_bytes()))
+    }
+
     pub(super) fn count(&self) -> Stored<usize> {
         Ok(column::<i64>(&self.0.one("select documents from crdt_store", Vec::new())?, 0)?.try_into().unwrap_or(0))
     }
 
     pub(super) fn entries(&self, document: ScopeId, numbers: Range<u64>, each: Each<'_>) -> Stored<()> {
         let pool = self.0.for_bytes(self.size(document)?.unwrap_or(0));
-        expect(document, &pool.query(ENTRIES, vec![id(document), number(numbers.start), number(numbers.end)])?, numbers, each)
+        expect(
+            document,
+            &pool.query(ENTRIES, vec![id(document), number(numbers.start), number(numbers.end)])?,
+            numbers,
+            each,
+        )
     }
 
     pub(in crate::drive::relay) fn remains(&self, document: ScopeId) -> Stored<Option<Remains>> {
@@ -92,10 +105,15 @@ impl Tables {
         let rows = pool.query(WHOLE, vec![id(document)])?;
         let Some(head) = rows.first() else { return Ok(None) };
         let damage = match column::<Option<i64>>(head, 2)?.zip(column::<Option<i64>>(head, 3)?) {
-            Some((first, next)) => expect(document, &rows, first.cast_unsigned()..next.cast_unsigned(), &mut |_, _| Ok(())).err(),
+            Some((first, next)) => {
+                expect(document, &rows, first.cast_unsigned()..next.cast_unsigned(), &mut |_, _| Ok(())).err()
+            }
             None => Some(damaged(document, "its head is lost")),
         };
-        Ok(Some(Remains { entries: rows.into_iter().filter_map(|row| Some(intact(document, &row)?.1.to_vec())).collect(), damage }))
+        Ok(Some(Remains {
+            entries: rows.into_iter().filter_map(|row| Some(intact(document, &row)?.1.to_vec())).collect(),
+            damage,
+        }))
     }
 
     pub(in crate::drive::relay) fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
@@ -105,20 +123,32 @@ impl Tables {
         Ok(Some(claims.ok_or_else(|| damaged(document, "its name or its users' ids were changed"))?.to_vec()))
     }
 
-    pub(in crate::drive::relay) fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {
+    pub(in crate::drive::relay) fn list(
+        &self,
+        prefix: &str,
+        after: Option<(&str, ScopeId)>,
+        limit: usize,
+    ) -> Stored<Vec<Listed>> {
         let (name, document) = after.unzip();
         let listed = |row: &Row| {
             let size_and_time = Some((column::<i64>(row, 2)?.cast_unsigned(), column(row, 3)?));
             Ok(Listed { id: id_in(row)?, name: String::from_utf8_lossy(column(row, 1)?).into_owned(), size_and_time })
         };
-        self.0.query(LIST, vec![bytes(prefix), bytes(name.unwrap_or("")), id(document), number(limit)])?.iter().map(listed).collect()
+        self.0
+            .query(LIST, vec![bytes(prefix), bytes(name.unwrap_or("")), id(document), number(limit)])?
+            .iter()
+            .map(listed)
+            .collect()
     }
 
     /// Every document at one moment, also those whose head is lost.
     pub(in crate::drive::relay) fn all(&self) -> Stored<Vec<Listed>> {
         let patient = Self(self.0.for_bytes(1 << 30));
         let mut all = patient.list("", None, usize::MAX)?;
-        for row in patient.0.query("select document from crdt_journal except select document from crdt_documents", Vec::new())? {
+        for row in patient
+            .0
+            .query("select document from crdt_journal except select document from crdt_documents", Vec::new())?
+        {
             all.push(Listed { id: id_in(&row)?, name: String::new(), size_and_time: None });
         }
         Ok(all)
@@ -130,17 +160,28 @@ impl Tables {
     }
 
     /// One of so many shares of the webhooks.
-    pub(super) fn due(&self, (share, shares): (usize, usize), after: Option<ScopeId>, limit: usize) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
+    pub(super) fn due(
+        &self,
+        (share, shares): (usize, usize),
+        after: Option<ScopeId>,
+        limit: usize,
+    ) -> Stored<Vec<(ScopeId, Vec<u8>)>> {
         let rows = self.0.query(DUE, vec![id(after), number(shares), number(share), number(limit)])?;
         rows.iter().map(|row| Ok((id_in(row)?, column(row, 1)?))).collect()
     }
 
     pub(super) fn delivered(&self, document: ScopeId, due: Vec<u8>) -> Stored<()> {
-        self.0.query("delete from crdt_outbox where document = $1 and due = $2", vec![id(document), bytes(due)]).map(drop)
+        self.0
+            .query("delete from crdt_outbox where document = $1 and due = $2", vec![id(document), bytes(due)])
+            .map(drop)
     }
 
     /// The lease under which a document is owned.
     pub(super) fn owner(&self, document: ScopeId) -> Stored<Option<i64>> {
-        self.0.query("select relay from crdt_owners where document = $1", vec![id(document)])?.first().map(|row| column(row, 0)).transpose()
+        self.0
+            .query("select relay from crdt_owners where document = $1", vec![id(document)])?
+            .first()
+            .map(|row| column(row, 0))
+            .transpose()
     }
 }

@@ -13,7 +13,7 @@ use crate::drive::core::watch::Watch;
 use crate::drive::relay::claims::Claims;
 use crate::drive::relay::store::pace::Pace;
 use crate::drive::relay::store::sqlite::rows;
-use crate::drive::relay::store::{Along, Done, Held, Stored, Trust};
+use crate::drive::relay::store::{Along, Done, Held, Stored, Trust, reason};
 use crate::terms::{ScopeId, StorageFault};
 
 /// A flush takes no further change once it has so many bytes.
@@ -66,6 +66,8 @@ pub(super) enum Outcome {
     Refused { owner: i64 },
 }
 
+pub(super) type Alarm = Box<dyn FnOnce(StorageFault) + Send>;
+
 pub(super) struct Job {
     pub(super) document: ScopeId,
     pub(super) change: Change,
@@ -77,6 +79,8 @@ pub(super) struct Queue {
     jobs: VecDeque<Job>,
     /// The pins of the documents that this relay owns.
     pub(super) owned: BTreeMap<ScopeId, Arc<()>>,
+    /// Who has to hear it if a document is lost with the lease.
+    pub(super) alarms: BTreeMap<ScopeId, Alarm>,
     /// The time has come to give up those that are not pinned.
     pub(super) is_sweep_due: bool,
     pub(super) is_closed: bool,
@@ -99,7 +103,12 @@ impl Queue {
         self.owned.retain(|&document, pin| {
             let is_used = Arc::strong_count(pin) > 1 || busy.contains(&document);
             if !is_used {
-                self.jobs.push_front(Job { document, change: Change { kind: Kind::Disown, ..Change::default() }, done: Box::new(drop) });
+                self.alarms.remove(&document);
+                self.jobs.push_front(Job {
+                    document,
+                    change: Change { kind: Kind::Disown, ..Change::default() },
+                    done: Box::new(drop),
+                });
             }
             is_used
         });
@@ -111,7 +120,9 @@ impl Queue {
             self.sweep();
         }
         let (mut jobs, mut bytes) = (Vec::new(), 0);
-        while bytes < FLUSH_BYTES && let Some(job) = self.jobs.pop_front() {
+        while bytes < FLUSH_BYTES
+            && let Some(job) = self.jobs.pop_front()
+        {
             bytes += job.change.entries.iter().map(|entry| entry.len() as u64).sum::<u64>();
             jobs.push(job);
         }
@@ -126,7 +137,9 @@ pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
         let next = pace.next_flush(jobs.iter().map(|job| job.document));
         // Relays that want the same documents lock them in the same order.
         jobs.sort_by_key(|job| job.document);
-        let read = |jobs: &[Job], rows: Vec<Row>| jobs.iter().zip(&rows).map(|(job, row)| outcome(queue, lease, job, row)).collect::<Stored<Vec<_>>>();
+        let read = |jobs: &[Job], rows: Vec<Row>| {
+            jobs.iter().zip(&rows).map(|(job, row)| outcome(queue, lease, job, row)).collect::<Stored<Vec<_>>>()
+        };
         match flush(&pool.for_bytes(bytes), lease, &mut jobs).and_then(|rows| read(&jobs, rows)) {
             Ok(outcomes) => jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| (job.done)(Ok(outcome))),
             Err(fault) => return fail(queue, jobs, &fault),
@@ -139,11 +152,14 @@ pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
 /// Nothing is tried again, as it may have taken effect. Under the next lease, documents are read anew.
 pub(super) fn fail(queue: &Watch<Queue>, mut jobs: Vec<Job>, error: &StorageFault) {
     tracing::error!(%error, "this relay has lost its lease, so all its documents have to be opened again");
-    queue.update(|queue| {
+    let alarms = queue.update(|queue| {
         (queue.is_closed, queue.has_failed) = (true, true);
         jobs.extend(queue.jobs.drain(..));
+        std::mem::take(&mut queue.alarms)
     });
-    jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(error.to_string()).into())));
+    let fault = || StorageFault::from(std::io::Error::other(reason(error)));
+    alarms.into_values().for_each(|alarm| alarm(fault()));
+    jobs.into_iter().for_each(|job| (job.done)(Err(fault())));
 }
 
 fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Stored<Vec<Row>> {
@@ -162,7 +178,9 @@ fn flush(pool: &Pool, lease: &Lease, jobs: &mut [Job]) -> Stored<Vec<Row>> {
         each(jobs, Type::INT8_ARRAY, |_, change| change.first.cast_signed()),
         each(jobs, Type::INT8_ARRAY, |_, change| change.epoch),
         each(jobs, Type::BYTEA_ARRAY, name),
-        each(jobs, Type::BYTEA_ARRAY, |document, change| Some(rows::seal(&document.to_bytes(), change.along.claims.as_ref()?))),
+        each(jobs, Type::BYTEA_ARRAY, |document, change| {
+            Some(rows::seal(&document.to_bytes(), change.along.claims.as_ref()?))
+        }),
         each(jobs, Type::BYTEA_ARRAY, |_, change| change.along.due.clone()),
         each(jobs, Type::INT4_ARRAY, |_, change| change.entries.len() as i32),
     ];

@@ -17,11 +17,11 @@ fn sum(key: &[u8], bytes: &[u8]) -> [u8; 8] {
     xxh3_64_with_seed(bytes, xxh3_64(key)).to_le_bytes()
 }
 
-pub(super) fn seal(key: &[u8], bytes: &[u8]) -> Vec<u8> {
+pub(in crate::drive::relay::store) fn seal(key: &[u8], bytes: &[u8]) -> Vec<u8> {
     [bytes, &sum(key, bytes)].concat()
 }
 
-pub(super) fn unseal<'b>(key: &[u8], sealed: &'b [u8]) -> Option<&'b [u8]> {
+pub(in crate::drive::relay::store) fn unseal<'b>(key: &[u8], sealed: &'b [u8]) -> Option<&'b [u8]> {
     sealed.split_last_chunk().filter(|(bytes, written)| sum(key, bytes) == **written).map(|(bytes, _)| bytes)
 }
 
@@ -29,7 +29,7 @@ fn take_number(from: &mut &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(from.split_off(..8)?.try_into().ok()?))
 }
 
-fn key(document: ScopeId, number: u64) -> Vec<u8> {
+pub(in crate::drive::relay::store) fn key(document: ScopeId, number: u64) -> Vec<u8> {
     [&document.to_bytes()[..], &number.to_le_bytes()].concat()
 }
 

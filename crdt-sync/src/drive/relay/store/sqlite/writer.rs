@@ -1,24 +1,20 @@
 //! The thread that writes: all changes that wait, in one transaction.
 
-use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::file;
 use super::rows::Head;
 use super::tables::{Tables, Tails};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
+use crate::drive::relay::store::pace::Pace;
 use crate::drive::relay::store::{Along, Done, Held, Stored, Trust, Write};
 use crate::storage::parts::Witness;
 use crate::terms::{ScopeId, StorageFault};
 
-/// While so many documents change within `LOAD_WINDOW`, flushes begin at least `GATHER` apart. A lone writer never waits.
-const LOAD_DOCUMENTS: usize = 16;
-const LOAD_WINDOW: Duration = Duration::from_millis(50);
-const GATHER: Duration = Duration::from_millis(5);
 /// The journal is swept at this size. All documents wait meanwhile.
 const JOURNAL_BYTES_MAX: usize = 2 << 20;
 
@@ -89,24 +85,18 @@ impl Writer {
     }
 
     pub(super) fn run(mut self) {
-        let (mut window, mut active, mut was_loaded) = (Instant::now(), BTreeSet::new(), false);
+        let mut pace = Pace::new();
         loop {
             let take = |queue: &mut Queue| {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
-            let start = Instant::now();
-            if start > window + LOAD_WINDOW {
-                (window, was_loaded) = (start, std::mem::take(&mut active).len() >= LOAD_DOCUMENTS);
-            }
-            active.extend(jobs.iter().map(|job| job.document));
+            let next = pace.next_flush(jobs.iter().map(|job| job.document));
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
                 Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
                 Err(fault) => return self.fail(jobs, &fault),
             }
-            if was_loaded {
-                std::thread::sleep(GATHER.saturating_sub(start.elapsed()));
-            }
+            std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
         // It only saves the next opening some work.
         let _ = Tables::write(&self.connection).and_then(|mut tables| tables.sweep().and_then(|()| tables.commit()));
@@ -119,7 +109,7 @@ impl Writer {
             queue.is_closed = true;
             jobs.append(&mut queue.jobs);
         });
-        let reason = if let StorageFault::Io(error) = error { error.to_string() } else { error.to_string() };
+        let reason = crate::drive::relay::store::reason(error);
         jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(reason.clone()).into())));
     }
 
