@@ -1,5 +1,5 @@
 // The native relay, built from the workspace, that can be killed and started again at the same address.
-import { execFileSync, spawn } from "node:child_process";
+import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -19,7 +19,7 @@ function runs(pid) {
 const workspace = new URL("../../../../", import.meta.url).pathname;
 
 /** A port that is free, so that the relay can have the same one again. */
-async function freePort() {
+export async function freePort() {
   const server = createServer().listen(0, "127.0.0.1");
   await new Promise((resolve) => server.on("listening", resolve));
   const { port } = server.address();
@@ -42,7 +42,11 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
   const relay = {
     url: `ws://127.0.0.1:${port}`,
     config,
+    /** More environment variables, for the next start and for commands. */
+    env: {},
+    command: (...words) => spawnSync(program, words, { encoding: "utf8", env: { ...process.env, ...relay.env } }),
     program,
+    signal: (name) => running.kill(name),
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
     configure: (lines) => appendFileSync(config, lines),
     /** It stands still, and its connections stay open. */
@@ -55,15 +59,15 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
     /** Starts it, or another program on the same data. */
     async start(next = program) {
       program = next;
-      running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"] });
+      running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, ...relay.env } });
       let out = "";
       running.stdout.on("data", (text) => (out += text));
       await until(() => out.includes("listening"), "the relay listens");
     },
-    async kill() {
+    async kill(signal = "SIGKILL") {
       if (!running || running.exitCode !== null || running.signalCode !== null) return;
       const gone = new Promise((resolve) => running.on("close", resolve));
-      running.kill("SIGKILL");
+      running.kill(signal);
       await gone;
     },
     async stop() {
