@@ -55,7 +55,12 @@ impl RelayConfig {
             );
         };
         if let Some(postgres) = &self.postgres {
-            for one in postgres.tables().and_then(|tables| tables.all()).map_err(StorageError::from).map_err(io::Error::other)? {
+            for one in postgres
+                .tables()
+                .and_then(|tables| tables.all())
+                .map_err(StorageError::from)
+                .map_err(io::Error::other)?
+            {
                 let (bytes, changed) = one.size_and_time.unzip();
                 add(
                     one.id,
