@@ -54,6 +54,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("rides on a failing engine", rides),
         Step::new("storm", move || storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")),
         Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
+        Step::new("storm: relays", move || web::stores(crate::programs::Programs::Build, Some(share / 4))),
         Step::new("model", model),
         Step::new("miri", miri),
         Step::new("each feature alone", builds::each_feature),

@@ -69,6 +69,7 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("wasm: package", web::package),
         Step::new("wasm: package in Chromium", move || web::package_in_browser(programs)),
         Step::new("wasm: package in Firefox", move || web::package_in_firefox(programs)),
+        Step::new("relay: both stores", move || web::stores(programs, None)),
         Step::new("browser", move || page::browser(programs)),
         Step::new("new user: readme", new_user::readme).ahead(),
         Step::new("new user: two processes", new_user::sync_readme).ahead(),

@@ -136,6 +136,25 @@ pub(crate) fn package_in_firefox(programs: Programs) -> Result<Verdict, Failure>
     Ok(Verdict::Passed)
 }
 
+/// Relays on both stores: one conformance suite, and the storm. With `seconds`, they take their long form.
+pub(crate) fn stores(programs: Programs, seconds: Option<u64>) -> Result<Verdict, Failure> {
+    let missing = wasm::missing().or_else(|| crate::engine::path_with(&[("initdb", "postgresql")]).err());
+    if let Some(missing) = missing.or_else(|| cfg!(windows).then(|| "the storm needs signals".into())) {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let mut command = wasm::node(&["test/run.mjs", "stores"]);
+    command.env("RELAY", programs.relay()?);
+    match seconds {
+        None => watch(command.env("SHORT", "1").env_remove("STORM_SECONDS"))?,
+        Some(seconds) => {
+            run::run(
+                command.env("STORM_SECONDS", seconds.to_string()).env("TEST_SECONDS_MAX", (seconds + 900).to_string()),
+            )?;
+        }
+    }
+    Ok(Verdict::Passed)
+}
+
 /// The seam in a real browser.
 pub(crate) fn browser(programs: Programs) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {

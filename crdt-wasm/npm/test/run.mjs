@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-const APART = ["firefox", "hosts", "install", "mixed"];
+const APART = ["firefox", "hosts", "install", "mixed", "stores"];
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** In a short run, only these run on both builds. */
@@ -41,7 +41,7 @@ if (which === "hosts") {
   if (status !== 0) process.exit(status ?? 1);
 }
 if (APART.includes(which)) {
-  runTests(`${which}/`, testsIn(`${which}/`));
+  runTests(`${which}/`, testsIn(`${which}/`), which === "stores" ? 2 : 1);
   process.exit();
 }
 if (which !== "browser") {

@@ -11,5 +11,5 @@ pub(in crate::drive) use self::hosts::{Hosts, Session};
 
 /// The library's own text for an error of the server is only "db error".
 pub(in crate::drive) fn explain(error: &tokio_postgres::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}"))
+    error.source().map_or_else(|| error.to_string(), |source| format!("{error}: {source}").replace('\n', "; "))
 }

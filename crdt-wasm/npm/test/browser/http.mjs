@@ -16,9 +16,8 @@ const KEY = "0123456789abcdef0123456789abcdef";
 export const openApi = JSON.parse(readFileSync(new URL("../../../../crdt-sync/src/drive/relay/api/openapi.json", import.meta.url), "utf8"));
 
 /** The environment variables that give a relay a new, empty store. Without any, it is the embedded one. */
-async function newStore() {
-  return {};
-}
+let newStore = () => ({});
+export const useStore = (variables) => (newStore = variables);
 
 /** A relay that is stopped after the test. `embedded` is for tests about that store, or about peers. */
 export async function makeApi(test, settings = API, { embedded = false } = {}) {

@@ -30,8 +30,8 @@ export async function startPostgres() {
     port,
     run,
     async start(...more) {
-      // A relay must turn synchronous commits on by itself, or a crash loses some.
-      const args = `-D data -h 127.0.0.1 -p ${port} --unix_socket_directories= --dynamic_shared_memory_type=mmap --synchronous_commit=off`.split(" ");
+      // A relay must turn synchronous commits on by itself, or a crash loses some. Only a power failure would need fsync.
+      const args = `-D data -h 127.0.0.1 -p ${port} --unix_socket_directories= --dynamic_shared_memory_type=mmap --synchronous_commit=off --fsync=off`.split(" ");
       keeper = spawn("sh", ["-c", KEEPER, "keeper", program("postgres"), ...args, ...more], { cwd: folder, stdio: ["pipe", "ignore", "ignore"], ...user });
       await until(() => spawnSync(program("pg_isready"), ["-d", url]).status === 0 || sleep(50), "PostgreSQL answers");
     },

@@ -4,6 +4,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
+import WebSocket from "ws";
+
+import { API, keyed, startApi } from "../browser/http.mjs";
 import { sleep, until } from "../wait.mjs";
 import { documents, enter, LONG, newest, put, run, startRelays, visit } from "./help.mjs";
 import { startPostgres, tableOf } from "./postgres.mjs";
@@ -37,6 +40,22 @@ test("while the database is away, nothing is acknowledged or passed on, and noth
   assert.deepEqual(seen, [["rejected", 1, false], ["rejected", 1, false]]);
   await until(() => docs.every((doc) => doc.status.snapshot().unacked === 0));
   assert.equal(Object.keys(await visit(relays[0], "a")).length, 4);
+});
+
+test("HTTP requests reach the owner through any relay, and a key counts once after the owner is killed", async (context) => {
+  const settings = API + tableOf(postgres.create().url, 2);
+  const [owner, other] = await Promise.all([0, 1].map(() => startApi(context, settings, { embedded: true })));
+  const [doc, long] = [enter(context, owner, "a"), "x".repeat(400_000)];
+  for (const key of ["one", "two", "three"]) await put(doc, key, long);
+  assert.equal((await other.count("a", keyed("once"))).replayed, false);
+  assert.deepEqual((await other.get("a", { query: { level: "linearizable" } })).data, { n: 1, map: { one: long, two: long, three: long } });
+  await owner.kill();
+  await until(async () => (await other.count("a", keyed("once"))).replayed);
+  assert.equal((await other.get("a")).data.n, 1);
+  await owner.start();
+  assert.equal((await owner.delete("a")).status, 204);
+  assert.deepEqual([(await other.get("a")).status, await other.names()], [410, []]);
+  await until(() => doc.status.snapshot().server === "refused");
 });
 
 test("nobody takes over while a flush of the paused owner is under way", async (context) => {
@@ -118,7 +137,6 @@ test("a relay that would serve wrongly does not start, and says why without the 
 
 test("a socket without the owner's secret is not believed", async (context) => {
   const [relay] = await startRelays(context, 1, tableOf(postgres.create().url));
-  const { default: WebSocket } = await import("ws");
   for (const secret of ["", "0".repeat(32)]) {
     const socket = new WebSocket(relay.url, ["crdt.mux.v1"], { headers: { "crdt-relay-owner": secret } });
     assert.match(String(await new Promise((resolve) => socket.on("error", resolve).on("open", resolve))), /421/);
@@ -140,7 +158,7 @@ test("clients, relays and the database speak TLS", async (context) => {
   const docs = relays.map((relay) => enter(context, relay, "a", { ca: readFileSync(certificate) }));
   await put(docs[0], "key", 1);
   assert.deepEqual(await newest(docs[1]), { key: 1 });
-  assert.equal(database.sql("select bool_and(ssl) from pg_stat_ssl"), "t");
+  assert.equal(database.sql("select bool_and(ssl) from pg_stat_ssl where pid <> pg_backend_pid()"), "t");
   writeFileSync(relays[0].config, readFileSync(relays[0].config, "utf8").replace("ours.pem", "other.pem"));
   assert.match((await documents(relays[0], "list")).text, /certificate/);
 });
