@@ -340,8 +340,7 @@ impl Relay {
             let bytes = self.documents.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
             if let Some(database) = self.shelf.database() {
-                let capacity = if bytes > bytes_max { 0 } else { self.settings.borrow().config.documents_open_max };
-                database.offer.update(|offer| offer.capacity = capacity);
+                database.offer.update(|offer| offer.is_full = bytes > bytes_max);
             }
             self.save_rooms().await;
             self.clients.forget();

@@ -112,6 +112,14 @@ impl Rooms {
         Ok(Place { room: Arc::clone(&shared), access: pass.access, user: pass.user.as_deref().map(User::named) })
     }
 
+    /// Forgets the empty room of a document that could not be opened. Another relay can then own it.
+    pub(super) fn forget(&self, document: ScopeId) {
+        let mut rooms = lock(&self.rooms);
+        if rooms.get(&document).is_some_and(|room| Arc::strong_count(room) == 1 && lock(room).tenure.is_some()) {
+            rooms.remove(&document);
+        }
+    }
+
     /// Writes new claims of the documents that have a store, and forgets the rooms that are not in use. It reads the disk.
     pub(super) fn save(&self, shelf: &Shelf, is_open: impl Fn(ScopeId) -> bool) {
         let _alone = lock(&self.saving);

@@ -36,8 +36,8 @@ pub(super) struct Shelf {
     shared: Option<Leased>,
     is_closed: AtomicBool,
     has_failed: AtomicBool,
-    /// Each open document that is not stored yet holds a clone.
-    promised: Mutex<Arc<()>>,
+    /// The open documents that are not stored yet.
+    promised: Arc<Watch<BTreeSet<ScopeId>>>,
     /// Documents that have a file of an earlier release.
     unmigrated: Watch<BTreeSet<ScopeId>>,
     migrating: Mutex<()>,
@@ -60,7 +60,7 @@ impl Shelf {
             archive: Mutex::default(),
             is_closed: AtomicBool::new(false),
             has_failed: AtomicBool::new(false),
-            promised: Mutex::default(),
+            promised: Arc::default(),
             migrating: Mutex::default(),
             annexes: Arc::default(),
         }
@@ -135,7 +135,7 @@ impl Shelf {
     }
 
     pub(super) fn is_archived(&self, document: ScopeId) -> Result<bool, StorageError> {
-        self.ask(|archive| archive.has(document))
+        Ok(!self.promised.read(|promised| promised.contains(&document)) && self.ask(|archive| archive.has(document))?)
     }
 
     pub(super) fn has(&self, document: ScopeId) -> Result<bool, StorageError> {
@@ -200,11 +200,14 @@ impl Shelf {
                     "the document was migrated, but the store lacks it; restore it, or delete this file to start empty";
                 return Err(StorageError::from(StorageFault::Damaged(why.to_owned())).at(old));
             }
-            let promised = self.promised.lock().unwrap_or_else(PoisonError::into_inner);
-            if Arc::strong_count(&promised) + self.count()? > self.documents_max {
+            store.room = Some(Promise(Arc::clone(&self.promised), document));
+            let promised = self.promised.update(|promised| {
+                promised.insert(document);
+                promised.len()
+            });
+            if promised + self.count()? > self.documents_max {
                 return Ok(None);
             }
-            store.room = Some(Arc::clone(&promised));
         }
         Ok(Some(store))
     }
@@ -247,8 +250,16 @@ pub(super) struct Store {
     /// Who writes, until then.
     said: Option<Meta>,
     /// Its place among the documents, until then.
-    room: Option<Arc<()>>,
+    room: Option<Promise>,
     shelf: Arc<Shelf>,
+}
+
+struct Promise(Arc<Watch<BTreeSet<ScopeId>>>, ScopeId);
+
+impl Drop for Promise {
+    fn drop(&mut self) {
+        self.0.update(|promised| promised.remove(&self.1));
+    }
 }
 
 /// Whether a batch says more than who writes.

@@ -270,7 +270,11 @@ impl Relay {
         match self.documents.enter(document, who).await {
             Ok(Some(guest)) => Ok((place, guest)),
             Ok(None) if *self.closing.borrow() => Err(Farewell::SHUTDOWN),
-            Ok(None) => Err(Farewell::FULL),
+            Ok(None) => {
+                drop(place);
+                self.rooms.forget(document);
+                Err(Farewell::FULL)
+            }
             Err(error) => {
                 store_failed(document, &error);
                 Err(Farewell::STORE_FAILED)

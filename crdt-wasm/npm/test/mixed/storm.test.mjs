@@ -55,7 +55,8 @@ test(`a folder of ${RELEASE} moves to PostgreSQL through kills, and keeps its pr
   const [{ history, relay }, cluster] = [await fill(context), await makeCluster(context, postgres)];
   const [file, [first]] = [`${relay.config}.backup`, cluster.relays];
   assert.match((await documents(relay, "backup", file)).text, /^100 documents/);
-  await documents(first, "list");
+  await first.start();
+  await first.kill();
   await interrupt(context, ["documents", "restore", file, "--config", first.config], () => Number(cluster.database.sql("select documents from crdt_store")));
   await until(async () => (await documents(first, "restore", file)).status === 0);
   await Promise.all(cluster.relays.map((each) => each.start()));

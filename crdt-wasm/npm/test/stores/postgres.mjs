@@ -29,6 +29,7 @@ export async function startPostgres() {
     folder,
     port,
     run,
+    sql: (text) => sql(url, text),
     async start(...more) {
       // A relay must turn synchronous commits on by itself, or a crash loses some. Only a power failure would need fsync.
       const args = `-D data -h 127.0.0.1 -p ${port} --unix_socket_directories= --dynamic_shared_memory_type=mmap --synchronous_commit=off --fsync=off`.split(" ");
@@ -43,7 +44,7 @@ export async function startPostgres() {
     create() {
       const name = `relay${count++}`;
       sql(url, `create database ${name}`);
-      return { url: `${url}/${name}`, sql: (text) => sql(`${url}/${name}`, text) };
+      return { name, url: `${url}/${name}`, sql: (text) => sql(`${url}/${name}`, text) };
     },
     async stop() {
       await server.crash();

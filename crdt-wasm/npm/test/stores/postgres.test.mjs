@@ -76,19 +76,55 @@ test("nobody takes over while a flush of the paused owner is under way", async (
   assert.deepEqual(await visit(heir, "a"), { first: 1, late: 1 });
 });
 
-test("after a dump is put back, commits go on, and a client brings back what came after it", async (context) => {
+/** Each saves a database, and returns how to put it back. */
+const BACKUPS = {
+  "a dump": ({ url, sql }) => sql.bind(null, postgres.run("pg_dump", ["--clean", url])),
+  "a dump of the rows": ({ url, sql }) => {
+    const tables = sql("select string_agg(tablename, ',') from pg_tables where schemaname = 'public'");
+    return sql.bind(null, `truncate ${tables};\n${postgres.run("pg_dump", ["--data-only", url])}`);
+  },
+  "a copy of the database": ({ name }) => {
+    postgres.sql(`create database saved template ${name}`);
+    return () => postgres.sql(`drop database ${name}; alter database saved rename to ${name}`);
+  },
+};
+
+for (const [backup, save] of Object.entries(BACKUPS)) {
+  test(`after ${backup} is put back, commits go on, and a client brings back what came after it`, async (context) => {
+    const database = postgres.create();
+    const [relay] = await startRelays(context, 1, tableOf(database.url));
+    const commit = (key) => visit(relay, "a", (doc) => doc.commit(() => doc.root.map.set(key, 1), LONG).then(() => doc.encode()));
+    const whileStopped = (f) => relay.kill("SIGTERM").then(() => f(database)).finally(() => relay.start());
+    await commit("saved");
+    const putBack = await whileStopped(save);
+    const kept = await commit("lost");
+    await whileStopped(putBack);
+    await commit("new");
+    enter(context, relay, "a").merge(kept);
+    await until(async () => Object.keys(await visit(relay, "a")).length === 3 || sleep(100), "all three are there");
+  });
+}
+
+test("neither a running relay nor a backup takes a blank database for its store", async (context) => {
   const database = postgres.create();
   const [relay] = await startRelays(context, 1, tableOf(database.url, 2));
-  const commit = (key) => (doc) => doc.commit(() => doc.root.map.set(key, 1), LONG);
-  await visit(relay, "a", commit("dumped"));
-  const dump = postgres.run("pg_dump", ["--clean", database.url]);
-  const kept = await visit(relay, "a", (doc) => commit("lost")(doc).then(() => doc.encode()));
-  await relay.kill();
-  database.sql(dump);
-  await relay.start();
-  await visit(relay, "a", commit("new"));
-  enter(context, relay, "a").merge(kept);
-  await until(async () => Object.keys(await visit(relay, "a")).length === 3 || sleep(100), "all three are there");
+  await visit(relay, "a", (doc) => put(doc, "key", 1));
+  database.sql("alter schema public rename to away; create schema public");
+  assert.match((await documents(relay, "backup", `${relay.config}.backup`)).text, /crdt_store/);
+  await startRelays(context, 1, tableOf(database.url));
+  await assert.rejects(visit(relay, "a", (doc) => doc.readAt("linearizable", { within: 1_500 }, () => {})));
+  database.sql("alter schema public rename to blank; alter schema away rename to public");
+  assert.deepEqual(await visit(relay, "a"), { key: 1 });
+});
+
+test("a full relay hands a document to a new one that it can reach, while clients keep asking for it", async (context) => {
+  const table = tableOf(postgres.create().url, 2);
+  const [full] = await startRelays(context, 1, `documents_open_max = 1\n${table}`);
+  await put(enter(context, full, "a"), "key", 1);
+  const attempt = () => visit(full, "b", (doc) => put(doc, "key", 1, { within: 400 }));
+  await assert.rejects(attempt());
+  const others = [`${table}advertise = "${full.url}"`, `documents_open_max = 1\n${table}`].map((settings) => startRelays(context, 1, settings));
+  await Promise.all([...others, until(() => attempt().catch(() => false))]);
 });
 
 test("damage stops one document, is never served as a deletion, and can be rescued", async (context) => {

@@ -40,7 +40,13 @@ impl Relay {
     }
 
     pub(in crate::drive::relay) async fn about_own_document(&self, request: DocumentRequest) -> Reply {
-        self.carry_out(request).await.unwrap_or_else(|problem| problem)
+        let id = request.document();
+        self.carry_out(request).await.unwrap_or_else(|problem| {
+            if !self.documents.has(id) {
+                self.rooms.forget(id);
+            }
+            problem
+        })
     }
 
     async fn carry_out(&self, request: DocumentRequest) -> Outcome {

@@ -70,6 +70,7 @@ impl RelayPostgres {
         tombstones: &[ScopeId],
         read: impl Fn(ScopeId) -> Stored<Moved>,
     ) -> Stored<Restored> {
+        self.database()?.set_up()?;
         let (archive, mut restored, mut problem) = (self.archive()?, Restored::default(), None);
         // Only the owner can be sure that a document is not there.
         let own_if_absent = |document| {

@@ -76,12 +76,21 @@ struct Introduction {
     open: Vec<u8>,
     names: [Option<String>; 2],
     by_prefix: bool,
-    /// `None` for a server.
-    access: Option<Access>,
+    #[serde(with = "Rank")]
+    access: Access,
     trusts_writers: bool,
     user: Option<String>,
     /// Without a user, the owner counts the client's edits under this.
     token: Option<String>,
+}
+
+/// Unlike a token, another relay may name a server.
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Access", rename_all = "lowercase")]
+enum Rank {
+    Read,
+    Write,
+    Serve,
 }
 
 impl Relay {
@@ -102,6 +111,7 @@ impl Relay {
                     dialled = self.dial(&member, purpose) => match dialled {
                         Ok(to_owner) => return Ok(Way::There(to_owner)),
                         Err(error) => {
+                            member.note_unreachable();
                             self.peers.warn(&member.address, &error);
                             let _ = timeout(REDIAL_AFTER, member.gone()).await;
                         }
@@ -148,7 +158,7 @@ impl Relay {
             token,
         } = said;
         let (document, limits) = (ScopeId::from_bytes(document), &settings.config.limits);
-        let pass = Pass { user, name: in_token, by_prefix, ..Pass::listed(access.unwrap_or(Access::Serve)) };
+        let pass = Pass { user, name: in_token, by_prefix, ..Pass::listed(access) };
         let called = name.clone().unwrap_or_else(|| document.to_string());
         tracing::Span::current().record("document", called).record("user", pass.user.as_deref());
         seat.is_for(address, limits)?;
@@ -202,7 +212,7 @@ impl ToOwner {
             open: visit.open.to_vec(),
             names: [visit.name.clone(), pass.name.clone()],
             by_prefix: pass.by_prefix,
-            access: Some(pass.access).filter(|access| *access != Access::Serve),
+            access: pass.access,
             trusts_writers: visit.trusts_writers,
             user: pass.user.clone(),
             token: visit.token.clone().filter(|_| pass.user.is_none()),

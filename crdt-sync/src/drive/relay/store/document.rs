@@ -61,7 +61,11 @@ impl Shelved {
 
     /// Returns `None` if there is no such document. Call [`load`](Self::load) next.
     pub(in crate::drive::relay) fn hold(archive: Arc<dyn Archive>, id: ScopeId) -> Stored<Option<Self>> {
-        let held = if archive.has(id)? { wait(|done| archive.hold(id, done))? } else { None };
+        let held = wait(|done| archive.hold(id, done))?;
+        // This also fails if only a part of it is left.
+        if held.is_none() && archive.has(id)? {
+            return Err(StorageFault::InUse);
+        }
         Ok(held.map(|Held { numbers, trust, epoch }| Self::new(archive, id, numbers, Some((trust, epoch)))))
     }
 

@@ -52,6 +52,7 @@ enum Attempt {
 
 impl Leased {
     pub(in crate::drive::relay) fn open(database: Arc<Database>) -> Stored<Self> {
+        database.set_up()?;
         Ok(Self { last: Mutex::new(Attempt::Open(Postgres::open(&database)?)), database })
     }
 
@@ -90,7 +91,7 @@ pub(in crate::drive::relay) enum Owner {
 pub(in crate::drive::relay) struct Tenure {
     pub(in crate::drive::relay) archive: Arc<Postgres>,
     document: ScopeId,
-    _pin: Arc<()>,
+    pin: Option<Arc<()>>,
 }
 
 impl Tenure {
@@ -121,6 +122,13 @@ impl Tenure {
     }
 }
 
+impl Drop for Tenure {
+    fn drop(&mut self) {
+        self.pin = None;
+        self.archive.queue.update(|queue| queue.unpinned.insert(self.document));
+    }
+}
+
 impl Postgres {
     pub(in crate::drive::relay) fn open(database: &Arc<Database>) -> Stored<Arc<Self>> {
         let (tables, lease) = (database.tables()?, Arc::new(Lease::begin(Arc::clone(database))?));
@@ -137,8 +145,8 @@ impl Postgres {
 
     /// Finds the owner of a document. If there is none, that is this relay, or one with room if this one is full.
     pub(in crate::drive::relay) fn find(self: &Arc<Self>, document: ScopeId) -> Stored<Owner> {
-        let capacity = self.lease.database.offer.read(|offer| offer.capacity);
-        if self.queue.read(|queue| queue.owned.len() >= capacity && !queue.owned.contains_key(&document))
+        let offer = self.lease.database.offer.read(Clone::clone);
+        if self.queue.read(|queue| offer.room(queue.owned.len()) == 0 && !queue.owned.contains_key(&document))
             && self.tables.owner(document)?.is_none()
             && let Some(member) = self.lease.roomiest()
         {
@@ -156,14 +164,14 @@ impl Postgres {
     }
 
     fn try_own(self: &Arc<Self>, document: ScopeId) -> Stored<Result<Tenure, i64>> {
-        let _pin = match self.queue.read(|queue| queue.owned.get(&document).cloned()) {
+        let pin = match self.queue.read(|queue| queue.owned.get(&document).cloned()) {
             Some(pin) => pin,
             None => match wait(|done| self.submit(document, Change::default(), done))? {
                 Outcome::Done { pin, .. } => pin,
                 Outcome::Refused { owner } => return Ok(Err(owner)),
             },
         };
-        Ok(Ok(Tenure { archive: Arc::clone(self), document, _pin }))
+        Ok(Ok(Tenure { archive: Arc::clone(self), document, pin: Some(pin) }))
     }
 
     fn submit(&self, document: ScopeId, change: Change, done: Done<Outcome>) {
@@ -192,10 +200,7 @@ fn keep_lease(queue: &Watch<Queue>, lease: &Lease) {
         let has_moved =
             |offer: &mut database::Offer| (offer.address != address).then(|| address.clone_from(&offer.address));
         lease.database.offer.wait(Some(Instant::now() + every), has_moved);
-        let owned = queue.update(|queue| {
-            queue.is_sweep_due = true;
-            (!queue.is_closed).then_some(queue.owned.len())
-        });
+        let owned = queue.read(|queue| (!queue.is_closed).then_some(queue.owned.len()));
         let Some(owned) = owned else { return lease.others().clear() };
         if let Err(fault) = lease.renew(owned)
             && !queue.read(|queue| queue.is_closed)

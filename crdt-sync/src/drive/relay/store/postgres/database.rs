@@ -1,9 +1,10 @@
 //! The database as one process knows it, through all of its leases.
 
 use std::net::{IpAddr, ToSocketAddrs as _, UdpSocket};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use crdt_core::ReplicaId;
 use tokio_postgres::Config;
 use tokio_postgres::config::Host;
 use tokio_postgres_rustls::MakeRustlsConnect;
@@ -36,6 +37,8 @@ pub(in crate::drive::relay) struct Database {
     pub(in crate::drive::relay) config: RelayPostgres,
     hosts: Vec<Config>,
     tls: MakeRustlsConnect,
+    /// That of the store which was found first.
+    id: OnceLock<ReplicaId>,
     pub(in crate::drive::relay) lease: Duration,
     /// Only those who can read the database learn it. It also marks the leases of this process.
     pub(in crate::drive::relay) secret: String,
@@ -46,8 +49,17 @@ pub(in crate::drive::relay) struct Database {
 #[derive(Clone, Default)]
 pub(in crate::drive::relay) struct Offer {
     pub(in crate::drive::relay) address: Option<String>,
-    /// How many documents it wants to own at most.
+    /// It wants no further document, as it lacks the memory.
+    pub(in crate::drive::relay) is_full: bool,
+    /// How many documents it can have open.
     pub(in crate::drive::relay) capacity: usize,
+}
+
+impl Offer {
+    /// For how many more documents it has room.
+    pub(super) fn room(&self, owned: usize) -> usize {
+        if self.is_full { 0 } else { self.capacity.saturating_sub(owned) }
+    }
 }
 
 impl Database {
@@ -60,6 +72,7 @@ impl Database {
             config: config.clone(),
             lease: Duration::from_secs(config.lease_seconds),
             secret: format!("{:032x}", u128::from_le_bytes(random())),
+            id: OnceLock::new(),
             offer: Watch::default(),
         }))
     }
@@ -81,14 +94,27 @@ impl Database {
         Pool::new(Hosts::new(self.hosts.clone()), self.tls.clone(), size, self.lease.max(ANSWER_WITHIN_MIN))
     }
 
-    /// Connects, and makes the tables if there are none.
+    /// Makes the tables if there are none.
+    pub(in crate::drive::relay) fn set_up(&self) -> Stored<()> {
+        self.pool(1).query(SET_UP, Vec::new()).map(drop)
+    }
+
+    /// Connects. It refuses another store than before, whose documents would all look new.
     pub(in crate::drive::relay) fn tables(&self) -> Stored<Tables> {
         // The flushes and the lease have one each.
         let pool = self.pool(self.config.connections_max.saturating_sub(2).max(1));
-        pool.query(SET_UP, Vec::new())?;
         match column(&pool.one("select version from crdt_store", Vec::new())?, 0)? {
-            VERSION => Ok(Tables(pool)),
-            version => Err(StorageFault::newer(format_args!("format {version} of a relay's database"))),
+            VERSION => {}
+            version => return Err(StorageFault::newer(format_args!("format {version} of a relay's database"))),
         }
+        let tables = Tables(pool);
+        let id = tables.id()?;
+        if id != *self.id.get_or_init(|| id) {
+            return Err(std::io::Error::other(
+                "the database has another store now; if that is meant, restart the relay",
+            )
+            .into());
+        }
+        Ok(tables)
     }
 }

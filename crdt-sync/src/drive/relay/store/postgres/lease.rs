@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Instant;
 
 use tokio::sync::watch;
 use tokio_postgres::types::Type;
@@ -9,6 +10,7 @@ use tokio_postgres::types::Type;
 use super::database::Database;
 use super::pool::{Pool, Value, column, value};
 use crate::drive::core::random::random;
+use crate::drive::core::watch::Watch;
 use crate::drive::relay::store::Stored;
 
 /// Ends the earlier leases of this process first. That waits for a flush whose reply was lost.
@@ -33,11 +35,18 @@ pub(in crate::drive::relay) struct Member {
     pub(in crate::drive::relay) address: String,
     pub(in crate::drive::relay) secret: String,
     room: u64,
+    /// When it was last out of reach.
+    missed: Arc<Watch<Option<Instant>>>,
     /// Its sender is dropped when that relay's lease ends, or this one's.
     alive: watch::Receiver<()>,
 }
 
 impl Member {
+    /// It gets no new documents from this relay for the time of a lease.
+    pub(in crate::drive::relay) fn note_unreachable(&self) {
+        self.missed.update(|at| *at = Some(Instant::now()));
+    }
+
     pub(in crate::drive::relay) async fn gone(&self) {
         let _ = self.alive.clone().changed().await;
     }
@@ -72,8 +81,8 @@ impl Lease {
         vec![
             value(self.id, Type::INT8),
             value(self.database.secret.clone(), Type::TEXT),
-            value(offer.address, Type::TEXT),
-            value(i32::try_from(offer.capacity.saturating_sub(owned)).unwrap_or(i32::MAX), Type::INT4),
+            value(offer.address.clone(), Type::TEXT),
+            value(i32::try_from(offer.room(owned)).unwrap_or(i32::MAX), Type::INT4),
             value(self.database.lease.as_secs_f64(), Type::FLOAT8),
         ]
     }
@@ -102,11 +111,20 @@ impl Lease {
         let mut known = std::mem::take(&mut *others);
         for row in &rows {
             let id = column(row, 0)?;
-            let alive = known.remove(&id).map_or_else(|| watch::Sender::new(()), |(_, alive)| alive);
+            let (missed, alive) = known.remove(&id).map(|(member, alive)| (member.missed, alive)).unwrap_or_default();
             let room = column::<i64>(row, 3)?.cast_unsigned();
             others.insert(
                 id,
-                (Member { secret: column(row, 1)?, address: column(row, 2)?, room, alive: alive.subscribe() }, alive),
+                (
+                    Member {
+                        secret: column(row, 1)?,
+                        address: column(row, 2)?,
+                        room,
+                        missed,
+                        alive: alive.subscribe(),
+                    },
+                    alive,
+                ),
             );
         }
         Ok(())
@@ -123,7 +141,9 @@ impl Lease {
     /// Takes one place at the relay that has most of them.
     pub(super) fn roomiest(&self) -> Option<Member> {
         let mut others = self.others();
-        let (member, _) = others.values_mut().max_by_key(|(member, _)| member.room)?;
+        let is_near =
+            |member: &&mut Member| member.missed.read(|at| at.is_none_or(|at| at.elapsed() > self.database.lease));
+        let member = others.values_mut().map(|(member, _)| member).filter(is_near).max_by_key(|member| member.room)?;
         member.room = member.room.checked_sub(1)?;
         Some(member.clone())
     }

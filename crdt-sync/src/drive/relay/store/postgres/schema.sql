@@ -32,10 +32,13 @@ create table crdt_journal (document bytea, number bigint, entry bytea not null, 
 create table crdt_tombstones (document bytea primary key);
 create table crdt_outbox (document bytea primary key, due bytea not null);
 
--- Changes whenever the data may have gone back in time: at a restart, a failover, or the restore of a dump.
-create function crdt_epoch() returns bigint language sql stable as $$
-    select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint # 'crdt_store'::regclass::oid::bigint
-$$;
+-- Changes whenever the data may have gone back in time: at a restart, a failover, or if the database or its tables are replaced.
+create function crdt_epoch() returns bigint language plpgsql stable as $$ begin
+    return (
+        select hashtextextended(concat_ws(' ', extract(epoch from pg_postmaster_start_time()), oid, pg_relation_filenode('crdt_journal')), 0)
+        from pg_database where datname = current_database()
+    );
+end $$;
 
 -- Applies the changes of one relay, which come in the order of their documents, and returns a row for each.
 -- Change i has the next counts[i] entries.

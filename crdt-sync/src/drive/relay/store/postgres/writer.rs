@@ -81,8 +81,8 @@ pub(super) struct Queue {
     pub(super) owned: BTreeMap<ScopeId, Arc<()>>,
     /// Who has to hear it if a document is lost with the lease.
     pub(super) alarms: BTreeMap<ScopeId, Alarm>,
-    /// The time has come to give up those that are not pinned.
-    pub(super) is_sweep_due: bool,
+    /// Those that may have lost their last pin.
+    pub(super) unpinned: BTreeSet<ScopeId>,
     pub(super) is_closed: bool,
     pub(super) has_failed: bool,
 }
@@ -97,26 +97,22 @@ impl Queue {
         None
     }
 
-    /// Runs between flushes, when no answer is on its way that could pin a document again.
+    /// Gives up the documents that nothing needs. It runs between flushes, when no answer is on its way that could pin one again.
     fn sweep(&mut self) {
-        let busy: BTreeSet<_> = self.jobs.iter().map(|job| job.document).collect();
-        self.owned.retain(|&document, pin| {
-            let is_used = Arc::strong_count(pin) > 1 || busy.contains(&document);
-            if !is_used {
+        self.jobs.iter().for_each(|job| _ = self.unpinned.remove(&job.document));
+        for document in std::mem::take(&mut self.unpinned) {
+            if self.owned.get(&document).is_some_and(|pin| Arc::strong_count(pin) == 1) {
+                self.owned.remove(&document);
                 self.alarms.remove(&document);
-                self.jobs.push_front(Job {
-                    document,
-                    change: Change { kind: Kind::Disown, ..Change::default() },
-                    done: Box::new(drop),
-                });
+                let change = Change { kind: Kind::Disown, ..Change::default() };
+                self.jobs.push_back(Job { document, change, done: Box::new(drop) });
             }
-            is_used
-        });
+        }
     }
 
     /// The jobs of the next flush, and their bytes. They are none once the queue is closed and empty.
     fn take(&mut self) -> Option<(Vec<Job>, u64)> {
-        if std::mem::take(&mut self.is_sweep_due) && !self.is_closed {
+        if !self.is_closed {
             self.sweep();
         }
         let (mut jobs, mut bytes) = (Vec::new(), 0);
@@ -198,7 +194,10 @@ fn outcome(queue: &Watch<Queue>, lease: &Lease, job: &Job, row: &Row) -> Stored<
     if owner != lease.id || job.change.kind == Kind::Disown {
         return Ok(Outcome::Refused { owner });
     }
-    let pin = queue.update(|queue| Arc::clone(queue.owned.entry(job.document).or_default()));
+    let pin = queue.update(|queue| {
+        queue.unpinned.insert(job.document);
+        Arc::clone(queue.owned.entry(job.document).or_default())
+    });
     let held = match column::<Option<Vec<i64>>>(row, 2)?.as_deref() {
         Some(&[first, next, epoch]) => Some(Held {
             numbers: first.cast_unsigned()..next.cast_unsigned(),
