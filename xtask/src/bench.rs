@@ -16,11 +16,14 @@
 //! `cargo xtask bench traces FOLDER`: replays recorded editing with `Text`, and checks the texts.
 //!
 //! `cargo xtask bench relay [seconds]`: what an edit that arrives through a server costs a client in Node, beside yjs.
+//!
+//! `cargo xtask bench server [OPTIONS]`: what the relay costs, beside Hocuspocus.
 
 use crate::figures;
 use crate::run::{self, Failure, Outcome};
 use crate::soak::sync_tests;
 use crate::wasm;
+use std::path::PathBuf;
 use std::process::Command;
 
 pub(crate) fn bench(arguments: &[String]) -> Outcome {
@@ -41,6 +44,11 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         && first == "journeys"
     {
         return journeys(rest);
+    }
+    if let [first, rest @ ..] = arguments
+        && first == "server"
+    {
+        return server(rest);
     }
     if arguments == ["scale"] {
         return scale();
@@ -101,11 +109,25 @@ fn scale() -> Outcome {
 
 /// What an arrival costs a client. The relay is optimised, as a slow one would gather more edits into each message.
 fn relay(arguments: &[String]) -> Outcome {
-    let mut measure = web("relay.mjs", arguments)?;
+    run::run(web("relay.mjs", arguments)?.env("RELAY", optimised_relay()?))
+}
+
+fn server(arguments: &[String]) -> Outcome {
+    let folder = run::root().join("benches/server");
+    // `npm ci` would compile SQLite each time.
+    run::run(Command::new("npm").args(["install", "--no-audit", "--no-fund"]).current_dir(&folder))?;
+    let mut measure = wasm::npm(&folder);
+    if !arguments.iter().any(|argument| argument.starts_with("--relay")) {
+        measure.env("RELAY", optimised_relay()?);
+    }
+    run::run(measure.args(["run", "--silent", "bench", "--"]).args(arguments).env("CHROME", crate::web::chromium()?))
+}
+
+fn optimised_relay() -> Result<PathBuf, Failure> {
     let mut build = run::cargo(["build", "--locked", "--release", "-p", "crdt-sync"]);
     run::run(build.args(["--features", "relay", "--bin", "crdt-relay"]))?;
     let program = format!("crdt-relay{}", std::env::consts::EXE_SUFFIX);
-    run::run(measure.env("RELAY", run::target_dir().join("release").join(program)))
+    Ok(run::target_dir().join("release").join(program))
 }
 
 /// The command that measures the browser package beside its peers.

@@ -54,6 +54,7 @@ usage: cargo xtask COMMAND
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time
   bench scale                    many replicas, documents and nodes
   bench parallel                 what threads gain in merge_all
+  bench server [OPTIONS]         what the relay costs, beside Hocuspocus
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures
   bench web [filter]             the browser package, as it was built last, beside its peers in Node
   bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs

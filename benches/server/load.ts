@@ -1,0 +1,86 @@
+// The loads that clients in Node put on a server.
+import assert from "node:assert/strict";
+import Socket from "ws";
+
+import { type Client, DEVICES } from "./clients.ts";
+import type { Server } from "./server.ts";
+import { sleep, until } from "./wait.ts";
+
+/** One process can't play more. */
+export const [TYPISTS_MAX, ROOM_TYPISTS] = [1_000, 5];
+const AT_ONCE = 100;
+
+const device = ({ system, port }: Server) => DEVICES[system](`ws://127.0.0.1:${port}`, Socket as unknown as typeof WebSocket);
+const letter = () => String.fromCharCode(97 + Math.floor(26 * Math.random()));
+
+/** Each client has a socket of its own. */
+async function enter(server: Server, names: string[]): Promise<Client[]> {
+  const clients: Client[] = [];
+  while (clients.length < names.length) {
+    const group = names.slice(clients.length, clients.length + AT_ONCE).map((name) => device(server)(name));
+    await until(() => group.every((client) => client.isSynced()), `clients of ${server.system} are synced`);
+    clients.push(...group);
+  }
+  return clients;
+}
+
+/** Each types a letter a second, evenly spread. Nobody catches up in a burst. */
+async function type(typists: Client[], seconds: number): Promise<void> {
+  const typing = typists.map(async (typist, at) => {
+    for (let second = 0; second < seconds; second++) {
+      await sleep(second === 0 ? (1_000 * at) / Math.min(typists.length, TYPISTS_MAX) : 1_000);
+      typist.type(letter());
+    }
+  });
+  await Promise.all(typing);
+  await until(() => typists.every((typist) => typist.isAcked()), "all edits are acknowledged");
+}
+
+/** One client in each document. They stay until they `leave`, which returns the texts. */
+export async function documents(server: Server, count: number, seconds: number) {
+  const clients = await enter(server, Array.from({ length: count }, (_, at) => String(at)));
+  await type(clients, 1);
+  const [before, typists] = [await server.settled(), clients.slice(0, TYPISTS_MAX)];
+  await type(typists, seconds);
+  const [after, edits, texts] = [await server.settled(), typists.length * seconds, clients.map((client) => client.text())];
+  assert.equal(texts.join("").length, count + edits);
+  return {
+    figures: { edit: (after.cpuMs - before.cpuMs) / edits, written: (after.written - before.written) / edits / 1_000, memory: after.memoryMiB, threads: after.threads },
+    leave(): string[] {
+      for (const client of clients) client.close();
+      return texts;
+    },
+  };
+}
+
+/** The share of one processor that it takes, in percent. */
+export async function idle(server: Server, seconds: number): Promise<number> {
+  const [{ cpuMs }, start] = [server.usage(), performance.now()];
+  await sleep(1_000 * seconds);
+  return (100 * (server.usage().cpuMs - cpuMs)) / (performance.now() - start);
+}
+
+/** Fails unless new clients get these texts. */
+export async function verify(server: Server, texts: string[]): Promise<void> {
+  for (let first = 0; first < texts.length; first += AT_ONCE) {
+    const [open, expected] = [device(server), texts.slice(first, first + AT_ONCE)];
+    const readers = expected.map((_, at) => open(String(first + at)));
+    await until(() => readers.every((reader) => reader.isSynced()), `readers of ${server.system} are synced`);
+    assert.deepEqual(readers.map((reader) => reader.text()), expected, `${server.system} has lost edits`);
+    for (const reader of readers) reader.close();
+  }
+}
+
+/** Many clients in one document. */
+export async function room(server: Server, count: number, seconds: number) {
+  const [empty, clients] = [server.usage(), await enter(server, Array<string>(count).fill("room"))];
+  await sleep(2_500);
+  const [before, typists] = [server.usage(), clients.slice(0, ROOM_TYPISTS)];
+  await type(typists, seconds);
+  const edits = typists.length * seconds;
+  await until(() => clients.every((client) => client.text().length === edits), `all in the room of ${server.system} have all edits`);
+  const after = server.usage();
+  assert.equal(new Set(clients.map((client) => client.text())).size, 1);
+  for (const client of clients) client.close();
+  return { roomEntry: (before.cpuMs - empty.cpuMs) / count, roomEdit: (after.cpuMs - before.cpuMs) / edits, roomMemory: after.memoryMiB };
+}
