@@ -18,6 +18,8 @@ use crdt_sync::{
 #[cfg(feature = "relay")]
 mod admission;
 mod backup;
+#[cfg(feature = "relay")]
+mod channels;
 mod commits;
 #[cfg(feature = "relay")]
 mod elected;

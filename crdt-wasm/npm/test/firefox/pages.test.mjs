@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 
+import { shareInPage } from "../browser/sharing.mjs";
 import { startSite } from "../browser/site.mjs";
 import { PROGRAMS } from "../releases/fixtures.mjs";
 import { testDatabases } from "../releases/pages.mjs";
@@ -27,9 +28,9 @@ after(() => Promise.all([browser?.close(), site?.stop()]));
 
 const ready = (page) => until(() => page.evaluate(() => window.ready));
 
-async function tab(context) {
+async function tab(context, expected) {
   const [page, errors] = [await browser.newPage(), []];
-  page.on("pageerror", (error) => errors.push(String(error)));
+  page.on("pageerror", (error) => expected?.test(error) || errors.push(String(error)));
   context.after(() => page.close().then(() => assert.deepEqual(errors, [])));
   await page.goto(site.url);
   await ready(page);
@@ -78,3 +79,5 @@ test("a worker with the slim entry syncs with its page", async (context) => {
 });
 
 testDatabases(tab);
+
+test("a page has one socket for its documents, and one again after an outage", async (context) => shareInPage(context, await tab(context, /connection to/), process.env.SHORT ? 0 : 10_000));

@@ -1,0 +1,134 @@
+//! Nodes and relays that share a socket. The npm package tests the packets themselves, against the program.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use crdt_sync::drive::Node;
+use crdt_sync::drive::relay::{Relay, RelayConfig};
+use crdt_sync::drive::websocket::{self, Endpoint};
+use futures_util::StreamExt as _;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Notify;
+
+use super::relay::{Board, board, note, relay, until};
+
+const LONG: Duration = Duration::from_secs(20);
+
+/// A way to a server that counts its sockets, and can be cut.
+struct Line {
+    address: String,
+    sockets: AtomicUsize,
+    cut: Notify,
+}
+
+async fn listener() -> (TcpListener, String) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    (listener, address)
+}
+
+async fn line(to: String) -> Arc<Line> {
+    let (listener, address) = listener().await;
+    let line = Arc::new(Line { address, sockets: 0.into(), cut: Notify::new() });
+    let shared = Arc::clone(&line);
+    tokio::spawn(async move {
+        while let (Ok((mut near, _)), Ok(mut far)) = (listener.accept().await, TcpStream::connect(&to).await) {
+            let line = Arc::clone(&shared);
+            line.sockets.fetch_add(1, Ordering::SeqCst);
+            near.set_nodelay(true).and(far.set_nodelay(true)).unwrap();
+            tokio::spawn(async move {
+                tokio::select! {
+                    _ = tokio::io::copy_bidirectional(&mut near, &mut far) => {}
+                    () = line.cut.notified() => {}
+                }
+            });
+        }
+    });
+    line
+}
+
+async fn write(node: &Node<Board>, key: &str, text: &str) {
+    node.edit(|board| board.notes().entry(key).write(text)).await.unwrap();
+    assert!(node.spread(1, LONG).await);
+}
+
+#[tokio::test]
+async fn documents_share_a_socket_over_a_refusal_a_large_edit_and_a_cut() {
+    let folder = tempfile::tempdir().unwrap();
+    let running = relay(folder.path(), "[documents.locked]\ntokens = 'sesame'").await;
+    let line = line(running.address.clone()).await;
+    let (tell, mut errors) = tokio::sync::mpsc::unbounded_channel();
+    let endpoint = Endpoint::new(&line.address).unwrap().on_error(move |error| drop(tell.send(error.to_string())));
+    let [writer, reader, member, stranger] = ["a", "a", "locked", "locked"].map(board);
+    let links = [
+        websocket::connect_to(&writer, endpoint.document("a")),
+        websocket::connect_to(&reader, endpoint.document("a")),
+        websocket::connect_to(&member, endpoint.document("locked").token(|| async { Ok("sesame".to_owned()) })),
+        websocket::connect_to(&stranger, endpoint.document("locked")),
+    ];
+    assert!(errors.recv().await.unwrap().contains("another token"));
+    // Its pieces cost more than the first credit.
+    let large: String = (0..32_700_u64).map(|at| format!("{:016x}", at.wrapping_mul(0x9e37_79b9_7f4a_7c15))).collect();
+    write(&writer, "large", &large).await;
+    until(|| note(&reader, "large").as_ref() == Some(&large)).await;
+    write(&member, "secret", "yes").await;
+    assert_eq!((line.sockets.load(Ordering::SeqCst), running.relay.connections(), errors.len()), (1, 3, 0));
+
+    line.cut.notify_waiters();
+    write(&writer, "later", "yes").await;
+    until(|| note(&reader, "later").is_some()).await;
+    assert_eq!((line.sockets.load(Ordering::SeqCst), note(&stranger, "secret")), (2, None));
+    drop(links);
+    until(|| running.relay.connections() == 0).await;
+}
+
+#[tokio::test]
+async fn a_server_without_channels_gets_a_socket_for_each_node() {
+    let ([server, one, two], (door, address)) = (["a"; 3].map(board), listener().await);
+    let (_service, line) = (websocket::listen(&server, door), line(address).await);
+    let endpoint = Endpoint::new(&line.address).unwrap().document("a");
+    let _links = [&one, &two].map(|node| websocket::connect_to(node, endpoint.clone()));
+    write(&one, "plain", "yes").await;
+    until(|| note(&two, "plain").is_some()).await;
+    assert_eq!(line.sockets.load(Ordering::SeqCst), 2);
+
+    // This one names no subprotocol at all.
+    let (door, address) = listener().await;
+    let _link = websocket::connect_to(&one, Endpoint::new(&address).unwrap().document("a"));
+    let first_message =
+        async || tokio_tungstenite::accept_async(door.accept().await.unwrap().0).await.ok()?.next().await?.ok();
+    assert_eq!(first_message().await, None);
+    assert_eq!(first_message().await.unwrap().into_data()[..2], [1, 0], "a frame that opens");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peers_share_one_socket_with_tls_beyond_the_limits_of_an_address() {
+    let folder = tempfile::tempdir().unwrap();
+    let [pem, key, near, far] = ["pem", "key", "near", "far"].map(|name| folder.path().join(name));
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+    std::fs::write(&pem, made.cert.pem()).unwrap();
+    std::fs::write(&key, made.signing_key.serialize_pem()).unwrap();
+    let peer = |url: &str| format!("[[peers]]\naddress = '{url}'\ntokens = 'only relays know this, 100 %'\n");
+    let (_silent, nobody) = listener().await;
+    let settings = format!("limits.address.sockets_max = 2\n[tls]\ncertificate = {pem:?}\nkey = {key:?}\n");
+    let far = relay(&far, &(settings + &peer(&format!("ws://{nobody}")))).await;
+    let line = line(far.address.clone()).await;
+    let secure = peer(&format!("wss://{}", line.address));
+    let near = relay(&near, &format!("{secure}authority = {pem:?}")).await;
+    let mut guests = Vec::new();
+    for number in 0..30 {
+        let guest = near.relay.document(&number.to_string()).await.unwrap();
+        guest.node().edit(|document| document.register("a").write("b")).await.unwrap();
+        guests.push(guest);
+    }
+    for guest in &guests {
+        assert!(guest.node().spread(1, LONG).await);
+    }
+    assert_eq!((line.sockets.load(Ordering::SeqCst), far.relay.connections()), (1, 30));
+
+    for (peer, file, words) in [(secure, key, "no certificate"), (peer(&nobody), pem, "wss://")] {
+        let error = Relay::check(RelayConfig::parse(&format!("{peer}authority = {file:?}")).unwrap()).unwrap_err();
+        assert!(error.to_string().contains(words), "{error}");
+    }
+}
