@@ -37,6 +37,8 @@
 //! | name | kind | labels |
 //! |---|---|---|
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
+//! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
+//! | `crdt_relay_documents_copied` | counter | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_requests` | counter | `status` |
@@ -49,10 +51,11 @@ mod annex;
 mod api;
 mod backup;
 mod blocking;
-mod channels;
 mod burial;
+mod channels;
 mod claims;
 mod clients;
+mod cluster;
 mod config;
 mod documents;
 mod door;
@@ -91,6 +94,7 @@ use tokio_rustls::TlsAcceptor;
 
 pub use api::RelayApi;
 pub use backup::{BackedUp, Rebuilt, Restored};
+pub use cluster::{ClusterHealth, Quorum};
 pub use config::{
     ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayConfig, RelayConfigError, RelayHook, RelayLimits,
     RelayLog, RelayPeer, RelayTls, SignedTokens, TokenAlgorithm, Tokens,
@@ -267,7 +271,9 @@ impl Relay {
     /// If it is called outside a tokio runtime.
     pub fn serve(self: &Arc<Self>, listener: TcpListener) -> Service {
         let relay = Arc::clone(self);
+        let cluster = self.join_cluster();
         Service::spawn(async move {
+            let _cluster = cluster;
             // In a task of its own, because it may wait for a busy document.
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
@@ -438,6 +444,10 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
+    describe_gauge!("crdt_relay_complete", Unit::Count, "1 if the relay has all that its peers have listed.");
+    describe_gauge!("crdt_relay_documents_missing", Unit::Count, "Documents that are still to be copied from peers.");
+    describe_gauge!("crdt_relay_voters_voting", Unit::Count, "Voters that are in reach and vote on new documents.");
+    describe_counter!("crdt_relay_documents_copied", Unit::Count, "Documents that were synced in the background.");
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");

@@ -8,6 +8,8 @@ pub(crate) const USAGE: &str = "\
 usage: crdt-relay [CONFIG.toml]             runs the relay
        crdt-relay --check [CONFIG.toml]     checks the configuration, with its certificates and keys
        crdt-relay --id [CONFIG.toml]        prints the id of the relay, for the list of voters
+       crdt-relay voters replace ID [--config CONFIG.toml]
+                                            makes this data folder that of the voter ID, which is gone for good
        crdt-relay documents COMMAND … [--config CONFIG.toml]
                   list                      lists id, size in bytes, time since the last change, and name
                   export DOCUMENT FILE      writes a document to a new file, or to standard output if FILE is -
@@ -47,10 +49,12 @@ pub(crate) fn grammar() -> Command {
         .subcommand(Command::new("backup").arg(&file))
         .subcommand(Command::new("restore").args([file, document.clone().required(false)]))
         .subcommand(Command::new("check").arg(document.required(false)));
+    let replace = Command::new("replace").arg(Arg::new("voter").required(true)).arg(config("config").long("config"));
     Command::new("crdt-relay")
         .disable_help_flag(true)
         .disable_help_subcommand(true)
         .args_conflicts_with_subcommands(true)
         .args([flag("help", 'h'), flag("version", 'V'), mode("check"), mode("id"), run])
         .subcommand(documents)
+        .subcommand(Command::new("voters").subcommand_required(true).subcommand(replace))
 }

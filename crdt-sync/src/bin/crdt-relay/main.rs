@@ -57,7 +57,7 @@ async fn command() -> ExitCode {
     }
 }
 
-/// Carries out a command about documents.
+/// Carries out a command about documents or voters.
 fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
     let config = read(path(given, "config"))?;
     let optional = |name| given.get_one::<String>(name).map(String::as_str);
@@ -71,9 +71,16 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
         "salvage" => documents::salvage(&config, word("document"), word("file")),
         "backup" => documents::backup(&config, word("file")),
         "restore" => documents::restore(&config, word("file"), optional("document")),
+        "replace" => replace_voter(&config, word("voter")),
         "rebuild" => documents::rebuild(&config),
         _ => unreachable!("the grammar has no other command"),
     }
+}
+
+fn replace_voter(config: &RelayConfig, id: &str) -> documents::Outcome {
+    config.replace_voter(id.parse().map_err(|_| format!("{id:?} is no id: take one from the list `voters`"))?)?;
+    say!("this relay is the voter {id} now: start it, and wait until /readyz says \"complete: yes\"")?;
+    Ok(())
 }
 
 fn path<'a>(given: &'a ArgMatches, name: &str) -> Option<&'a Path> {

@@ -3,16 +3,17 @@
 //! | path | answer |
 //! |---|---|
 //! | `/healthz` | 200 while the program runs |
-//! | `/readyz` | 200 if clients can be served; else 503, and why not |
+//! | `/readyz` | 200 if clients can be served; else 503, and why not. With peers, further lines say whether the relay has a quorum and is complete |
+//! | `/readyz?quorum`, `/readyz?complete` | the same, but also 503 unless that is so |
 //! | `/metrics` | all numbers, as Prometheus reads them |
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
-use axum::http::{StatusCode, header};
+use axum::http::{StatusCode, Uri, header};
 use axum::routing::get;
-use crdt_sync::drive::relay::Relay;
+use crdt_sync::drive::relay::{ClusterHealth, Relay};
 use metrics_exporter_prometheus::{BuildError, PrometheusBuilder, PrometheusHandle};
 use tokio::net::TcpListener;
 use tokio::time::interval;
@@ -35,13 +36,28 @@ pub(crate) fn record() -> Result<PrometheusHandle, BuildError> {
     Ok(numbers)
 }
 
+/// Edits need no peer, so the cluster decides the code only if the query asks for that.
+fn readiness(cluster: Option<ClusterHealth>, query: &str) -> (StatusCode, String) {
+    let Some(cluster) = cluster else { return (StatusCode::OK, "ready\n".to_owned()) };
+    let fails = |part: &str| match part.split('=').next() {
+        Some("quorum") => cluster.quorum.is_some_and(|quorum| !quorum.is_reached()),
+        Some("complete") => !cluster.is_complete,
+        _ => false,
+    };
+    if query.split('&').any(fails) {
+        (StatusCode::SERVICE_UNAVAILABLE, format!("not ready\n{cluster}"))
+    } else {
+        (StatusCode::OK, format!("ready\n{cluster}"))
+    }
+}
+
 /// Answers until the program ends.
 pub(crate) async fn serve(listener: TcpListener, relay: Arc<Relay>, numbers: PrometheusHandle) {
-    let ready = move || {
+    let ready = move |uri: Uri| {
         let relay = Arc::clone(&relay);
         async move {
             match relay.ready().await {
-                Ok(()) => (StatusCode::OK, "ready\n".to_owned()),
+                Ok(()) => readiness(relay.cluster(), uri.query().unwrap_or_default()),
                 Err(why) => (StatusCode::SERVICE_UNAVAILABLE, why + "\n"),
             }
         }

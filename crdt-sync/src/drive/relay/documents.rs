@@ -10,6 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::RelayNode;
 use super::blocking::Blocking;
+use super::cluster::Cluster;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::presence::Presence;
@@ -74,6 +75,7 @@ struct Opened {
     links: (Option<Who>, Vec<Service>),
     ride: DocumentRide,
     vitals: Vitals,
+    cluster: Arc<Cluster>,
 }
 
 /// Who enters a document.
@@ -85,6 +87,8 @@ pub(super) enum Who {
     /// Another relay that votes, as somebody is in the document there. Two relays would keep it open for each other, so it
     /// is kept open for none of them.
     Voter,
+    /// A relay that keeps its store complete. It brings its own links.
+    Copier,
 }
 
 impl Opened {
@@ -93,6 +97,7 @@ impl Opened {
         (node, vitals): (RelayNode, Vitals),
         room: OwnedSemaphorePermit,
         engine: &Engine,
+        peers: &Peers,
     ) -> Self {
         Self {
             ride: engine.ride(&node),
@@ -100,6 +105,7 @@ impl Opened {
             node: Arc::new(node),
             room,
             vitals,
+            cluster: Arc::clone(&peers.cluster),
             left: None,
             clients: Arc::default(),
             relays: Arc::default(),
@@ -111,16 +117,16 @@ impl Opened {
     fn welcome(&mut self, who: Who, peers: &Arc<Peers>) -> Guest {
         let held = match who {
             Who::Client => Some(Arc::clone(&self.clients)),
-            Who::Relay => Some(Arc::clone(&self.relays)),
+            Who::Relay | Who::Copier => Some(Arc::clone(&self.relays)),
             Who::Voter => None,
         };
         self.left.take_if(|_| held.is_some());
         self.clients_left.take_if(|_| who == Who::Client);
         let needed = self.needed_links();
-        if needed == Some(Who::Relay) || self.links.0.is_none() {
+        if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed, peers);
         }
-        Guest { node: Arc::clone(&self.node), _held: held }
+        Guest { node: Arc::clone(&self.node), vitals: self.vitals.clone(), _held: held }
     }
 
     /// As whom this relay has to be in the same document at others, at this moment.
@@ -174,6 +180,7 @@ impl Opened {
 #[derive(Clone)]
 pub struct Guest {
     node: Arc<RelayNode>,
+    vitals: Vitals,
     /// It is not closed while somebody holds this.
     _held: Option<Arc<()>>,
 }
@@ -201,8 +208,10 @@ impl Documents {
         engine: Engine,
         workers: Workers,
     ) -> Self {
+        let cluster = Arc::clone(&peers.cluster);
         let opener = move |document| {
             let Some(store) = shelf.take(document)? else { return Ok(None) };
+            let way = cluster.way_to_vote(&shelf, document);
             let mut config = electorate.config(document);
             // `Rooms` limits them, and tells the client.
             config.limits.links_max = usize::MAX;
@@ -210,7 +219,7 @@ impl Documents {
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
             let node = Node::<Document>::start(&workers, Box::new(store), config)?;
-            electorate.join(&node)?;
+            electorate.join(&node, way)?;
             node.core.observe(Presence::default())?;
             Ok(Some(node))
         };
@@ -229,7 +238,8 @@ impl Documents {
         }))
     }
 
-    /// The replica of a scope; none where there is no room for it, or all are closed for good.
+    /// The replica of a scope; none where there is no room for it, or all are closed for good. A client also gets none if the
+    /// document may be missing here.
     pub(super) async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
@@ -253,6 +263,7 @@ impl Documents {
                 drop(end(opened).await);
             }
             let answer = table.opening.run(work).await.ok();
+            table.peers.cluster.note_change(document);
             drop(locked);
             drop(place);
             table.forget_empty(document);
@@ -316,6 +327,17 @@ impl Documents {
         };
         stream::iter(over).for_each_concurrent(CLOSING_MAX, close).await;
         bytes
+    }
+
+    /// Closes a document without the usual wait, unless somebody is in it or its edits are unsent.
+    pub(super) async fn close_if_left(&self, document: ScopeId) {
+        if let Some(place) = self.0.places(|places| places.as_ref()?.get(&document).cloned())
+            && !place.0.lock().await.as_mut().is_some_and(|opened| opened.is_over(Duration::ZERO))
+        {
+            return;
+        }
+        let table = Arc::clone(&self.0);
+        let _ = tokio::spawn(crate::drive::core::aside::task(async move { table.close_unused(document).await })).await;
     }
 
     /// Ends all open documents, as the store that they share has failed.
@@ -384,13 +406,19 @@ impl Table {
     }
 
     async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+        if !self.peers.cluster.may_open().await {
+            return Ok(None);
+        }
         let Some(place) = self.places(|places| Some(Arc::clone(places.as_mut()?.entry(scope).or_default()))) else {
             return Ok(None);
         };
         let entered = self.enter_at(&place, scope, who).await;
         drop(place);
         self.forget_empty(scope);
-        entered
+        let Some(guest) = entered? else { return Ok(None) };
+        let may_serve =
+            who != Who::Client || self.peers.cluster.may_serve(scope, || guest.vitals.known().is_empty).await;
+        Ok(may_serve.then_some(guest))
     }
 
     async fn enter_at(&self, place: &Place, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
@@ -410,7 +438,7 @@ impl Table {
         let open = move || opener(scope)?.map(|node| Vitals::of(&node).map(|vitals| (node, vitals))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
-        let opened = place.insert(Opened::new(scope, node, room, &self.engine));
+        let opened = place.insert(Opened::new(scope, node, room, &self.engine, &self.peers));
         Ok(Some(opened.welcome(who, &self.peers)))
     }
 
@@ -452,6 +480,7 @@ async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     if let Err(error) = &outcome {
         super::store_failed(opened.document, error);
     }
+    opened.cluster.note_change(opened.document);
     (opened.room, outcome)
 }
 

@@ -10,7 +10,7 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
 use super::config::Network;
 use super::documents::Who;
-use super::peers::{FOR_VOTE, FROM_RELAY, Peers};
+use super::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use super::{RelayConfig, count_refused};
 use crate::drive::net::websocket::mux::{self, Label};
 use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
@@ -61,6 +61,9 @@ impl Asked {
 }
 
 fn comes_as(purpose: &[u8]) -> Who {
+    if purpose == FOR_CATALOG.as_bytes() {
+        return Who::Copier;
+    }
     if purpose == FOR_VOTE.as_bytes() { Who::Voter } else { Who::Relay }
 }
 

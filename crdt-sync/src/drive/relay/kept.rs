@@ -218,7 +218,10 @@ impl KeptDocument {
         let remove = || {
             self.change(|store, _| match store.head(self.id) {
                 Ok(None) if had_file => Ok(()),
-                _ => store.remove(self.id, &path).and_then(|()| store.set_claims(self.id, None)),
+                _ => store
+                    .remove(self.id, &path)
+                    .and_then(|()| store.set_claims(self.id, None))
+                    .and_then(|()| store.note_dropped(self.id)),
             })
         };
         // On a full disk, either step may need the reserve.

@@ -11,13 +11,14 @@ use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::RelayNode;
+use super::cluster::Cluster;
 use super::config::{RelayConfigError, RelayPeer};
 use super::rooms::Rooms;
 use crate::drive::net::tcp::Service;
 use crate::drive::net::trust;
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
-use crate::terms::ScopeId;
+use crate::terms::{Limits, ScopeId};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.
@@ -28,6 +29,9 @@ pub(super) const FOR_CLIENTS: &str = "clients";
 
 /// It comes as voters have to know each other. Nobody keeps a document open for that.
 pub(super) const FOR_VOTE: &str = "vote";
+
+/// It comes for the list of all documents.
+pub(super) const FOR_CATALOG: &str = "catalog";
 
 /// The header with the mark of the relay that connects. No address tells a relay that it is its own: names, proxies and
 /// containers hide that.
@@ -43,6 +47,7 @@ pub(super) struct Peers {
     sockets: Mutex<BTreeMap<(String, Option<PathBuf>), Arc<SharedSocket>>>,
     warned: Mutex<BTreeMap<String, Instant>>,
     rooms: Arc<Rooms>,
+    pub(super) cluster: Arc<Cluster>,
 }
 
 impl Peers {
@@ -53,6 +58,7 @@ impl Peers {
             sockets: Mutex::default(),
             warned: Mutex::default(),
             rooms,
+            cluster: Arc::default(),
         })
     }
 
@@ -72,6 +78,25 @@ impl Peers {
             websocket::dial(node.core.driver(), route, Box::new(greeting))
         };
         self.list().iter().map(link).collect()
+    }
+
+    pub(super) fn addresses(&self) -> Vec<String> {
+        self.list().iter().map(|peer| peer.address.clone()).collect()
+    }
+
+    pub(super) async fn open_catalog(
+        self: &Arc<Self>,
+        address: &str,
+        limits: &Limits,
+    ) -> std::io::Result<websocket::Link> {
+        let peer =
+            self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
+        let (route, greeting) = self.way_to(&peer, ScopeId::from_bytes([0; 16]), FOR_CATALOG);
+        websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
+            if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
+                greeting.failed(error);
+            }
+        })
     }
 
     fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {

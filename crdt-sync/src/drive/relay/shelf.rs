@@ -63,7 +63,7 @@ impl Shelf {
     }
 
     /// Opens the archive, or makes it.
-    fn archive(&self) -> Stored<Arc<dyn Archive>> {
+    pub(super) fn archive(&self) -> Stored<Arc<dyn Archive>> {
         let mut archive = self.archive.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(failed) = archive.take_if(|archive| archive.has_failed()) {
             failed.close();

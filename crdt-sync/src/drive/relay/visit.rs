@@ -125,6 +125,13 @@ impl Relay {
     ) {
         let client = async {
             let served = async {
+                if caller.asked.relay == Some(Who::Copier) {
+                    let token = match first? {
+                        Some(token) => token,
+                        None => self.hear(&mut link, seat, caller.deadline).await?,
+                    };
+                    return Ok(Box::pin(self.serve_catalog(&mut link, token, seat)).await.err());
+                }
                 let mut settings = self.settings.subscribe();
                 let now = settings.borrow_and_update().clone();
                 let visit = self.admit(&mut link, first?, seat, caller, &now).await?;
@@ -249,6 +256,7 @@ impl Relay {
         match self.documents.enter(document, who).await {
             Ok(Some(guest)) => Ok((place, guest)),
             Ok(None) if *self.closing.borrow() => Err(Farewell::SHUTDOWN),
+            Ok(None) if self.peers.cluster.may_lack(document) => Err(Farewell::INCOMPLETE),
             Ok(None) => Err(Farewell::FULL),
             Err(error) => {
                 store_failed(document, &error);

@@ -7,14 +7,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crdt_core::ReplicaId;
 use tracing::{info, warn};
+use xxhash_rust::xxh3::xxh3_64;
 
+use super::cluster::WayToVote;
 use super::{RelayConfig, RelayConfigError, RelayNode};
 use crate::drive::core::random::fresh_id;
 use crate::replica::{Alone, Mandate};
 use crate::terms::{Config, NodeError, ScopeId, Voters};
 
 /// The file in the data folder that has the id. Whoever loses the folder loses the id with it, and so the vote.
-const ID: &str = "relay.id";
+pub(super) const ID: &str = "relay.id";
 
 pub(super) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `voters`, or name two voters or more";
 
@@ -66,7 +68,7 @@ impl Electorate {
         if voters.values().any(|voters| voters.contains(id)) {
             info!(%id, "this relay is a voter");
         } else {
-            warn!(%id, "this relay has no vote on new documents: its id is not among the voters");
+            warn!(%id, "this relay has no vote on new documents: its id is not among the voters; see `crdt-relay voters replace`");
         }
         Ok(Self { me: Some(id), voters, later: config.later_voters.clone(), alone, has_peers, is_fenced })
     }
@@ -89,19 +91,53 @@ impl Electorate {
         })
     }
 
+    pub(super) fn me(&self) -> Option<ReplicaId> {
+        self.me
+    }
+
+    pub(super) fn lists(&self) -> impl Iterator<Item = &Voters> {
+        self.voters.values()
+    }
+
+    /// Differs between relays that have other voters for some document.
+    pub(super) fn hash(&self) -> u64 {
+        let mut bytes = Vec::new();
+        for (document, voters) in &self.voters {
+            bytes.extend(document.map_or([0; 16], |document| document.to_bytes()));
+            bytes.extend(voters.hash().to_le_bytes());
+        }
+        xxh3_64(&bytes)
+    }
+
+    fn of(&self, document: ScopeId) -> Option<&Voters> {
+        self.voters.get(&Some(document)).or_else(|| self.voters.get(&None))
+    }
+
+    pub(super) fn may_vote_on(&self, document: ScopeId) -> bool {
+        self.of(document)
+            .zip(self.me)
+            .is_some_and(|(voters, me)| self.later.iter().chain([voters]).any(|list| list.contains(me)))
+    }
+
     /// How a document is opened.
     pub(super) fn config(&self, document: ScopeId) -> Config {
-        let voters = self.voters.get(&Some(document)).or_else(|| self.voters.get(&None));
-        Config { voters: voters.cloned(), ..Config::new(document) }
+        Config { voters: self.of(document).cloned(), ..Config::new(document) }
     }
 
     /// Has the replica of a document with voters take the id of the relay. It may have a vote, or get one by a change.
-    pub(super) fn join(&self, node: &RelayNode) -> Result<(), NodeError> {
+    pub(super) fn join(&self, node: &RelayNode, way: WayToVote) -> Result<(), NodeError> {
         self.announce(node)?;
         let Some(me) = self.me else { return Ok(()) };
-        node.core.ask(|replica, _, _| {
+        node.core.ask(|replica, _, now| {
             if replica.electorate().is_some() {
-                replica.stand_as(me);
+                if way == WayToVote::AsHeir {
+                    replica.inherit(me);
+                } else {
+                    replica.stand_as(me);
+                }
+                if way == WayToVote::AtOnce && replica.stands() {
+                    replica.take_former_id(now);
+                }
                 self.later.iter().flat_map(Voters::ids).for_each(|id| replica.reserve_id(*id));
             }
         })
@@ -112,7 +148,7 @@ impl RelayConfig {
     /// The id of the relay with this data folder, as it stands in the list of voters. A relay without an id gets one.
     ///
     /// A relay that has lost its folder comes back with another id, and is no voter: it may have forgotten what it had
-    /// confirmed.
+    /// confirmed. See [`replace_voter`](Self::replace_voter).
     ///
     /// # Errors
     /// If the file with the id can't be read or written.
@@ -127,16 +163,21 @@ impl RelayConfig {
     }
 
     fn new_id(&self) -> io::Result<ReplicaId> {
+        let id = fresh_id();
+        self.write_file(ID, &id).map(|()| id)
+    }
+
+    pub(super) fn write_file(&self, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
         fs::create_dir_all(&self.data)?;
-        let (id, new) = (fresh_id(), self.data.join(format!("{ID}.new")));
+        let new = self.data.join(format!("{name}.new"));
         // It appears as a whole, or a crash could leave half of it.
         let mut file = File::create(&new)?;
-        writeln!(file, "{id}")?;
+        writeln!(file, "{line}")?;
         file.sync_all()?;
-        fs::rename(new, self.data.join(ID))?;
+        fs::rename(new, self.data.join(name))?;
         if cfg!(unix) {
             File::open(self.data.join("."))?.sync_all()?;
         }
-        Ok(id)
+        Ok(())
     }
 }

@@ -148,6 +148,15 @@ impl<S: DotStore> Replica<S> {
         if let Some(former) = self.identity.former() {
             self.doubt_former(former.replica, self.state.seen().last(former.replica), now);
         }
+        #[cfg(feature = "relay")]
+        if let Some(skipped) = self.identity.skip_inherited(self.state.seen()) {
+            // They count as removed. So nobody waits for them, and none gets a second meaning.
+            let (dots, newest) = (skipped.to_dot_set(), [skipped.last_dot()].into_iter().collect());
+            let mut received = self.journal.received().clone();
+            received.union_with(&dots);
+            let delta = crdt_core::Delta::retiring(dots, DotSet::new());
+            self.take_told(std::borrow::Cow::Owned(delta), &received, &newest, None, now);
+        }
         let Some(mut former) = self.identity.take_former() else { return };
         self.journal.save_meta();
         if !self.roster.retired().contains_key(&former.replica) {
@@ -175,6 +184,15 @@ impl<S: DotStore> Replica<S> {
     pub(crate) fn stand_as(&mut self, id: ReplicaId) {
         let was_used = self.journal.received().last(id) > 0 || self.roster.retired().contains_key(&id);
         if self.identity.stand_as(&self.config, id, was_used) {
+            self.journal.save_meta();
+        }
+    }
+
+    /// The same, in the place of a store that is lost and may have written under the id.
+    #[cfg(feature = "relay")]
+    pub(crate) fn inherit(&mut self, id: ReplicaId) {
+        self.identity.note_heir();
+        if self.identity.stand_as(&self.config, id, self.roster.retired().contains_key(&id)) {
             self.journal.save_meta();
         }
     }

@@ -33,6 +33,8 @@ const OTHERS_WITHIN: Duration = Duration::from_secs(3);
 pub(super) struct Return {
     /// It is the id of a relay. A relay has no data of its own to lose, so it waits for voters only.
     is_relay: bool,
+    /// Another store has written under that id, so dots of it are no sign that this one was put back.
+    is_heir: bool,
     /// When the wait for the other peers ends.
     pub(super) due: Option<Steady>,
 }
@@ -86,13 +88,34 @@ impl Identity {
         last: u64,
         now: Now,
     ) -> bool {
-        let Some(former) = self.former.take_if(|former| former.replica == replica && last > former.last) else {
+        let Some(former) =
+            self.former.take_if(|former| former.replica == replica && last > former.last && !self.back.is_heir)
+        else {
             return false;
         };
         events.push_back(Event::RolledBack { was: former.replica, commits: 0 });
         // Retired in time, like the ids of tabs that are gone: this may be in the middle of a frame.
         former.since.into_iter().for_each(|id| self.note_out(id, now));
         true
+    }
+
+    #[cfg(feature = "relay")]
+    pub(crate) fn note_heir(&mut self) {
+        self.back.is_heir = true;
+    }
+
+    /// If the former id is inherited: the dots after `seen` that this replica skips. The old store may have shown them to a client.
+    #[cfg(feature = "relay")]
+    pub(crate) fn skip_inherited(&mut self, seen: &DotSet) -> Option<crate::terms::Own> {
+        const SKIPPED: u64 = 1 << 16;
+        let former = self.former.as_mut().filter(|_| self.back.is_heir)?;
+        let used = seen.last(former.replica);
+        if former.last >= used.max(1) {
+            // It has done so before.
+            return None;
+        }
+        former.last = used + SKIPPED;
+        Some(crate::terms::Own { replica: former.replica, first: used + 1, last: former.last })
     }
 
     pub(crate) fn take_former(&mut self) -> Option<FormerId> {

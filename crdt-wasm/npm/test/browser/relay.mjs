@@ -19,7 +19,7 @@ function runs(pid) {
 const workspace = new URL("../../../../", import.meta.url).pathname;
 
 /** A port that is free, so that the relay can have the same one again. */
-async function freePort() {
+export async function freePort() {
   const server = createServer().listen(0, "127.0.0.1");
   await new Promise((resolve) => server.on("listening", resolve));
   const { port } = server.address();

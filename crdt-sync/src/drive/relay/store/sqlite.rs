@@ -4,6 +4,7 @@
 //! the file meanwhile, and change documents that the relay does not hold.
 
 mod catalog;
+mod cluster;
 pub(in crate::drive::relay) mod file;
 pub(in crate::drive::relay) mod room;
 mod rows;

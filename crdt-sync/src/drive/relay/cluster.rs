@@ -1,0 +1,206 @@
+//! Relays with a store each keep one another complete.
+//!
+//! ```text
+//! peer's store ─ catalog.rs ─► follow.rs ─► chores ─► copy.rs ─► the usual links of a document
+//!                lists it      compares
+//! ```
+//!
+//! **Votes.** A voter that lacks a document can't tell by itself whether it has lost a vote on it. But each such vote has left the
+//! document at another voter. So once it has the catalogs of all of them, it votes at once on documents that none has listed. On
+//! the listed ones it recovers its vote in the background. The store remembers that until it may have gone back in time.
+
+mod catalog;
+mod copy;
+mod follow;
+mod health;
+mod membership;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Weak;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep, timeout_at};
+
+pub use health::{ClusterHealth, Quorum};
+
+use self::catalog::{Newest, Status};
+use self::membership::Membership;
+use super::shelf::Shelf;
+use crate::drive::core::watch::Watch;
+use crate::terms::ScopeId;
+
+/// How long a document waits for peers of which nothing is known yet.
+const GRACE: Duration = Duration::from_secs(1);
+/// How long a client waits for a document that may be missing, before it is told to come again.
+const MISSING_AWAITED: Duration = Duration::from_secs(3);
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+#[derive(Default)]
+pub(super) struct Cluster {
+    state: Watch<State>,
+    /// For each peer that follows the catalog, the documents that it has to hear of.
+    unlisted: Watch<Vec<Weak<Watch<BTreeSet<ScopeId>>>>>,
+    /// A peer has connected, so one that was down may be back.
+    visited: Notify,
+}
+
+#[derive(Default)]
+struct State {
+    /// Since when this relay serves with peers.
+    started: Option<Instant>,
+    /// `None` until it is read from the store.
+    membership: Option<Membership>,
+    /// What the store has of it.
+    written: Option<Membership>,
+    /// This relay's id, and those of all voters.
+    me: Option<u128>,
+    voters: BTreeSet<u128>,
+    /// It has had the catalog of each other voter in this run.
+    has_met_voters: bool,
+    peers: BTreeMap<String, Peer>,
+    chores: BTreeMap<ScopeId, Chore>,
+}
+
+#[derive(Default)]
+struct Peer {
+    contact: Contact,
+    status: Status,
+    /// The id under which it has listed all its documents.
+    listed_as: Option<u128>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq)]
+enum Contact {
+    #[default]
+    Untried,
+    Down,
+    /// It runs a release without a catalog.
+    Earlier,
+    Listing,
+    Listed,
+}
+
+/// What is left to do for one document.
+#[derive(Default)]
+struct Chore {
+    name: Option<String>,
+    /// What each peer has of it, and this store lacks.
+    lacks: BTreeMap<String, Newest>,
+    needs_vote: bool,
+    needs_burial: bool,
+    failures: u32,
+    rests_until: Option<Instant>,
+}
+
+impl Chore {
+    fn is_open(&self) -> bool {
+        !self.lacks.is_empty() || self.needs_vote || self.needs_burial
+    }
+}
+
+impl State {
+    fn is(&self, f: impl FnOnce(&Membership) -> bool) -> bool {
+        self.membership.as_ref().is_some_and(f)
+    }
+
+    fn count(&self, contacts: &[Contact]) -> usize {
+        self.peers.values().filter(|peer| contacts.contains(&peer.contact)).count()
+    }
+
+    fn has_all_catalogs(&self) -> bool {
+        self.count(&[Contact::Listed]) == self.peers.len()
+    }
+
+    fn is_voter(&self) -> bool {
+        self.me.is_some_and(|me| self.voters.contains(&me))
+    }
+
+    fn votes_on_new(&self) -> bool {
+        self.is_voter() && (self.has_met_voters || self.is(|store| store.has_votes))
+    }
+
+    fn is_replaced(&self) -> bool {
+        self.is(|store| self.me.and_then(|me| store.seats.get(&me)).is_some_and(|newest| *newest > store.seated))
+    }
+
+    /// Whether a document without edits may have some elsewhere.
+    fn may_lack(&self, document: ScopeId) -> bool {
+        if self.chores.get(&document).is_some_and(|chore| !chore.lacks.is_empty() || chore.needs_burial) {
+            return true;
+        }
+        let (heard, all) = (self.count(&[Contact::Listed, Contact::Earlier]), self.peers.len());
+        if heard == all || self.is(|store| store.was_complete) {
+            return false;
+        }
+        // A new cluster starts with most of its relays. Whoever replaces a lost one needs the word of one that is not new.
+        let may_be_founder = self.is(|store| store.seated == 0) && (self.voters.is_empty() || self.is_voter());
+        let has_witness = self.peers.values().any(|peer| peer.contact == Contact::Listed && peer.status.was_complete);
+        !(heard + self.count(&[Contact::Down]) == all && 2 * heard >= all && (may_be_founder || has_witness))
+    }
+}
+
+impl Cluster {
+    /// Has a document listed again, as it may have changed.
+    pub(super) fn note_change(&self, document: ScopeId) {
+        self.unlisted.update(|all| {
+            all.retain(|one| one.upgrade().inspect(|one| _ = one.update(|one| one.insert(document))).is_some())
+        });
+    }
+
+    /// Waits until the peers have had a chance to say that this voter was replaced. Returns false if it was.
+    pub(super) async fn may_open(&self) -> bool {
+        let Some(started) = self.state.read(|state| state.started) else { return true };
+        let has_heard = |state: &mut State| (state.count(&[Contact::Untried, Contact::Listing]) == 0).then_some(());
+        if started.elapsed() < GRACE {
+            let _ = timeout_at(started + GRACE, self.state.when(has_heard)).await;
+        }
+        !self.state.read(State::is_replaced)
+    }
+
+    pub(super) fn may_lack(&self, document: ScopeId) -> bool {
+        self.state.read(|state| state.may_lack(document))
+    }
+
+    /// Waits until an open document has edits, or is known to be new. Returns false if that takes too long.
+    pub(super) async fn may_serve(&self, document: ScopeId, is_empty: impl Fn() -> bool) -> bool {
+        let start = Instant::now();
+        let is_unsure =
+            |state: &State| start.elapsed() < GRACE && state.count(&[Contact::Listing, Contact::Earlier]) > 0;
+        while is_empty() && (self.may_lack(document) || self.state.read(is_unsure)) {
+            if start.elapsed() >= MISSING_AWAITED {
+                return false;
+            }
+            sleep(LOOK_EVERY).await;
+        }
+        true
+    }
+
+    /// How this voter gets its vote on a document that is about to be opened. It reads the disk.
+    pub(super) fn way_to_vote(&self, shelf: &Shelf, document: ScopeId) -> WayToVote {
+        let is_listed = |state: &State| state.chores.get(&document).is_some_and(|chore| chore.needs_vote);
+        if self.state.read(|state| state.votes_on_new() && !is_listed(state)) && membership::never_had(shelf, document)
+        {
+            WayToVote::AtOnce
+        } else if self.state.read(|state| state.is(|store| store.seated > 0)) {
+            WayToVote::AsHeir
+        } else {
+            WayToVote::ByOthers
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum WayToVote {
+    /// It has never voted on the document.
+    AtOnce,
+    /// The other voters tell what it may have forgotten.
+    ByOthers,
+    /// The same, and the voter that it replaces may have written under the id.
+    AsHeir,
+}
+
+/// An id as JSON has it.
+fn number(id: [u8; 16]) -> u128 {
+    u128::from_be_bytes(id)
+}

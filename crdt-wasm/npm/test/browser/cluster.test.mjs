@@ -1,0 +1,135 @@
+// Three real relays with a store each, which lose processes, computers and disks.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { client, draw, drawn, leave, link, LONG, operated, peersOf, synced } from "./operator.mjs";
+import { freePort } from "./relay.mjs";
+import { sleep, until } from "../wait.mjs";
+
+const ADMIN = "a word that only operators know";
+
+async function configure(relay, voters, peers) {
+  relay.status = `127.0.0.1:${await freePort()}`;
+  relay.set(`status = "${relay.status}"\nvoters = ${JSON.stringify(voters)}\napi.admins = ["${ADMIN}"]\n${peersOf(peers)}`);
+}
+
+async function cluster() {
+  const all = await Promise.all([1, 2, 3].map(() => operated()));
+  const voters = all.map((relay) => relay.id());
+  for (const relay of all) await configure(relay, voters, all);
+  await Promise.all(all.map((relay) => relay.start()));
+  await complete(...all);
+  return { all, voters };
+}
+
+const ready = (relay, query = "") => fetch(`http://${relay.status}/readyz?${query}`).then(async (answer) => `${answer.status} ${await answer.text()}`);
+
+async function says(relay, words, query) {
+  let last;
+  await until(async () => words.test((last = await ready(relay, query))) || sleep(25), "", 90_000).catch(() => assert.match(last, words));
+}
+
+const complete = (...relays) => Promise.all(relays.map((relay) => says(relay, /^200.*complete: yes/s, "complete")));
+
+test("a new document commits with one voter down, and /readyz tells when it can't", async () => {
+  const [a, b, c] = (await cluster()).all;
+  await c.kill();
+  assert.equal(await draw(client(a, "first")), 1);
+  await says(a, /^200.*quorum: yes, 2 of 3/s, "quorum");
+  leave();
+
+  await b.kill();
+  await says(a, /^503.*quorum: no, 1 of 3/s, "quorum");
+  assert.match(await ready(a), /^200 ready\nquorum: no/, "edits go on");
+  await b.start();
+  assert.equal(await draw(client(b, "second")), 1, "a kill costs no vote");
+  leave();
+
+  await b.powerOff();
+  await b.start();
+  await assert.rejects(draw(client(b, "third"), { within: 400 }), { code: "NOT_YET" }, "its disk may be an old one");
+  leave();
+  await c.start();
+  await complete(b, c);
+  await a.kill();
+  assert.equal(await draw(client(c, "first")), 2, "both have the closed document, and a vote on it");
+});
+
+test("all three disks are replaced in turn, and closed documents keep their data and their order", async () => {
+  const { all, voters } = await cluster();
+  const names = Array.from({ length: Number(process.env.DOCUMENTS ?? 3) }, (_, at) => `closed-${at}`);
+  for (const name of names) await draw(client(all[0], name)).then(leave);
+  const away = client([], names[0], { voters });
+  const way = link(away, all[1]);
+  assert.equal(await draw(away), 2);
+  way.close();
+
+  // The first one twice: by then its id has been written under.
+  for (const at of [0, 1, 2, 0]) {
+    await all[at].loseDisk();
+    all[at].command("voters", "replace", voters[at]);
+    await all[at].start();
+    await complete(...all);
+  }
+  assert.match(all[2].command("documents", "list"), /closed-1/);
+  await all[1].kill();
+  link(away, all[0]);
+  assert.equal(await draw(away), 3);
+  assert.equal(away.health().violations, 0);
+  for (const name of names.slice(1)) assert.equal(await draw(client(all[2], name)).finally(leave), 2);
+  assert.equal(await draw(client(all[0], "new", { voters })), 1);
+});
+
+test("a relay with a new disk neither serves a missing document as empty, nor decides it again", async () => {
+  const { all: [a, b, c], voters } = await cluster();
+  await c.kill();
+  await draw(client(a)).then(leave);
+  await Promise.all([a.loseDisk(), b.kill()]);
+  a.command("voters", "replace", voters[0]);
+  await a.start();
+  const doc = client([]);
+  const { status } = link(doc, a);
+  await until(() => ["offline", "synced"].includes(status.snapshot().state));
+  assert.equal(status.snapshot().state, "offline");
+  await says(a, /^503.*complete: no.*waiting for/s, "complete");
+  leave();
+
+  await c.start();
+  await assert.rejects(draw(client(c), { within: 500 }), { code: "NOT_YET" });
+  leave();
+  await b.start();
+  await complete(a);
+  await Promise.all([b.kill(), c.kill()]);
+  const late = client(a);
+  await synced(late);
+  assert.equal(late.root.tickets.size, 1);
+});
+
+test("a relay that was down hears of deletions, and a replaced one stops", async () => {
+  const { all, voters } = await cluster();
+  const [a, b, c] = all;
+  for (const name of ["gone", "dropped", "kept"]) await draw(client(c, name)).then(leave);
+  await c.kill();
+  c.command("documents", "delete", "dropped");
+  const deleted = await fetch(`${a.url.replace("ws", "http")}/v1/documents/gone`, { method: "DELETE", headers: { authorization: `Bearer ${ADMIN}` } });
+  assert.ok(deleted.ok, await deleted.text());
+  await c.start();
+  await complete(c);
+  assert.deepEqual(c.command("documents", "list").match(/gone|dropped|kept/g), ["kept"]);
+  await until(() => !b.command("documents", "list").includes("gone") || sleep(100));
+
+  assert.throws(() => c.command("voters", "replace", voters[2]), /stop it first/);
+  assert.throws(() => c.command("voters", "replace", voters[0]), /that of the voter/);
+  assert.throws(() => c.command("voters", "replace", "1".repeat(32)), /not among the voters/);
+  assert.throws(() => c.command("voters", "replace", "c"), /no id/);
+  await c.kill();
+  const heir = await operated();
+  await configure(heir, voters, [a, b]);
+  heir.command("voters", "replace", voters[2]);
+  await heir.start();
+  await complete(heir);
+  await c.start();
+  await says(c, /^503/);
+  await b.kill();
+  assert.equal(await drawn(client(heir, "kept")), 1);
+});
