@@ -367,7 +367,7 @@ impl Relay {
     }
 
     async fn tell(&self) {
-        gauge!("crdt_relay_connections").set(self.clients.connections() as f64);
+        gauge!("crdt_relay_connections").set(self.connections() as f64);
         gauge!("crdt_relay_documents_open").set(self.documents.len() as f64);
         if let Ok(kept) = self.with_shelf(Shelf::count).await {
             gauge!("crdt_relay_documents_kept").set(kept as f64);
@@ -398,7 +398,7 @@ impl Relay {
     /// The number of connected clients.
     #[must_use]
     pub fn connections(&self) -> usize {
-        self.clients.connections()
+        self.clients.connections().saturating_sub(self.peers.cluster.followers())
     }
 
     /// Opens the document with this name, to read or edit it from the server's side. It stays open until the returned

@@ -17,6 +17,8 @@ use crdt_sync::{
 
 #[cfg(feature = "relay")]
 mod admission;
+#[cfg(feature = "relay")]
+mod alone;
 mod backup;
 #[cfg(feature = "relay")]
 mod channels;

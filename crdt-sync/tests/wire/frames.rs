@@ -157,3 +157,23 @@ fn frames_are_as_short_as_promised() {
         assert!(bytes <= bar, "{what}: {bytes} B, more than {bar}");
     }
 }
+
+#[test]
+fn an_announcement_has_one_spelling() {
+    let [a, b, group] = [1, 2, 3].map(ReplicaId::from_u128);
+    let said = crdt_sync::Announcement::new(crdt_sync::Voters::new([a, b]).unwrap(), group, true);
+    let cases: [(Message<Page>, u8, &[u8]); 3] = [
+        (Message::AskVoters, 48, &[]),
+        (Message::Voters(None), 49, &[0]),
+        (Message::Voters(Some(said)), 49, &[2, 0, 1, 2, 1]),
+    ];
+    for (message, kind, body) in cases {
+        let (mut writer, mut reader) = ends(LinkKind::Datagram);
+        let frame = writer.write(&message);
+        let head = frame[..frame.len() - 4].strip_suffix(body).unwrap();
+        assert_eq!((frame[1], reader.read::<Page>(&frame)), (kind, Ok(Some(message))));
+        for bad in [&[2, 1, 0, 2, 1][..], &[3, 0, 0, 1, 2, 1], &[2, 0, 1, 2, 2], &[2, 0, 1, 2]] {
+            assert!(reader.read::<Page>(&crdt_sync::with_check([head, bad].concat())).is_err());
+        }
+    }
+}

@@ -133,14 +133,18 @@ impl State {
         if heard == all || self.is(|store| store.was_complete) {
             return false;
         }
-        // A new cluster starts with most of its relays. Whoever replaces a lost one needs the word of one that is not new.
-        let may_be_founder = self.is(|store| store.seated == 0) && (self.voters.is_empty() || self.is_voter());
-        let has_witness = self.peers.values().any(|peer| peer.contact == Contact::Listed && peer.status.was_complete);
-        !(heard + self.count(&[Contact::Down]) == all && 2 * heard >= all && (may_be_founder || has_witness))
+        // The cluster may be new, and some relays not started yet. Only a list of voters tells that from a lost disk.
+        let is_founder = self.is_voter() && self.is(|store| store.seated == 0);
+        heard + self.count(&[Contact::Down]) < all || !(self.voters.is_empty() || is_founder && 2 * heard >= all)
     }
 }
 
 impl Cluster {
+    /// How many peers follow the catalog.
+    pub(super) fn followers(&self) -> usize {
+        self.unlisted.read(|all| all.iter().filter(|one| one.strong_count() > 0).count())
+    }
+
     /// Has a document listed again, as it may have changed.
     pub(super) fn note_change(&self, document: ScopeId) {
         self.unlisted.update(|all| {

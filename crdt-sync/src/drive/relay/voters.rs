@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 
 use crdt_core::ReplicaId;
 use tracing::{info, warn};
@@ -11,9 +13,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::cluster::WayToVote;
 use super::{RelayConfig, RelayConfigError, RelayNode};
+use crate::drive::core::any::AnyReplica;
+use crate::drive::core::observer::Observer;
 use crate::drive::core::random::fresh_id;
 use crate::replica::{Alone, Mandate};
-use crate::terms::{Config, NodeError, ScopeId, Voters};
+use crate::terms::{Config, NodeError, ScopeId, Steady, Voters};
 
 /// The file in the data folder that has the id. Whoever loses the folder loses the id with it, and so the vote.
 pub(super) const ID: &str = "relay.id";
@@ -28,9 +32,33 @@ pub(super) struct Electorate {
     later: Option<Voters>,
     /// How the store votes on all other documents.
     alone: Option<Alone>,
+    new_id: Option<NewId>,
     /// This relay shares its documents with other stores, or has done so since it started.
     has_peers: AtomicBool,
     is_fenced: bool,
+}
+
+/// The id of a folder that has none. It is written when the store first votes, so whoever only looks leaves nothing behind.
+#[derive(Clone)]
+struct NewId {
+    id: ReplicaId,
+    folder: Arc<Path>,
+    written: Arc<Once>,
+}
+
+impl Observer for NewId {
+    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+        if replica.config().voters.is_some() {
+            self.written.call_once(|| {
+                if !self.folder.join(ID).exists()
+                    && let Err(error) = write_file(&self.folder, ID, &self.id)
+                {
+                    warn!(%error, "the relay has a temporary id");
+                }
+            });
+        }
+        None
+    }
 }
 
 pub(super) fn is_lone(config: &RelayConfig) -> bool {
@@ -48,18 +76,25 @@ impl Electorate {
     /// `shared` is the id of a store that several relays take turns at. Their answers are fenced then.
     pub(super) fn new(config: &RelayConfig, shared: Option<ReplicaId>) -> Result<Self, RelayConfigError> {
         let voters = by_document(config);
-        // A folder that can't be written now is no reason not to start: each document remembers the id that has claimed it.
+        let is_new = voters.is_empty() && shared.is_none() && !config.data.join(ID).exists();
+        let new_id = is_new.then(|| NewId {
+            id: fresh_id(),
+            folder: config.data.as_path().into(),
+            written: Arc::new(Once::new()),
+        });
+        // A file that can't be read is no reason not to start: each document remembers the id that has claimed it.
         let own = || {
             config
                 .id()
                 .inspect_err(|error| warn!(%error, "the relay has a temporary id"))
                 .unwrap_or_else(|_| fresh_id())
         };
+        let known = shared.or(new_id.as_ref().map(|new| new.id));
         let mandate = if config.vote_alone == Some(true) { Mandate::All } else { Mandate::Free };
-        let alone = (config.vote_alone != Some(false)).then(|| Alone { store: shared.unwrap_or_else(own), mandate });
+        let alone = (config.vote_alone != Some(false)).then(|| Alone { store: known.unwrap_or_else(own), mandate });
         let (has_peers, is_fenced) = (AtomicBool::new(!is_lone(config)), shared.is_some());
         if voters.is_empty() {
-            return Ok(Self { me: None, voters, later: None, alone, has_peers, is_fenced });
+            return Ok(Self { me: None, voters, later: None, alone, new_id, has_peers, is_fenced });
         }
         let id = config.id()?;
         if voters.values().any(|voters| voters.ids() == [id]) {
@@ -70,7 +105,7 @@ impl Electorate {
         } else {
             warn!(%id, "this relay has no vote on new documents: its id is not among the voters; see `crdt-relay voters replace`");
         }
-        Ok(Self { me: Some(id), voters, later: config.later_voters.clone(), alone, has_peers, is_fenced })
+        Ok(Self { me: Some(id), voters, later: config.later_voters.clone(), alone, new_id, has_peers, is_fenced })
     }
 
     /// Returns true once, when a lone relay has got peers. Its open documents have to be [told](Self::announce) then.
@@ -127,6 +162,9 @@ impl Electorate {
     /// Has the replica of a document with voters take the id of the relay. It may have a vote, or get one by a change.
     pub(super) fn join(&self, node: &RelayNode, way: WayToVote) -> Result<(), NodeError> {
         self.announce(node)?;
+        if let Some(new) = &self.new_id {
+            node.core.observe(new.clone())?;
+        }
         let Some(me) = self.me else { return Ok(()) };
         node.core.ask(|replica, _, now| {
             if replica.electorate().is_some() {
@@ -164,20 +202,20 @@ impl RelayConfig {
 
     fn new_id(&self) -> io::Result<ReplicaId> {
         let id = fresh_id();
-        self.write_file(ID, &id).map(|()| id)
+        write_file(&self.data, ID, &id).map(|()| id)
     }
+}
 
-    pub(super) fn write_file(&self, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
-        fs::create_dir_all(&self.data)?;
-        let new = self.data.join(format!("{name}.new"));
-        // It appears as a whole, or a crash could leave half of it.
-        let mut file = File::create(&new)?;
-        writeln!(file, "{line}")?;
-        file.sync_all()?;
-        fs::rename(new, self.data.join(name))?;
-        if cfg!(unix) {
-            File::open(self.data.join("."))?.sync_all()?;
-        }
-        Ok(())
+pub(super) fn write_file(folder: &Path, name: &str, line: &dyn std::fmt::Display) -> io::Result<()> {
+    fs::create_dir_all(folder)?;
+    let new = folder.join(format!("{name}.new"));
+    // It appears as a whole, or a crash could leave half of it.
+    let mut file = File::create(&new)?;
+    writeln!(file, "{line}")?;
+    file.sync_all()?;
+    fs::rename(new, folder.join(name))?;
+    if cfg!(unix) {
+        File::open(folder.join("."))?.sync_all()?;
     }
+    Ok(())
 }

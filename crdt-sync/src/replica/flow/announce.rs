@@ -119,3 +119,6 @@ impl<S: DotStore> Replica<S> {
         }
     }
 }
+
+#[cfg(all(test, feature = "relay"))]
+mod tests;

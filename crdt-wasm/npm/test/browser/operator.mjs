@@ -49,7 +49,7 @@ export async function operated(settings = "") {
 
 export const peersOf = (all) => all.map(({ url }) => `[[peers]]\naddress = "${new URL(url).host}"\ntokens = ["a word that only relays know"]\n`).join("");
 
-export const link = (doc, relay) => doc.connect(webSocket(relay.url));
+export const link = (doc, relay) => doc.connect(webSocket(`${relay.url}/${doc.documentId}`));
 
 export function client(homes, documentId = "queue", options = {}) {
   const doc = createDoc({ schema: { tickets: t.red(t.lwwMap()), notes: t.orSet() }, documentId, ...options });

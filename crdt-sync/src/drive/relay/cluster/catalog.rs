@@ -41,7 +41,6 @@ pub(super) struct Status {
     pub(super) id: Option<u128>,
     pub(super) lists: u64,
     pub(super) votes: bool,
-    pub(super) was_complete: bool,
     pub(super) seats: BTreeMap<u128, u64>,
 }
 
@@ -77,13 +76,7 @@ impl Newest {
 impl State {
     pub(super) fn status(&self) -> Option<Status> {
         let store = self.membership.as_ref()?;
-        Some(Status {
-            id: self.me,
-            lists: store.lists,
-            votes: self.votes_on_new(),
-            was_complete: store.was_complete,
-            seats: store.seats.clone(),
-        })
+        Some(Status { id: self.me, lists: store.lists, votes: self.votes_on_new(), seats: store.seats.clone() })
     }
 }
 
@@ -102,7 +95,10 @@ impl Relay {
         seat.keep();
         let (cluster, unlisted) = (&self.peers.cluster, Arc::<Watch<BTreeSet<_>>>::default());
         cluster.visited.notify_waiters();
-        cluster.unlisted.update(|all| all.push(Arc::downgrade(&unlisted)));
+        cluster.unlisted.update(|all| {
+            all.retain(|one| one.strong_count() > 0);
+            all.push(Arc::downgrade(&unlisted));
+        });
         timeout(GREETING_WITHIN, cluster.state.when(|state| state.status()))
             .await
             .map_err(|_| Farewell::STORE_FAILED)?;

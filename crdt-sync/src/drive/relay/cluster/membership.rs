@@ -111,8 +111,8 @@ impl RelayConfig {
             let _alone = Sqlite::open(&path)?;
             let seated = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
             Membership::default().write(&self.data)?;
-            self.write_file(SEAT, &seated)?;
-            Ok(self.write_file(voters::ID, &old)?)
+            voters::write_file(&self.data, SEAT, &seated)?;
+            Ok(voters::write_file(&self.data, voters::ID, &old)?)
         };
         match take_seat() {
             Err(StorageFault::InUse) => no("a relay runs on this data folder: stop it first".to_owned()),
