@@ -38,6 +38,8 @@
 //! | name | kind | labels |
 //! |---|---|---|
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
+//! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
+//! | `crdt_relay_documents_copied` | counter | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_requests` | counter | `status` |
@@ -54,6 +56,7 @@ mod burial;
 mod channels;
 mod claims;
 mod clients;
+mod cluster;
 mod config;
 mod documents;
 mod door;
@@ -93,6 +96,7 @@ use tokio_rustls::TlsAcceptor;
 
 pub use api::RelayApi;
 pub use backup::{BackedUp, Rebuilt, Restored};
+pub use cluster::{ClusterHealth, Quorum};
 pub use config::{
     ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayConfig, RelayConfigError, RelayHook, RelayLimits,
     RelayLog, RelayPeer, RelayTls, SignedTokens, TokenAlgorithm, Tokens,
@@ -283,7 +287,9 @@ impl Relay {
             shared::advertise(database, listens);
         }
         let relay = Arc::clone(self);
+        let cluster = self.join_cluster();
         Service::spawn(async move {
+            let _cluster = cluster;
             // In a task of its own, because it may wait for a busy document.
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
@@ -380,7 +386,7 @@ impl Relay {
     }
 
     async fn tell(&self) {
-        gauge!("crdt_relay_connections").set(self.clients.connections() as f64);
+        gauge!("crdt_relay_connections").set(self.connections() as f64);
         gauge!("crdt_relay_documents_open").set(self.documents.len() as f64);
         if let Ok(kept) = self.with_shelf(Shelf::count).await {
             gauge!("crdt_relay_documents_kept").set(kept as f64);
@@ -417,7 +423,7 @@ impl Relay {
     /// The number of connected clients.
     #[must_use]
     pub fn connections(&self) -> usize {
-        self.clients.connections()
+        self.clients.connections().saturating_sub(self.peers.cluster.followers())
     }
 
     /// Opens the document with this name, to read or edit it from the server's side. It stays open until the returned
@@ -473,6 +479,10 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
+    describe_gauge!("crdt_relay_complete", Unit::Count, "1 if the relay has all that its peers have listed.");
+    describe_gauge!("crdt_relay_documents_missing", Unit::Count, "Documents that are still to be copied from peers.");
+    describe_gauge!("crdt_relay_voters_voting", Unit::Count, "Voters that are in reach and vote on new documents.");
+    describe_counter!("crdt_relay_documents_copied", Unit::Count, "Documents that were synced in the background.");
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");

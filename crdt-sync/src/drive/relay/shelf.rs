@@ -95,7 +95,7 @@ impl Shelf {
     }
 
     /// Opens the archive, or makes it.
-    fn archive(&self) -> Stored<Arc<dyn Archive>> {
+    pub(super) fn archive(&self) -> Stored<Arc<dyn Archive>> {
         if let Some(shared) = &self.shared {
             return Ok(shared.archive()?);
         }

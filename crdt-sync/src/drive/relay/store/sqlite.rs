@@ -4,6 +4,7 @@
 //! the file meanwhile, and change documents that the relay does not hold.
 
 mod catalog;
+mod cluster;
 pub(in crate::drive::relay) mod file;
 pub(in crate::drive::relay) mod room;
 pub(super) mod rows;
@@ -71,7 +72,10 @@ impl Archive for Sqlite {
     }
 
     fn hold(&self, document: ScopeId, done: Done<Option<Held>>) {
-        self.submit(document, Change::Hold, Along::default(), done);
+        match self.has(document) {
+            Ok(true) => self.submit(document, Change::Hold, Along::default(), done),
+            absent => done(absent.map(|_| None)),
+        }
     }
 
     fn create(&self, document: ScopeId, entries: Vec<Vec<u8>>, trust: Trust, along: Along, done: Done<()>) {
