@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use crdt_core::{Causal, Delta, DotStore, Moves};
 
-use self::gauge::{Gauge, Growth, size_of_entries};
+use self::gauge::{Gauge, Growth, adds_only_tombstones, size_of_entries};
 use crate::repair::Amount;
 use crate::terms::few::Few;
 use crate::terms::{Now, OverQuota, PeerId, Steady};
@@ -16,11 +16,16 @@ use crate::terms::{Now, OverQuota, PeerId, Steady};
 /// After a refusal a writer rests this long, and a millisecond for each `REST_BYTES` that it has sent in vain.
 const REST: Duration = Duration::from_millis(200);
 const REST_BYTES: u64 = 8_000;
+/// New tombstones may exceed the quota by this part of it. They may always add so many bytes to data that is full.
+const SPARE_PART: u64 = 8;
+const SPARE_BYTES: u64 = 64 << 10;
 
 #[derive(Default)]
 pub(super) struct Quota {
     bytes_max: Option<u64>,
     gauge: Gauge,
+    /// The size of the data when an edit first did not fit.
+    full_at: Option<u64>,
     holds: Few<PeerId, Hold>,
     /// What servers have said of the edits from here.
     refusals: Few<PeerId, OverQuota>,
@@ -49,6 +54,7 @@ struct Hold {
 impl Quota {
     pub(super) fn set(&mut self, bytes_max: u64) {
         if self.bytes_max.replace(bytes_max) != Some(bytes_max) {
+            self.full_at = None;
             self.holds.values_mut().for_each(|hold| hold.has_news = true);
         }
     }
@@ -88,7 +94,14 @@ impl Quota {
         let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
         let fits_below = bytes_max.saturating_sub(more);
         let bytes = self.gauge.read(state, fits_below) + more;
-        if bytes <= bytes_max || growth.only_deletes(delta, &moves) {
+        if bytes <= bytes_max {
+            return Ok(());
+        }
+        // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
+        let full = *self.full_at.get_or_insert(bytes - more);
+        let is_spared =
+            bytes <= bytes_max.saturating_add(bytes_max / SPARE_PART).max(full.max(bytes_max) + SPARE_BYTES);
+        if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones(delta, &moves) {
             return Ok(());
         }
         Err(Excess { over: OverQuota { bytes, bytes_max }, sent: growth.added, fits_below })

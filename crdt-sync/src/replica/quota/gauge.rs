@@ -1,6 +1,6 @@
 //! The size of the data. To measure it costs an encoding of all, so edits only move an estimate.
 
-use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Moves, Observed};
+use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Kind, Moves, Observed};
 
 use crate::repair::Amount;
 
@@ -45,15 +45,26 @@ impl Growth {
         Self { added, removed: size_of_entries(&state.restrict(&with_replaced(&moves.removed))) }
     }
 
-    /// Whether the merge only puts tombstones in the place of entries, as a removal from an `LwwMap` does.
-    pub(super) fn only_deletes<S: DotStore>(self, delta: &Delta<S>, moves: &Moves) -> bool {
-        let shows_nothing =
-            |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
-        moves.replaced.is_empty()
-            && moves.added.len() <= moves.removed.len()
-            && self.added <= self.removed + TOMBSTONE_BYTES * moves.added.len()
-            && Causal::<S>::new().merge_changes(&delta.restrict(&moves.added)).iter().all(shows_nothing)
+    /// Whether each new entry takes the place of one that is about as long, or longer.
+    pub(super) fn is_exchange(self, moves: &Moves) -> bool {
+        moves.added.len() <= moves.removed.len() && self.added <= self.removed + TOMBSTONE_BYTES * moves.added.len()
     }
+}
+
+/// Whether a reader sees nothing of the new entries, as after a removal from an `LwwMap`.
+pub(super) fn adds_only_tombstones<S: DotStore>(delta: &Delta<S>, moves: &Moves) -> bool {
+    // An item of a list shows because of the tombstone in it.
+    let shows_nothing =
+        |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
+    let may_be_one = |(_, entry): (_, S::Entry)| {
+        let mut kinds = Vec::new();
+        S::kinds_of(&entry, &mut kinds);
+        matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
+    };
+    let added = delta.restrict(&moves.added);
+    moves.replaced.is_empty()
+        && added.entries().all(may_be_one)
+        && Causal::<S>::new().merge_changes(&added).iter().all(shows_nothing)
 }
 
 #[derive(Default)]

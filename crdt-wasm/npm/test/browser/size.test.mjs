@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { createDoc, openDoc, t } from "crdt-wasm";
-import { connect, webSocket } from "crdt-wasm/connect";
+import { connect, createDoc, openDoc, t } from "crdt-wasm";
+import { webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
 import WebSocket from "ws";
 
@@ -108,4 +108,11 @@ test("above its quota a document opens, refuses more, and takes each kind of del
   }
   await until(() => other.root.values.has("more"));
   assert.deepEqual(other.snapshot(), writer.snapshot());
+
+  // A tombstone is no way around the quota.
+  writer.edit(() => {
+    marks.add(valueOf("long"));
+    marks.delete(valueOf("long"));
+  });
+  await until(() => shown.overQuota);
 });
