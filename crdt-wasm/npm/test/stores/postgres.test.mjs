@@ -198,3 +198,11 @@ test("clients, relays and the database speak TLS", async (context) => {
   writeFileSync(relays[0].config, readFileSync(relays[0].config, "utf8").replace("ours.pem", "other.pem"));
   assert.match((await documents(relays[0], "list")).text, /certificate/);
 });
+
+test("a database of format 1 opens whole, and takes commits", async (context) => {
+  const database = postgres.create();
+  database.sql(readFileSync(new URL("format-1.sql", import.meta.url)));
+  const [relay] = await startRelays(context, 1, tableOf(database.url));
+  await visit(relay, "a", (doc) => doc.commit(() => doc.root.map.set("new", 3), LONG));
+  assert.deepEqual(await visit(relay, "a"), { folded: 1, committed: 2, new: 3 });
+});
