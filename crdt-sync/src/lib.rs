@@ -144,6 +144,7 @@ pub use terms::{
 #[cfg(any(test, feature = "sim"))]
 pub use terms::{Fault, Faults};
 pub use terms::{OverQuota, Transfer};
+pub use wire::Announcement;
 pub use wire::TransferMessage;
 pub use wire::{
     Answer, Ask, AskRights, CancelReason, Cell, DeltaCodec, Extension, Fate, Finish, FrameReader, FrameWriter, Hello,

@@ -48,6 +48,8 @@ pub struct RelayConfig {
     pub status: Option<SocketAddr>,
     /// The data folder. One relay at a time can use it. Default: `crdt-relay-data`.
     pub data: PathBuf,
+    /// A database that holds the documents instead, for any number of relays. Default: none.
+    pub postgres: Option<super::RelayPostgres>,
     /// The origins of web pages that may connect, such as `https://app.example`. Default: empty, which permits all.
     pub origins: Vec<String>,
     /// The addresses or networks of trusted reverse proxies. The relay takes a client's address from their
@@ -85,6 +87,9 @@ pub struct RelayConfig {
     /// The ids that get a vote by a change of the voters. No client may use them. Default: none.
     #[serde(deserialize_with = "relays")]
     pub later_voters: Option<Voters>,
+    /// Whether this relay's store is the only voter of the documents without `voters`. By default it is, unless somebody else
+    /// has decided commits in the document. `true` takes those over, too.
+    pub vote_alone: Option<bool>,
     /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
     /// Default: none.
     pub servers: Tokens,
@@ -309,13 +314,15 @@ pub struct RelayHook {
 }
 
 /// Another relay. Both name each other, with the same tokens; one of them may also name itself, so all relays can share one
-/// file. The connection is not encrypted: use a private network, and a reverse proxy instead of [`RelayConfig::tls`].
+/// file. All documents share one socket to it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RelayPeer {
-    /// Its address and port, such as `relay-2.internal:8787`.
+    /// Its address and port, such as `relay-2.internal:8787`, or its URL. Only `wss://` is encrypted.
     pub address: String,
+    /// A PEM file with the authority that signed its certificate. Default: the authorities of the system.
+    pub authority: Option<PathBuf>,
     /// Tokens that open every document, for relays only. This relay shows the first one to the peer, and lets in whoever
     /// shows any of them. So a token can be replaced without an interruption.
     pub tokens: Tokens,
@@ -420,12 +427,14 @@ pub enum RelayConfigError {
     File(PathBuf, io::Error),
     /// The settings contradict each other.
     Contradiction(String),
+    /// The database can't be used.
+    Database(String),
 }
 
 impl fmt::Display for RelayConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Text(why) | Self::Contradiction(why) => f.write_str(why),
+            Self::Text(why) | Self::Contradiction(why) | Self::Database(why) => f.write_str(why),
             Self::File(path, error) => write!(f, "{}: {error}", path.display()),
         }
     }
@@ -439,6 +448,7 @@ impl Default for RelayConfig {
             address: SocketAddr::from(([127, 0, 0, 1], 8787)),
             status: None,
             data: PathBuf::from("crdt-relay-data"),
+            postgres: None,
             origins: Vec::new(),
             proxies: ["127.0.0.0/8", "::1"]
                 .iter()
@@ -456,6 +466,7 @@ impl Default for RelayConfig {
             peers: Vec::new(),
             voters: None,
             later_voters: None,
+            vote_alone: None,
             servers: Tokens::default(),
             trust_writers: false,
             engine: None,
@@ -508,7 +519,9 @@ impl RelayConfig {
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
         files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
+        files.extend(config.postgres.as_mut().and_then(|postgres| postgres.authority.as_mut()));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
+        files.extend(config.peers.iter_mut().filter_map(|peer| peer.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
         for file in files {
             *file = folder.join(&*file);
@@ -520,7 +533,7 @@ impl RelayConfig {
     /// [`Relay::check`](super::Relay::check).
     ///
     /// # Errors
-    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, there are both peers and
+    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, a peer has no URL despite
     /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
@@ -548,21 +561,22 @@ impl RelayConfig {
                 peer.address
             ));
         }
-        if self.tls.is_some() && !self.peers.is_empty() {
+        if self.tls.is_some() && self.peers.iter().any(|peer| !peer.address.contains("://")) {
             return no(
-                "peers connect without TLS: remove [tls], and let a reverse proxy terminate TLS for the clients"
+                "with [tls], write the address of each peer as wss://HOST:PORT, or as ws://HOST:PORT if it has no TLS"
                     .to_owned(),
+            );
+        }
+        if self.vote_alone == Some(true) && !voters::is_lone(self) {
+            return no(
+                "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned()
             );
         }
         // With `servers`, the voters need not be relays.
         for voters in voters::by_document(self).into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
             if count == 1 {
-                return no(
-                    "a relay can't vote alone, as no other one could tell after a restart that its disk is the \
-                           newest: name two voters or more"
-                        .to_owned(),
-                );
+                return no(voters::ONE_VOTER.to_owned());
             }
             if self.peers.len() + 1 < count {
                 return no(format!(
@@ -662,10 +676,10 @@ mod tests {
     }
 
     #[test]
-    fn peers_and_tls_are_refused_together() {
+    fn with_tls_a_peer_needs_a_url() {
         let text = "[tls]\ncertificate = 'a'\nkey = 'b'\n[[peers]]\naddress = 'b:1'\ntokens = 'a long random word'";
         let error = RelayConfig::parse(text).unwrap().check().unwrap_err().to_string();
-        assert!(error.contains("reverse proxy"), "{error}");
+        assert!(error.contains("wss://"), "{error}");
     }
 
     #[test]

@@ -1,20 +1,24 @@
 //! The other relays. All relays may share one list, so a relay may find itself in it.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
-use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode};
+use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::RelayNode;
-use super::config::RelayPeer;
+use super::cluster::Cluster;
+use super::config::{RelayConfigError, RelayPeer};
 use super::rooms::Rooms;
 use crate::drive::net::tcp::Service;
-use crate::drive::net::websocket::{self, Greeting};
-use crate::terms::ScopeId;
+use crate::drive::net::trust;
+use crate::drive::net::websocket::mux::Label;
+use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
+use crate::terms::{Limits, ScopeId};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.
@@ -26,8 +30,8 @@ pub(super) const FOR_CLIENTS: &str = "clients";
 /// It comes as voters have to know each other. Nobody keeps a document open for that.
 pub(super) const FOR_VOTE: &str = "vote";
 
-/// The header with the name of the document, if the relay that connects knows it.
-pub(super) const NAME: &str = "crdt-document";
+/// It comes for the list of all documents.
+pub(super) const FOR_CATALOG: &str = "catalog";
 
 /// The header with the mark of the relay that connects. No address tells a relay that it is its own: names, proxies and
 /// containers hide that.
@@ -40,8 +44,10 @@ pub(super) struct Peers {
     /// Drawn at the start, so no other relay has it.
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
+    sockets: Mutex<BTreeMap<(String, Option<PathBuf>), Arc<SharedSocket>>>,
     warned: Mutex<BTreeMap<String, Instant>>,
     rooms: Arc<Rooms>,
+    pub(super) cluster: Arc<Cluster>,
 }
 
 impl Peers {
@@ -49,8 +55,10 @@ impl Peers {
         Arc::new(Self {
             mark: u64::from_le_bytes(crate::drive::core::random::random()).into(),
             list: Mutex::new(list),
+            sockets: Mutex::default(),
             warned: Mutex::default(),
             rooms,
+            cluster: Arc::default(),
         })
     }
 
@@ -66,10 +74,46 @@ impl Peers {
     /// Links a document with each peer, which is told why.
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let greeting = ToPeer { peers: Arc::clone(self), address: peer.address.clone(), document, why };
-            websocket::dial(node.core.driver(), peer.address.clone().into(), Box::new(greeting))
+            let (route, greeting) = self.way_to(peer, document, why);
+            websocket::dial(node.core.driver(), route, Box::new(greeting))
         };
         self.list().iter().map(link).collect()
+    }
+
+    pub(super) fn addresses(&self) -> Vec<String> {
+        self.list().iter().map(|peer| peer.address.clone()).collect()
+    }
+
+    pub(super) async fn open_catalog(
+        self: &Arc<Self>,
+        address: &str,
+        limits: &Limits,
+    ) -> std::io::Result<websocket::Link> {
+        let peer =
+            self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
+        let (route, greeting) = self.way_to(&peer, ScopeId::from_bytes([0; 16]), FOR_CATALOG);
+        websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
+            if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
+                greeting.failed(error);
+            }
+        })
+    }
+
+    fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
+        let mut route = Route::from(peer.address.clone());
+        route.authority.clone_from(&peer.authority);
+        let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
+        let socket = Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone())).or_default());
+        (route, ToPeer { peers: Arc::clone(self), socket, address: peer.address.clone(), document, why })
+    }
+
+    pub(super) fn warn(&self, address: &str, error: &std::io::Error) {
+        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        warned.retain(|_, last| last.elapsed() < WARN_EVERY);
+        warned.entry(address.to_owned()).or_insert_with(|| {
+            tracing::warn!(%address, %error, "a link to this peer failed");
+            Instant::now()
+        });
     }
 
     fn is_own(&self, headers: &HeaderMap) -> bool {
@@ -87,8 +131,16 @@ impl Peers {
     }
 }
 
+pub(super) fn check_authorities(peers: &[RelayPeer]) -> Result<(), RelayConfigError> {
+    peers.iter().filter_map(|peer| peer.authority.as_ref()).try_for_each(|file| {
+        let roots = std::fs::read(file).and_then(|pem| trust::roots(&pem));
+        roots.map(drop).map_err(|error| RelayConfigError::File(file.clone(), error))
+    })
+}
+
 struct ToPeer {
     peers: Arc<Peers>,
+    socket: Arc<SharedSocket>,
     address: String,
     document: ScopeId,
     why: &'static str,
@@ -109,18 +161,20 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
-        let name = self.peers.rooms.name_of(self.document);
-        if let Some(Ok(name)) = name.map(|name| utf8_percent_encode(&name, NON_ALPHANUMERIC).to_string().try_into()) {
-            headers.insert(NAME, name);
+        if let Some(Ok(bearer)) =
+            self.token().map(|token| format!("Bearer {}", utf8_percent_encode(&token, NON_ALPHANUMERIC)).try_into())
+        {
+            headers.insert(header::AUTHORIZATION, bearer);
         }
     }
 
+    fn channel(&self) -> Option<(&SharedSocket, Label)> {
+        let name = self.peers.rooms.name_of(self.document).unwrap_or_default();
+        Some((&self.socket, Label { name, purpose: self.why.to_owned() }))
+    }
+
     fn failed(&self, error: &std::io::Error) {
-        let mut warned = self.peers.warned.lock().unwrap_or_else(PoisonError::into_inner);
-        if warned.get(&self.address).is_none_or(|last| last.elapsed() >= WARN_EVERY) {
-            warned.insert(self.address.clone(), Instant::now());
-            tracing::warn!(address = %self.address, %error, "a link to this peer failed");
-        }
+        self.peers.warn(&self.address, error);
     }
 
     fn gives_up(&self, error: &Error) -> bool {

@@ -425,6 +425,11 @@ export class Links {
     return (["synced", "syncing", "connecting", "refused", "offline"] as const).find((state) => states.includes(state)) ?? "none";
   }
 
+  /** To how many servers it connects, whether they can be reached or not. */
+  get serverCount(): number {
+    return [...this.#links].filter(({ isServer }) => isServer).length;
+  }
+
   get delays(): Delays {
     const all: Delays = {};
     for (const { delays } of this.#wires.values()) Object.assign(all, delays);
