@@ -140,3 +140,26 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   }
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
+
+test(`a document of a lone relay of ${RELEASE} gets commits, and its old client goes on`, linked, async (context) => {
+  const relay = await startRelay("", old.relay);
+  context.after(relay.stop);
+  const [a, b] = [await open(old), await open(today)];
+  editAll(a, 0);
+  old.link(a, relay);
+  today.link(b, relay);
+  await same(a, b);
+  const commit = (name) => b.commit(() => b.root.red.set(name, 1), LONG);
+  await relay.kill();
+  await relay.start(today.relay);
+  await until(() => b.status.snapshot().server === "synced");
+  await commit("first");
+  editAll(a, 1);
+  await commit("second");
+  const late = await open(old);
+  old.link(late, relay);
+  await until(() => a.root.red.size === 2 && late.root.red.size === 2);
+  await same(a, b);
+  await same(late, b);
+  assert.equal(a.health().violations, 0);
+});
