@@ -12,6 +12,7 @@ pub(crate) mod record;
 mod rights;
 mod slot;
 mod stats;
+mod transfer;
 
 pub use announcement::Announcement;
 #[cfg(feature = "drive")]
@@ -26,3 +27,4 @@ pub use rights::AskRights;
 pub(crate) use slot::VOTES;
 pub use slot::{Fate, Promise, Reply, SlotMessage};
 pub use stats::{Stats, Tier, Traffic, Violations};
+pub use transfer::TransferMessage;

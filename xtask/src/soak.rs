@@ -47,11 +47,14 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("schedules: rare faults", rare_faults),
         Step::new("schedules: the judge of histories", linear),
         Step::new("changing voters", voters),
+        Step::new("large documents", large),
+        Step::new("large documents: Node and a page", web::large),
         Step::new("relay: greedy and roaming clients", relay),
         Step::new("relay: container image", container),
         Step::new("rides on a failing engine", rides),
         Step::new("storm", move || storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")),
         Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
+        Step::new("storm: relays", move || web::stores(crate::programs::Programs::Build, Some(share / 4))),
         Step::new("model", model),
         Step::new("miri", miri),
         Step::new("each feature alone", builds::each_feature),
@@ -195,6 +198,14 @@ fn linear() -> Result<Verdict, Failure> {
 fn voters() -> Result<Verdict, Failure> {
     let mut command = sync_tests();
     run::run(command.args(["--test", "situations", "--", "--ignored", "--nocapture", "voters::"]))?;
+    Ok(Verdict::Passed)
+}
+
+/// 110 MB up and down, and 2,000 histories each of cut transfers and of a quota.
+fn large() -> Result<Verdict, Failure> {
+    let mut command = sync_tests();
+    command.args(["--test", "situations", "--", "--include-ignored", "transfers::", "quota::"]);
+    run::run(command.env("HISTORIES", "2000"))?;
     Ok(Verdict::Passed)
 }
 

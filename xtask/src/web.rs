@@ -85,6 +85,16 @@ pub(crate) fn slow_line() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
+/// 1,100 values of 100 kB through the relay, to Node and to a page.
+pub(crate) fn large() -> Result<Verdict, Failure> {
+    if let Some(missing) = wasm::missing() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let mut command = wasm::node(&["--test", "--test-reporter=spec", "test/browser/size.test.mjs"]);
+    run::run(command.env("VALUES", "1100").env("CHROME", chromium()?))?;
+    Ok(Verdict::Passed)
+}
+
 /// Random stories of tabs, stores and links under virtual time, from a new seed: the package as it was built last.
 pub(crate) fn simulator(seconds: u64) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
@@ -123,6 +133,25 @@ pub(crate) fn package_in_firefox(programs: Programs) -> Result<Verdict, Failure>
         return Ok(Verdict::Skipped("no Firefox: install the package firefox-esr, or name it in FIREFOX".into()));
     };
     watch(wasm::node(&["test/run.mjs", "firefox"]).env("FIREFOX", firefox).env("RELAY", programs.relay()?))?;
+    Ok(Verdict::Passed)
+}
+
+/// Relays on both stores: one conformance suite, and the storm. With `seconds`, they take their long form.
+pub(crate) fn stores(programs: Programs, seconds: Option<u64>) -> Result<Verdict, Failure> {
+    let missing = wasm::missing().or_else(|| crate::engine::path_with(&[("initdb", "postgresql")]).err());
+    if let Some(missing) = missing.or_else(|| cfg!(windows).then(|| "the storm needs signals".into())) {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let mut command = wasm::node(&["test/run.mjs", "stores"]);
+    command.env("RELAY", programs.relay()?);
+    match seconds {
+        None => watch(command.env("SHORT", "1").env_remove("STORM_SECONDS"))?,
+        Some(seconds) => {
+            run::run(
+                command.env("STORM_SECONDS", seconds.to_string()).env("TEST_SECONDS_MAX", (seconds + 900).to_string()),
+            )?;
+        }
+    }
     Ok(Verdict::Passed)
 }
 

@@ -50,6 +50,7 @@ mod open;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
+mod ration;
 mod receive;
 mod screen;
 #[cfg(feature = "drive")]

@@ -50,6 +50,9 @@ impl Open {
     /// The feature bit of a relay that [announces](crate::Announcement) its voters when it is asked.
     pub const VOTERS: u64 = 16;
 
+    /// The feature bit of a replica that takes a large repair as a [transfer](crate::Transfer), and can be told of a quota.
+    pub const TRANSFERS: u64 = 8;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -23,6 +23,7 @@ use crate::drive::relay::documents::Who;
 use crate::drive::relay::farewell::Farewell;
 use crate::drive::relay::receipts::{Receipt, Receipts};
 use crate::drive::relay::rooms::Place;
+use crate::drive::relay::shared::forward::{self, Way};
 use crate::drive::relay::{Guest, Relay};
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
 
@@ -31,7 +32,21 @@ type Outcome = Result<Reply, Reply>;
 impl Relay {
     /// Every request about one document comes here.
     pub(in crate::drive::relay) async fn about_document(&self, request: DocumentRequest) -> Reply {
-        self.carry_out(request).await.unwrap_or_else(|problem| problem)
+        match self.way_to(request.document(), forward::REQUEST).await {
+            Ok(Way::There(owner)) => owner.ask(&request).await,
+            Ok(_here) => self.about_own_document(request).await,
+            Err(refusal) => refusal.into(),
+        }
+    }
+
+    pub(in crate::drive::relay) async fn about_own_document(&self, request: DocumentRequest) -> Reply {
+        let id = request.document();
+        self.carry_out(request).await.unwrap_or_else(|problem| {
+            if !self.documents.has(id) {
+                self.rooms.forget(id);
+            }
+            problem
+        })
     }
 
     async fn carry_out(&self, request: DocumentRequest) -> Outcome {
@@ -60,7 +75,8 @@ impl Relay {
                 let guest = self.guest(id).await?;
                 // These are of another opening only if the guest's node is closed, and then it takes no edit.
                 let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
-                let write = Write { patch, receipt, receipts, majority, within };
+                let quota = self.settings.borrow().config.document_bytes_max;
+                let write = Write { patch, quota, receipt, receipts, majority, within };
                 in_session(guest, token, move |session| write.run(session).boxed()).await
             }
         }
@@ -127,6 +143,7 @@ async fn read(mut session: Session<Document>, level: Level, within: Duration, sc
 
 struct Write {
     patch: Patch,
+    quota: u64,
     receipt: Option<Receipt>,
     receipts: Arc<Watch<Receipts>>,
     majority: bool,
@@ -150,6 +167,7 @@ impl Write {
                 return Ok(Err(Reply::problem(422, "key_reused", "this `Idempotency-Key` was used for another patch")));
             }
             if earlier.is_none() {
+                replica.set_quota(self.quota);
                 let stamp = replica.stamp(now);
                 match replica.edit_as_guest(fresh_id(), now, |root| self.patch.apply(root, stamp))? {
                     Ok(dot) => self.receipt.into_iter().for_each(|new| self.receipts.update(|all| all.add(dot, new))),
