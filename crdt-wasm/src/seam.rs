@@ -509,6 +509,12 @@ pub fn link_frames(doc: u32, link: u32, bytes_max: f64) -> f64 {
     done(with(doc, |doc| Ok(doc.replica.limit_frames(peer(link), bytes_max as usize))))
 }
 
+/// Periodic repairs there may pause.
+#[wasm_bindgen]
+pub fn link_rests(doc: u32, link: u32) -> f64 {
+    done(with(doc, |doc| Ok(doc.replica.let_rest(peer(link)))))
+}
+
 /// Asks a home for an id.
 #[wasm_bindgen]
 pub fn borrow(doc: u32, link: u32) -> f64 {

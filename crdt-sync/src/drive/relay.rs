@@ -28,7 +28,7 @@
 //! **Limits.** [`RelayConfig`] limits the connections, the documents on disk and the open documents, in total and for
 //! each client. [`Limits`] bounds the memory of each connection. A document without edits is not stored. A document
 //! without clients is closed after a minute, or earlier if another document needs its place or its memory. The relay pings each
-//! client every 20 seconds and closes a connection from which it receives nothing for a minute. Browsers answer pings
+//! silent client, and closes a connection from which it receives nothing for a minute. Browsers answer pings
 //! even for pages in the background.
 //!
 //! **Log and metrics.** The relay reports to `tracing` which clients enter, leave and are refused. It never logs a

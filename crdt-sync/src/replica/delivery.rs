@@ -3,6 +3,7 @@
 mod fetches;
 mod gaps;
 pub(super) mod inbox;
+mod rest;
 mod rounds;
 pub(super) mod ways;
 mod withheld;
@@ -55,8 +56,8 @@ impl<S: DotStore> Delivery<S> {
         }
     }
 
-    pub(super) fn due(&self, view: &View<'_>) -> Option<Steady> {
-        let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due());
+    pub(super) fn due(&self, view: &View<'_>, stats: &crate::wire::Stats) -> Option<Steady> {
+        let rounds = view.peers.values().any(Peer::is_open).then(|| self.rounds.due(view, stats));
         [rounds, self.gaps.due(), self.withheld.due(), self.repairs.deadline()].into_iter().flatten().min()
     }
 }

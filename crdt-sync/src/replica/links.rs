@@ -124,6 +124,10 @@ impl<S: DotStore> Links<S> {
         self.change(link, |peer| peer.backlog = bytes);
     }
 
+    pub(super) fn let_rest(&mut self, link: PeerId) {
+        self.change(link, |peer| peer.may_rest = true);
+    }
+
     pub(super) fn limit_frames(&mut self, link: PeerId, bytes_max: usize) {
         self.change(link, |peer| peer.path_bytes_max = bytes_max);
     }

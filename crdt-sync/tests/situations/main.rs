@@ -31,6 +31,7 @@ mod ranks;
 mod reading;
 mod reclaim;
 mod reopened;
+mod resting;
 mod restored;
 mod retire;
 mod rights;

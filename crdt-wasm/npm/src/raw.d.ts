@@ -82,6 +82,7 @@ export function link_receive(doc: number, link: number, frame: Uint8Array, stead
 export function link_close(doc: number, link: number, steady: number, wall: number): number;
 export function link_backlog(doc: number, link: number, bytes: number): number;
 export function link_frames(doc: number, link: number, bytesMax: number): number;
+export function link_rests(doc: number, link: number): number;
 export function borrow(doc: number, link: number): number;
 export function give_back(doc: number, link: number, steady: number, wall: number): number;
 export function gossip(doc: number, link: number, bytes: Uint8Array): number;

@@ -68,6 +68,8 @@ any_replica! {
     fn set_certificate(self: &mut Self, peer: PeerId, certificate: Vec<u8>);
     fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
     #[cfg(feature = "websocket")]
+    fn let_rest(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
 
     #[cfg(feature = "relay")]

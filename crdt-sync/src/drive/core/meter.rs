@@ -179,9 +179,9 @@ impl Meter {
         self.told = stats;
     }
 
-    /// When to look at the lag again, while there is some.
+    /// When to look at the lag again. It changes only with an input.
     pub(super) fn due(&self) -> Option<Steady> {
-        (self.lag_stale || self.lag.told > 0.0).then_some(self.lag_due)
+        self.lag_stale.then_some(self.lag_due)
     }
 }
 

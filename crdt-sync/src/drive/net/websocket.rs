@@ -67,7 +67,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
             stream.set_nodelay(true)?;
             let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
             let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
-            frames(&core, Box::new(Alive::new(socket, PACE)), false).await
+            frames(&core, Box::new(Alive::new(socket, PACE)), false, false).await
         }
     }))
 }
@@ -181,7 +181,7 @@ async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting
     // In a box, so that a link does not keep the memory of its handshake.
     let link = Box::pin(open(route, greeting, &core.limits)).await?;
     // Between relays it says nothing of who else can be reached there.
-    frames(core, link, greeting.is_to_home()).await
+    frames(core, link, greeting.is_to_home(), greeting.is_to_home() && greeting.channel().is_some()).await
 }
 
 /// Opens a link, and shows the token.
@@ -221,10 +221,13 @@ pub(in crate::drive) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames(core: &Arc<Driver>, socket: Link, is_to_home: bool) -> io::Result<()> {
+async fn frames(core: &Arc<Driver>, socket: Link, is_to_home: bool, may_rest: bool) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
     let prepare: Prepare = Box::new(move |replica, peer, _| {
         replica.limit_frames(peer, FRAME_BYTES);
+        if may_rest {
+            replica.let_rest(peer);
+        }
         if is_to_home {
             replica.set_home(peer);
         }

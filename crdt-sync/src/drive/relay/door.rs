@@ -38,6 +38,7 @@ pub(super) struct Asked {
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
     pub(super) has_channels: bool,
+    pub(super) is_channel: bool,
     /// The token by which a relay frees its channels from the limits of its address.
     pub(super) bearer: Option<String>,
 }
@@ -46,7 +47,7 @@ impl Asked {
     /// The same for a channel of the socket.
     pub(super) fn on_channel(&self, label: Label) -> Self {
         let relay = self.relay.map(|_| comes_as(label.purpose.as_bytes()));
-        Self { relay, label, path: Arc::clone(&self.path), bearer: None, ..*self }
+        Self { relay, label, path: Arc::clone(&self.path), bearer: None, is_channel: true, ..*self }
     }
 
     /// The name of this document, if the channel has it or the path ends with it.

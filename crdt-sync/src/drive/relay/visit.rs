@@ -54,6 +54,8 @@ struct Visit {
     is_local: bool,
     pass: Pass,
     trusts_writers: bool,
+    /// A page with a socket of its own takes a silence for a dead line. Voters learn of each other by repairs.
+    may_rest: bool,
     /// What it uses of the limits of its token.
     by_token: Option<Share>,
 }
@@ -235,7 +237,8 @@ impl Relay {
             if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
-        Ok(Visit { document, name, who, open, token, is_local, pass, trusts_writers, by_token })
+        let may_rest = asked.is_channel && pass.access != Access::Serve;
+        Ok(Visit { document, name, who, open, token, is_local, pass, trusts_writers, may_rest, by_token })
     }
 
     /// Takes a place in the room, and opens the document.
@@ -293,8 +296,12 @@ impl Relay {
         counter!("crdt_relay_entered", "access" => access.name()).increment(1);
         info!(access = access.name(), "client entered");
         let (place, trusts_writers) = (Arc::clone(place), visit.trusts_writers);
+        let may_rest = visit.may_rest;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
+            if may_rest {
+                replica.let_rest(peer);
+            }
             match access {
                 Access::Read => replica.limit_to_reading(peer, now),
                 Access::Write if !trusts_writers => replica.limit_to_writing(peer),

@@ -2,9 +2,11 @@
 
 use std::collections::VecDeque;
 
+use super::rest::Rest;
+use crate::replica::view::View;
 use crate::terms::schedule::Draw;
 use crate::terms::{Config, Now, PeerId, Steady, Ticket};
-use crate::wire::RepairId;
+use crate::wire::{RepairId, Stats};
 
 /// For so many rounds of [`known_every`](crate::Timing::known_every), everything must have been stable before the places of
 /// removed text are forgotten. That takes a pass over the data, and the writer may be about to type there.
@@ -12,6 +14,7 @@ const QUIET_ROUNDS: u8 = 10;
 
 pub(crate) struct Rounds {
     repair: Steady,
+    pub(crate) rest: Rest,
     known: Steady,
     /// After so many more rounds of `known`, the places of removed text are forgotten. 0 if they were.
     rounds_to_forget: u8,
@@ -22,11 +25,11 @@ pub(crate) struct Rounds {
 impl Rounds {
     pub(super) fn new(config: &Config, now: Now) -> Self {
         let known = now.steady + config.timing.known_every;
-        Self { repair: now.steady, known, rounds_to_forget: 0, repairing: VecDeque::new() }
+        Self { repair: now.steady, rest: Rest::default(), known, rounds_to_forget: 0, repairing: VecDeque::new() }
     }
 
-    pub(super) fn due(&self) -> Steady {
-        self.repair.min(self.known)
+    pub(super) fn due(&self, view: &View<'_>, stats: &Stats) -> Steady {
+        self.rest.due(self.repair, view, stats).min(self.known)
     }
 
     pub(crate) fn is_repair_due(&self, now: Now) -> bool {

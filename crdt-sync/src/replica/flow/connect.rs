@@ -63,6 +63,12 @@ impl<S: DotStore> Replica<S> {
         self.links.set_backlog(peer, bytes);
     }
 
+    /// Lets periodic repairs on a stream link pause for five minutes at a time, while both ends have the same and nobody
+    /// edits. The link is then silent, so both ends need another way to notice that it has died, such as pings.
+    pub fn let_rest(&mut self, peer: PeerId) {
+        self.links.let_rest(peer);
+    }
+
     /// Limits the length of frames on a link, for a proxy or a server that does not accept longer ones.
     pub fn limit_frames(&mut self, peer: PeerId, bytes_max: usize) {
         self.links.limit_frames(peer, bytes_max);

@@ -24,7 +24,7 @@ impl<S: DotStore> Replica<S> {
             self.journal.record_due(),
             self.batch_due(),
             self.links.due(),
-            self.delivery.due(&self.view()),
+            self.delivery.due(&self.view(), &self.stats),
             self.order.due(),
             self.calls.due(),
             self.rights.due(),
@@ -85,8 +85,11 @@ impl<S: DotStore> Replica<S> {
     /// With a random peer now and then: what the pushes lost is found by nothing else.
     fn repair_somebody(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
-        let mut free =
-            self.view().partners(|id, peer| !self.delivery.repairs.is_open(id) && self.view().is_worth_a_repair(peer));
+        let mut rest = self.delivery.rounds.rest;
+        let repairs = rest.begin(&self.view(), &self.stats, now);
+        self.delivery.rounds.rest = rest;
+        let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
+        let mut free = self.view().partners(|id, peer| !self.delivery.repairs.is_open(id) && is_due(peer));
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
             free.iter().copied().filter(|id| self.links.get(*id).is_some_and(|peer| peer.behind)).into_vec();

@@ -84,6 +84,8 @@ pub(crate) struct Peer {
     pub(crate) repair_bytes: u64,
     /// It passes questions on to voters that are not linked here.
     pub(crate) is_home: bool,
+    /// Periodic repairs with it may pause.
+    pub(crate) may_rest: bool,
     /// It was asked for an id.
     pub(crate) borrowing: bool,
     pub(crate) rank: Rank,
@@ -135,6 +137,7 @@ impl Peer {
             repairing: false,
             repair_bytes: 0,
             is_home: false,
+            may_rest: false,
             borrowing: false,
             rank: Rank::Server,
             owners: None,

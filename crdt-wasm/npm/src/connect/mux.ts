@@ -6,8 +6,8 @@ import { Flight } from "./flight.js";
 import { watch, type WebSocketLike } from "./socket.js";
 
 const NAME_BYTES_MAX = 2 << 10;
-/** After a silence the server is pinged, and has to answer: a laptop that slept leaves sockets half open. */
-const [SILENCE_MS, ANSWER_MS] = [45_000, 10_000];
+/** After a silence the server is pinged, and has to answer: a laptop that slept leaves sockets half open. Some proxies wait only 30 seconds. */
+const [SILENCE_MS, ANSWER_MS] = [25_000, 20_000];
 
 /** It closes its socket with the last channel. */
 export class Mux {
@@ -30,7 +30,7 @@ export class Mux {
       [this.#heardMs, this.#isDoubted] = [steady(), false];
       if (!this.#receive(data)) this.end(1_002, new Error("the server has broken the rules of crdt.mux.v1"));
     };
-    this.#listen(SILENCE_MS);
+    this.#listen();
   }
 
   get isOpen(): boolean {
@@ -54,8 +54,6 @@ export class Mux {
     this.#channels.set(number, channel);
     const name = utf8(documentId);
     this.#send(OPEN, number, name.length <= NAME_BYTES_MAX ? [0, ...name] : [0]);
-    // Somebody waits for this document, and a new socket would have shown whether the server is there.
-    if (!this.#isDoubted) this.#listen(ANSWER_MS);
     return channel;
   }
 
@@ -103,12 +101,11 @@ export class Mux {
     return body.length === 0;
   }
 
-  #listen(silenceMs: number): void {
+  #listen(): void {
     if (this.#isDoubted) return this.end(undefined, new Error("the server does not answer"));
-    const leftMs = silenceMs - (steady() - this.#heardMs);
+    const leftMs = SILENCE_MS - (steady() - this.#heardMs);
     this.#isDoubted = leftMs <= 1;
-    this.#hush();
-    this.#hush = later(() => this.#listen(SILENCE_MS), this.#isDoubted ? ANSWER_MS : leftMs);
+    this.#hush = later(() => this.#listen(), this.#isDoubted ? ANSWER_MS : leftMs);
     if (this.#isDoubted) this.#ping(0);
   }
 }

@@ -224,6 +224,7 @@ function carry(
     ordered: true,
     server: true,
     frameMax,
+    mayRest: socket instanceof Channel,
     get buffered() {
       return socket.bufferedAmount;
     },
@@ -240,7 +241,7 @@ function carry(
   const begin = async () => {
     heardMs = steady();
     // A shared socket listens for all its channels.
-    if (!(socket instanceof Channel)) listen(SILENCE_MS);
+    if (!port.mayRest) listen(SILENCE_MS);
     try {
       const word = typeof token === "function" ? await token() : token;
       if (over) return;

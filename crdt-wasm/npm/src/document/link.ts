@@ -208,6 +208,7 @@ export class Links {
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
     this.#wires.set(number, wire);
     link.wires.add(wire);
+    if (port.mayRest) seam.link_rests(machine.doc, number);
     const tell = () => {
       const before = inside.source;
       inside.source = link;

@@ -157,7 +157,7 @@ test("a silent socket is pinged and given up, and its documents dial as one", (c
   pass(() => sockets[0].sent.at(-1)[0] === PING);
   say(packet(PONG, 0));
   pass(() => sockets[0].isClosed);
-  assert.equal(now, 100_000);
+  assert.equal(now, 70_000);
   for (let attempt = 1; attempt < 6; attempt++) {
     assert.equal(new Set(hubs.map(({ status }) => status.retryMs)).size, 1);
     pass(() => sockets.length === attempt + 1);

@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use futures_util::{Sink, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use tokio::time::{Instant, Sleep, sleep};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message};
 
-/// How often to ping, and after how long a silence nobody is there.
+/// After how long a silence to ping, and after how long a one nobody is there.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::drive) struct Pace {
     ping_every: Duration,
@@ -27,10 +27,10 @@ pub(in crate::drive) struct Pace {
     bytes_per_second: u32,
 }
 
-/// Proxies and routers mostly forget what is idle for a minute. Three pings without an answer are enough. Eight documents
-/// that come over one line of 15 kB a second have less than 2 kB each.
+/// Some proxies forget what is idle for 30 seconds. A page with channels speaks after 25, and so needs no ping. Eight
+/// documents that come over one line of 15 kB a second have less than 2 kB each.
 pub(in crate::drive) const PACE: Pace =
-    Pace { ping_every: Duration::from_secs(20), silent_for: Duration::from_secs(60), bytes_per_second: 1 << 10 };
+    Pace { ping_every: Duration::from_secs(28), silent_for: Duration::from_secs(60), bytes_per_second: 1 << 10 };
 
 /// A connection that notes when bytes came.
 pub(in crate::drive) struct Ear<T> {
@@ -72,7 +72,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Ear<T> {
 /// A socket that pings, and ends when nothing came for too long. It has to be read all the time.
 pub(in crate::drive) struct Alive<T> {
     socket: WebSocketStream<Ear<T>>,
-    tick: Interval,
+    tick: Pin<Box<Sleep>>,
     pace: Pace,
     /// When all that was sent has arrived, on the slowest line.
     arrived: Instant,
@@ -89,17 +89,14 @@ enum Due {
 
 impl<T> Alive<T> {
     pub(in crate::drive) fn new(socket: WebSocketStream<Ear<T>>, pace: Pace) -> Self {
-        let now = Instant::now();
-        let mut tick = interval_at(now + pace.ping_every, pace.ping_every);
-        tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { socket, tick, pace, arrived: now, due: Due::Nothing }
+        Self { socket, tick: Box::pin(sleep(pace.ping_every)), pace, arrived: Instant::now(), due: Due::Nothing }
     }
 }
 
 impl<T: AsyncRead + AsyncWrite + Unpin> Alive<T> {
-    /// Whether nobody is there any more.
-    fn is_silent(&self) -> bool {
-        self.socket.get_ref().heard.max(self.arrived).elapsed() >= self.pace.silent_for
+    /// From when on nobody is there, unless something comes.
+    fn gone_at(&self) -> Instant {
+        self.socket.get_ref().heard.max(self.arrived) + self.pace.silent_for
     }
 
     /// Pings, as far as the socket takes it now.
@@ -123,13 +120,18 @@ impl<T: AsyncRead + AsyncWrite + Unpin> Stream for Alive<T> {
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let next = Pin::new(&mut self.socket).poll_next(context);
         if next.is_ready() {
+            let due = self.socket.get_ref().heard + self.pace.ping_every;
+            self.tick.as_mut().reset(due);
             return next;
         }
-        while self.tick.poll_tick(context).is_ready() {
-            if self.is_silent() {
+        while self.tick.as_mut().poll(context).is_ready() {
+            let now = Instant::now();
+            if self.gone_at() <= now {
                 return Poll::Ready(Some(Err(Error::Io(io::ErrorKind::TimedOut.into()))));
             }
             self.due = Due::Ping;
+            let due = self.gone_at().min(now + self.pace.ping_every);
+            self.tick.as_mut().reset(due);
         }
         match self.ping(context) {
             Poll::Ready(Err(error)) => Poll::Ready(Some(Err(error))),
