@@ -520,6 +520,12 @@ pub fn seek_voters(doc: u32, homes: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
+/// Periodic repairs there may pause.
+#[wasm_bindgen]
+pub fn link_rests(doc: u32, link: u32) -> f64 {
+    done(with(doc, |doc| Ok(doc.replica.let_rest(peer(link)))))
+}
+
 /// Asks a home for an id.
 #[wasm_bindgen]
 pub fn borrow(doc: u32, link: u32) -> f64 {

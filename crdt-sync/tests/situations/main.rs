@@ -33,6 +33,7 @@ mod ranks;
 mod reading;
 mod reclaim;
 mod reopened;
+mod resting;
 mod restored;
 mod retire;
 mod rights;

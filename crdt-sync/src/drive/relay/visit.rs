@@ -57,6 +57,8 @@ pub(super) struct Visit {
     pub(super) is_forwarded: bool,
     pub(super) pass: Pass,
     pub(super) trusts_writers: bool,
+    /// A page with a socket of its own takes a silence for a dead line. Voters learn of each other by repairs.
+    pub(super) may_rest: bool,
     /// What it uses of the limits of its token.
     pub(super) by_token: Option<Share>,
 }
@@ -264,7 +266,20 @@ impl Relay {
             if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
-        Ok(Visit { document, name, who, open, token, is_local, is_forwarded: false, pass, trusts_writers, by_token })
+        let may_rest = asked.is_channel && pass.access != Access::Serve;
+        Ok(Visit {
+            document,
+            name,
+            who,
+            open,
+            token,
+            is_local,
+            is_forwarded: false,
+            pass,
+            trusts_writers,
+            may_rest,
+            by_token,
+        })
     }
 
     /// Takes a place in the room, and opens the document.
@@ -328,9 +343,13 @@ impl Relay {
         info!(access = access.name(), "client entered");
         let (place, trusts_writers) = (Arc::clone(place), visit.trusts_writers);
         let quota = self.settings.borrow().config.document_bytes_max;
+        let may_rest = visit.may_rest;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
             replica.set_quota(quota);
+            if may_rest {
+                replica.let_rest(peer);
+            }
             match access {
                 Access::Read => replica.limit_to_reading(peer, now),
                 Access::Write if !trusts_writers => replica.limit_to_writing(peer),

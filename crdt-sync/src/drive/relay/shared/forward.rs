@@ -79,6 +79,7 @@ struct Introduction {
     #[serde(with = "Rank")]
     access: Access,
     trusts_writers: bool,
+    may_rest: bool,
     user: Option<String>,
     /// Without a user, the owner counts the client's edits under this.
     token: Option<String>,
@@ -154,6 +155,7 @@ impl Relay {
             by_prefix,
             access,
             trusts_writers,
+            may_rest,
             user,
             token,
         } = said;
@@ -175,6 +177,7 @@ impl Relay {
             is_forwarded: true,
             pass,
             trusts_writers,
+            may_rest,
             by_token,
         })
     }
@@ -214,6 +217,7 @@ impl ToOwner {
             by_prefix: pass.by_prefix,
             access: pass.access,
             trusts_writers: visit.trusts_writers,
+            may_rest: visit.may_rest,
             user: pass.user.clone(),
             token: visit.token.clone().filter(|_| pass.user.is_none()),
         };
