@@ -232,8 +232,9 @@ impl<S: DotStore> Repairs<S> {
     }
 
     /// This link is a stream to a peer that knows transfers.
-    pub(crate) fn make_paced(&mut self, peer: PeerId, now: Steady) {
-        self.links.get_or_insert_with(peer, || Link::new(now)).is_paced = true;
+    pub(crate) fn make_paced(&mut self, peer: PeerId, is_bounded: bool, now: Steady) {
+        let link = self.links.get_or_insert_with(peer, || Link::new(now));
+        (link.is_paced, link.is_bounded) = (true, is_bounded);
     }
 
     /// Repairs with this peer go by state until one succeeds.

@@ -34,9 +34,11 @@ pub(super) struct Link {
     pub(super) kept: Option<u64>,
     /// It is a stream, and the other end knows transfers.
     pub(super) is_paced: bool,
+    /// The other end is not trusted with memory, and no quota limits it.
+    pub(super) is_bounded: bool,
     /// The entries that a transfer has just brought to the peer's stage, as far as they are still live.
     pub(super) given: DotSet,
-    /// How many transfers the peer was sent since the last repair that succeeded.
+    /// How many transfers or parts the peer was sent since the last repair that succeeded.
     pub(super) transfers: u32,
     /// A transfer from the peer has begun, and no repair has succeeded since.
     pub(super) needs_stage: bool,
@@ -59,6 +61,7 @@ impl Link {
             one_way: false,
             kept: None,
             is_paced: false,
+            is_bounded: false,
             given: DotSet::new(),
             transfers: 0,
             needs_stage: false,

@@ -78,9 +78,12 @@ impl<S: DotStore> Sender<'_, S> {
         // The next repair goes on where this one stops only if the peer can list what it got. Its frames may be shorter
         // than those from here, and then its list stops growing.
         let goes_on = view.can_list(dots, &[]) && link.kept.is_none_or(|before| before < kept.len());
-        let bytes_max = if goes_on { limits.part_bytes_max } else { limits.repair_bytes_max() };
+        // A peer with these limits could stage no further part, but it takes as much again in a repair that ends.
+        let is_last = limits.part_bytes_max.saturating_mul(link.transfers as usize + 1) > limits.staged_bytes_max;
+        let bytes_max = if goes_on && !is_last { limits.part_bytes_max } else { limits.repair_bytes_max() };
         let is_all = self.entries_within(&dots.difference(kept), bytes_max, view);
         link.kept = (!is_all).then_some(kept.len());
+        link.transfers = link.transfers.saturating_add(u32::from(!is_all));
         is_all
     }
 

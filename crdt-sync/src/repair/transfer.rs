@@ -126,7 +126,9 @@ impl Taking {
                     // They have come by another way meanwhile, and so may all the rest.
                     return Step::Restarts;
                 }
-                if work.staged.amount().bytes.saturating_add(bytes) > work.view.config.limits.transfer_bytes_max() {
+                if work.staged.amount().bytes.saturating_add(bytes)
+                    > work.view.config.limits.transfer_bytes_max(work.link.is_bounded)
+                {
                     return Step::Cancels(CancelReason::TooLarge);
                 }
                 self.came.bytes = self.came.bytes.saturating_add(bytes);

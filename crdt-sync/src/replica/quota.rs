@@ -16,9 +16,10 @@ use crate::terms::{Now, OverQuota, PeerId, Steady};
 /// After a refusal a writer rests this long, and a millisecond for each `REST_BYTES` that it has sent in vain.
 const REST: Duration = Duration::from_millis(200);
 const REST_BYTES: u64 = 8_000;
-/// New tombstones may exceed the quota by this part of it. They may always add so many bytes to data that is full.
-const SPARE_PART: u64 = 8;
-const SPARE_BYTES: u64 = 64 << 10;
+/// New tombstones may exceed the quota by half, or by this if that is more.
+const SPARE_BYTES_MIN: u64 = 2 << 20;
+/// What they may add to data that is larger still. It is little, as each opening grants it anew.
+const SPARE_BYTES_ABOVE: u64 = 64 << 10;
 
 #[derive(Default)]
 pub(super) struct Quota {
@@ -99,8 +100,7 @@ impl Quota {
         }
         // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
         let full = *self.full_at.get_or_insert(bytes - more);
-        let is_spared =
-            bytes <= bytes_max.saturating_add(bytes_max / SPARE_PART).max(full.max(bytes_max) + SPARE_BYTES);
+        let is_spared = bytes - bytes_max <= SPARE_BYTES_MIN.max(bytes_max / 2) || bytes <= full + SPARE_BYTES_ABOVE;
         if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones(delta, &moves) {
             return Ok(());
         }

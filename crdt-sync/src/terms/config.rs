@@ -338,7 +338,8 @@ pub struct Limits {
     /// Bytes of entries that are kept in memory until a repair ends, and bytes of one parcel. Default: 64 MiB.
     ///
     /// This bounds the state that a new replica can receive on a datagram link, or from an older release. It bounds a
-    /// [transfer](crate::Transfer) only if you set it below the default. If a replica lacks more, the repair may fail with
+    /// [transfer](crate::Transfer) only if you change it, or if the sender is a writer and there is no
+    /// [quota](crate::Replica::set_quota). If a replica lacks more, the repair may fail with
     /// [`Event::TooLarge`](crate::Event::TooLarge). Entries count with their size on the network, or with a quarter of
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
@@ -375,12 +376,11 @@ impl Limits {
         self.part_bytes_max.min(2 << 20)
     }
 
-    /// The most bytes that transfers may stage. Whoever has lowered the limit is short of memory, and takes no more than a
-    /// repair in parts would bring.
-    pub(crate) fn transfer_bytes_max(&self) -> usize {
+    /// The most bytes that transfers may stage. If the limit was set or `is_bounded`, that is what a repair in parts would bring.
+    pub(crate) fn transfer_bytes_max(&self, is_bounded: bool) -> usize {
         match self.staged_bytes_max {
-            STAGED_BYTES.. => usize::MAX,
-            staged if self.part_bytes_max <= staged => staged + self.part_bytes_max,
+            STAGED_BYTES if !is_bounded => usize::MAX,
+            staged if self.part_bytes_max <= staged => staged.saturating_add(self.part_bytes_max),
             staged => staged,
         }
     }

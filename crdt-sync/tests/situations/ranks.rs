@@ -196,9 +196,9 @@ fn writers_may_edit_commit_and_speak_of_other_clients() {
     needs_with(
         Writer,
         "Offer",
-        |config| config.limits.part_bytes_max = 200,
+        |config| (config.limits.part_bytes_max, config.limits.frame_bytes_max) = (2_000, 1_000),
         |c| {
-            c.net.edit(CLIENT, |shop| (0..5_000).for_each(|_| shop.items().entry("milk").add(1)));
+            c.net.edit(CLIENT, |shop| (0..40).for_each(|n| _ = shop.tags().insert(format!("{n:200}"))));
             c.link_client(0);
             c.reports(|event| matches!(event, Event::Progress(transfer) if !transfer.is_upload))
         },

@@ -178,6 +178,18 @@ fn a_peer_without_the_feature_gets_a_part_and_no_offer() {
 }
 
 #[test]
+fn without_transfers_the_last_part_is_as_large_as_the_stage() {
+    let mut net = Net::with(2, |_, mut config| {
+        (config.limits.part_bytes_max, config.limits.staged_bytes_max) = (10_000, 21_000);
+        config
+    });
+    net.edit(0, |shop| (0..350).for_each(|n| _ = shop.tags().insert(format!("{n:100}"))));
+    net.link_as(LinkKind::Datagram, 0, 1);
+    net.pass(1_000);
+    net.assert_equal();
+}
+
+#[test]
 fn the_frames_are_those_of_the_protocol() {
     let (scope, limits) = (ScopeId::from_bytes([7; 16]), Limits::default());
     let frame = |kind, flags, body: &[u8]| crdt_sync::with_check([&[1, kind, flags][..], &[7; 16], body].concat());
@@ -219,4 +231,23 @@ fn eleven_hundred_values_of_100_kb_go_up_and_come_down() {
     }
     assert!(net.replicas[2].0.state() == net.replicas[1].0.state());
     assert!(sent(&net, 0).max(sent(&net, 1)) < 115_000_000);
+}
+
+#[test]
+#[ignore = "takes 1 GB; `cargo xtask soak` runs it"]
+fn a_limit_that_was_set_holds_and_so_does_the_default_for_a_writer_without_a_quota() {
+    for is_writer in [false, true] {
+        let mut net = Net::with(2, |_, mut config| {
+            config.limits.staged_bytes_max += usize::from(!is_writer);
+            config.limits.part_bytes_max = 2 << 20;
+            crdt_sync::Config { durability: crdt_sync::Durability::Memory, ..config }
+        });
+        (0..720).for_each(|n| net.edit(1, |shop| _ = shop.tags().insert(format!("{n:05}").repeat(20_000))));
+        if is_writer {
+            net.link_limited(0, 1, crdt_sync::Replica::limit_to_writing)
+        } else {
+            net.link(0, 1)
+        }
+        assert!(net.events[0].iter().any(|event| matches!(event, Event::TooLarge { .. })));
+    }
 }

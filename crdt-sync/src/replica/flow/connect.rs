@@ -4,7 +4,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use crate::replica::Replica;
-use crate::replica::links::peer::Peer;
+use crate::replica::links::peer::{Peer, Rank};
 use crate::terms::{Applicant, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
@@ -133,7 +133,8 @@ impl<S: DotStore> Replica<S> {
         self.meet_guarded(&open, now);
         let Some(peer) = self.links.get(from) else { return };
         if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
-            self.delivery.repairs.make_paced(from, now.steady);
+            let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
+            self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));

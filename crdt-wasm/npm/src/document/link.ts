@@ -336,6 +336,10 @@ export class Links {
         this.#note(number, { delays: { ...this.#wires.get(number)?.delays, transfer } });
         return true;
       }
+      case Happened.TooLarge:
+        // Any other transfer that is cancelled goes on within seconds.
+        this.#note(from.u32(), { delays: {} });
+        return false;
       case Happened.OverQuota:
         this.#note(from.u32(), { delays: { overQuota: Object.freeze({ bytes: from.float(), bytesMax: from.float() }) } });
         return true;

@@ -544,7 +544,7 @@ export class Inside implements Outputs {
         this.#notice({ kind: "badFrame" });
         break;
       case Happened.TooLarge:
-        from.u32();
+        if (!this.links) from.u32();
         this.#notice({ kind: "tooLarge" });
         break;
       case Happened.Dormant:

@@ -47,7 +47,7 @@ export interface Status {
   readonly transfer?: { readonly direction: "download" | "upload"; readonly done: number; readonly total: number };
   /**
    * Only there while a server refuses edits from here, as the document would have `bytes` or more. The edits are kept and count as
-   * `unacked`. They pass by themselves once enough is deleted. The edits of others still arrive.
+   * `unacked`. They pass by themselves once they fit, or delete as much as they add. The edits of others still arrive.
    */
   readonly overQuota?: { readonly bytes: number; readonly bytesMax: number };
 }

@@ -10,7 +10,7 @@ import { webSocket } from "crdt-wasm/connect";
 import { fileStore } from "crdt-wasm/store/file";
 import WebSocket from "ws";
 
-import { until } from "../wait.mjs";
+import { sleep, until } from "../wait.mjs";
 import { startRelay } from "./relay.mjs";
 import { startBrowser, startSite } from "./site.mjs";
 
@@ -109,10 +109,21 @@ test("above its quota a document opens, refuses more, and takes each kind of del
   await until(() => other.root.values.has("more"));
   assert.deepEqual(other.snapshot(), writer.snapshot());
 
-  // A tombstone is no way around the quota.
-  writer.edit(() => {
-    marks.add(valueOf("long"));
-    marks.delete(valueOf("long"));
-  });
+  const keys = Array.from({ length: 4_000 }, (_, key) => `${key}`.padStart(36));
+  writer.edit(() => keys.forEach((key) => values.set(key, 1)));
   await until(() => shown.overQuota);
+  writer.edit(() => keys.forEach((key) => values.delete(key)));
+  await synced(writer);
+
+  // Tombstones are no way around the quota: each round leaves 1.2 MB of them.
+  for (const round of ["a", "b"]) {
+    await synced(writer);
+    writer.edit(() => {
+      for (let mark = 0; mark < 12; mark++) marks.add(valueOf(round + mark));
+    });
+    await until(() => shown.overQuota);
+    marks.clear();
+  }
+  await sleep(1_500);
+  assert.ok(shown.overQuota);
 });
