@@ -264,7 +264,7 @@ impl Relay {
                 config.engine.clone(),
                 voters::by_document(config),
                 config.later_voters.clone(),
-                config.vote_alone,
+                (config.vote_alone, config.copy_documents),
             )
         };
         if bound(&new.config) != bound(&old.config) {

@@ -192,10 +192,10 @@ impl Voting {
         self.claim.0
     }
 
-    pub(super) fn read_claim(&mut self, fields: Option<&Document>) {
+    pub(super) fn read_claim(&mut self, fields: Option<&Document>, config: &Config) {
         let count = fields.and_then(|fields| fields.g_set(Document::VOTERS)).map_or(0, |elements| elements.len());
         if count != self.claim.1 {
-            self.claim = (fields.and_then(Claim::read), count);
+            self.claim = (fields.and_then(|fields| Claim::read(fields, config.scope)), count);
         }
     }
 

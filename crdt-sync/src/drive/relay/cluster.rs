@@ -14,15 +14,17 @@ mod copy;
 mod follow;
 mod health;
 mod membership;
+mod seats;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 pub use health::{ClusterHealth, Quorum};
+pub(super) use seats::{SEATS, Seats};
 
 use self::catalog::{Newest, Status};
 use self::membership::Membership;
@@ -43,6 +45,8 @@ pub(super) struct Cluster {
     unlisted: Watch<Vec<Weak<Watch<BTreeSet<ScopeId>>>>>,
     /// A peer has connected, so one that was down may be back.
     visited: Notify,
+    /// Changes when the links with peers have to be made again.
+    pub(super) seats_told: watch::Sender<Option<String>>,
 }
 
 #[derive(Default)]
@@ -56,10 +60,14 @@ struct State {
     /// This relay's id, and those of all voters.
     me: Option<u128>,
     voters: BTreeSet<u128>,
+    /// Whether it also copies the documents that it has nothing of.
+    copies: bool,
     /// It has had the catalog of each other voter in this run.
     has_met_voters: bool,
     peers: BTreeMap<String, Peer>,
     chores: BTreeMap<ScopeId, Chore>,
+    /// Those that are being done, or are in line for that.
+    taken: BTreeSet<ScopeId>,
 }
 
 #[derive(Default)]
@@ -117,11 +125,7 @@ impl State {
     }
 
     fn votes_on_new(&self) -> bool {
-        self.is_voter() && (self.has_met_voters || self.is(|store| store.has_votes))
-    }
-
-    fn is_replaced(&self) -> bool {
-        self.is(|store| self.me.and_then(|me| store.seats.get(&me)).is_some_and(|newest| *newest > store.seated))
+        self.is_seated() && self.is_voter() && (self.has_met_voters || self.is(|store| store.has_votes))
     }
 
     /// Whether a document without edits may have some elsewhere.
@@ -130,7 +134,7 @@ impl State {
             return true;
         }
         let (heard, all) = (self.count(&[Contact::Listed, Contact::Earlier]), self.peers.len());
-        if heard == all || self.is(|store| store.was_complete) {
+        if !self.copies || heard == all || self.is(|store| store.was_complete) {
             return false;
         }
         // The cluster may be new, and some relays not started yet. Only a list of voters tells that from a lost disk.
@@ -152,14 +156,15 @@ impl Cluster {
         });
     }
 
-    /// Waits until the peers have had a chance to say that this voter was replaced. Returns false if it was.
+    /// Waits until the peers have had a chance to say that this voter was replaced. Returns false if it was, or has no seat yet.
     pub(super) async fn may_open(&self) -> bool {
         let Some(started) = self.state.read(|state| state.started) else { return true };
         let has_heard = |state: &mut State| (state.count(&[Contact::Untried, Contact::Listing]) == 0).then_some(());
         if started.elapsed() < GRACE {
             let _ = timeout_at(started + GRACE, self.state.when(has_heard)).await;
         }
-        !self.state.read(State::is_replaced)
+        let is_known = |state: &mut State| (state.is_seated() || state.is_replaced()).then(|| state.is_seated());
+        timeout(MISSING_AWAITED, self.state.when(is_known)).await == Ok(true)
     }
 
     pub(super) fn may_lack(&self, document: ScopeId) -> bool {
@@ -169,8 +174,9 @@ impl Cluster {
     /// Waits until an open document has edits, or is known to be new. Returns false if that takes too long.
     pub(super) async fn may_serve(&self, document: ScopeId, is_empty: impl Fn() -> bool) -> bool {
         let start = Instant::now();
-        let is_unsure =
-            |state: &State| start.elapsed() < GRACE && state.count(&[Contact::Listing, Contact::Earlier]) > 0;
+        let is_unsure = |state: &State| {
+            state.copies && start.elapsed() < GRACE && state.count(&[Contact::Listing, Contact::Earlier]) > 0
+        };
         while is_empty() && (self.may_lack(document) || self.state.read(is_unsure)) {
             if start.elapsed() >= MISSING_AWAITED {
                 return false;

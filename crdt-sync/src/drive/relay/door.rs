@@ -8,6 +8,7 @@ use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, 
 use tokio_tungstenite::tungstenite::http::uri::Authority;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
+use super::cluster::{SEATS, Seats};
 use super::config::Network;
 use super::documents::Who;
 use super::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
@@ -35,6 +36,7 @@ pub(super) struct Asked {
     pub(super) label: Label,
     /// It says that it is another relay, and for whom it comes.
     pub(super) relay: Option<Who>,
+    pub(super) seats: Option<Arc<Seats>>,
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
     pub(super) has_channels: bool,
@@ -48,7 +50,7 @@ impl Asked {
     /// The same for a channel of the socket.
     pub(super) fn on_channel(&self, label: Label) -> Self {
         let relay = self.relay.map(|_| comes_as(label.purpose.as_bytes()));
-        Self { relay, label, path: Arc::clone(&self.path), bearer: None, ..*self }
+        Self { relay, label, path: Arc::clone(&self.path), seats: self.seats.clone(), bearer: None, ..*self }
     }
 
     /// The name of this document, if the channel has it or the path ends with it.
@@ -118,6 +120,7 @@ pub(super) fn check<'a>(
             return Err(refusal);
         }
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
+        asked.seats = headers.get(SEATS).and_then(|seats| serde_json::from_slice(seats.as_bytes()).ok()).map(Arc::new);
         asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
         let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());

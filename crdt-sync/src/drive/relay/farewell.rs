@@ -39,6 +39,8 @@ impl Farewell {
         Self::new(1013, "full", "the relay has no room for this document now: try again later");
     pub(super) const INCOMPLETE: Self =
         Self::new(1013, "incomplete", "the relay has not got this document from its peers yet: try again later");
+    pub(super) const REPLACED: Self =
+        Self::new(1013, "replaced", "one of the two relays was replaced, or has not heard of that yet");
     pub(super) const CONNECTIONS: Self = Self::new(1013, "connections", "too many connections to the relay");
     pub(super) const DOCUMENT_CONNECTIONS: Self =
         Self::new(1013, "document_connections", "too many connections to this document");

@@ -11,7 +11,7 @@ use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::RelayNode;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, SEATS};
 use super::config::{RelayConfigError, RelayPeer};
 use super::rooms::Rooms;
 use crate::drive::net::tcp::Service;
@@ -40,11 +40,14 @@ const MARK: &str = "crdt-relay-mark";
 /// Each open document has its own link to a peer, and they all fail together.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
+/// The address, the authority, and what the request has said of seats.
+type SocketKey = (String, Option<PathBuf>, Option<String>);
+
 pub(super) struct Peers {
     /// Drawn at the start, so no other relay has it.
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
-    sockets: Mutex<BTreeMap<(String, Option<PathBuf>), Arc<SharedSocket>>>,
+    sockets: Mutex<BTreeMap<SocketKey, Arc<SharedSocket>>>,
     warned: Mutex<BTreeMap<String, Instant>>,
     rooms: Arc<Rooms>,
     pub(super) cluster: Arc<Cluster>,
@@ -74,8 +77,15 @@ impl Peers {
     /// Links a document with each peer, which is told why.
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let (route, greeting) = self.way_to(peer, document, why);
-            websocket::dial(node.core.driver(), route, Box::new(greeting))
+            let (peers, peer, core) = (Arc::clone(self), peer.clone(), node.core.driver());
+            let mut told = self.cluster.seats_told.subscribe();
+            Service::spawn(async move {
+                while peers.addresses().contains(&peer.address) {
+                    let (route, greeting) = peers.way_to(&peer, document, why);
+                    let _link = websocket::dial(Arc::clone(&core), route, Box::new(greeting));
+                    let _ = told.changed().await;
+                }
+            })
         };
         self.list().iter().map(link).collect()
     }
@@ -102,9 +112,11 @@ impl Peers {
     fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
         let mut route = Route::from(peer.address.clone());
         route.authority.clone_from(&peer.authority);
+        let seats = self.cluster.seats();
         let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
-        let socket = Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone())).or_default());
-        (route, ToPeer { peers: Arc::clone(self), socket, address: peer.address.clone(), document, why })
+        let socket =
+            Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone(), seats.clone())).or_default());
+        (route, ToPeer { peers: Arc::clone(self), socket, seats, address: peer.address.clone(), document, why })
     }
 
     pub(super) fn warn(&self, address: &str, error: &std::io::Error) {
@@ -141,6 +153,7 @@ pub(super) fn check_authorities(peers: &[RelayPeer]) -> Result<(), RelayConfigEr
 struct ToPeer {
     peers: Arc<Peers>,
     socket: Arc<SharedSocket>,
+    seats: Option<String>,
     address: String,
     document: ScopeId,
     why: &'static str,
@@ -161,6 +174,9 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
+        if let Some(Ok(seats)) = self.seats.as_deref().map(HeaderValue::from_str) {
+            headers.insert(SEATS, seats);
+        }
         if let Some(Ok(bearer)) =
             self.token().map(|token| format!("Bearer {}", utf8_percent_encode(&token, NON_ALPHANUMERIC)).try_into())
         {
@@ -182,6 +198,8 @@ impl Greeting for ToPeer {
         if is_own {
             tracing::info!(address = %self.address, "this peer is the relay itself, and is left out");
             self.peers.list().retain(|peer| peer.address != self.address);
+            // Links that have shared this attempt do not know why it failed.
+            self.peers.cluster.seats_told.send_modify(|_| {});
         }
         is_own
     }

@@ -156,8 +156,18 @@ impl Relay {
                         farewell = self.over(&visit, settings) => Some(farewell),
                     });
                 }
+                let seats = caller.asked.seats.as_deref().filter(|_| visit.pass.is_relay);
+                if let Some(seats) = seats
+                    && !Box::pin(self.peers.cluster.admits(seats)).await
+                {
+                    return Err(Farewell::REPLACED);
+                }
                 let (place, guest) = self.enter(&visit, &now).await?;
-                Ok(self.stay(&visit, &place, &guest, seat, settings, &mut link).await)
+                Ok(tokio::select! {
+                    biased;
+                    () = self.peers.cluster.replaced(seats) => Some(Farewell::REPLACED),
+                    farewell = self.stay(&visit, &place, &guest, seat, settings, &mut link) => farewell,
+                })
             };
             let farewell = served.await.unwrap_or_else(|refused: Farewell| {
                 info!(reason = %refused, "client refused");

@@ -94,7 +94,7 @@ impl<S: DotStore> Replica<S> {
         if !self.voting.seeks() {
             return;
         }
-        self.voting.read_claim(self.state.untyped());
+        self.voting.read_claim(self.state.untyped(), &self.config);
         let view = view!(self);
         let said = match self.voting.alone() {
             _ if self.voting.is_sequenced() => None,

@@ -227,7 +227,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Proposes the first commit of the group, if others wait for that.
     fn begin_group(&mut self, now: Now) {
-        self.voting.read_claim(self.state.untyped());
+        self.voting.read_claim(self.state.untyped(), &self.config);
         if !self.order.needs_first_commit(&self.view()) {
             return;
         }

@@ -74,5 +74,5 @@ fn usable_group(view: &View<'_>) -> Option<ReplicaId> {
     }
     let claim = view.voting.claim().filter(|claim| claim.voter == view.id())?;
     let all = Own { replica: claim.group, first: 1, last: view.seen.last(claim.group) };
-    (crate::terms::is_group(view.config.scope, claim.group) && all.is_within(view.received)).then_some(claim.group)
+    all.is_within(view.received).then_some(claim.group)
 }

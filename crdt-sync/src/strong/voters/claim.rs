@@ -8,6 +8,7 @@
 use crdt_core::{Document, DotStore, ReplicaId, Value, Writer};
 
 use super::field::adding;
+use crate::terms::{ScopeId, is_group};
 
 /// Says which store decides the commits. Of several, the greatest holds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -21,10 +22,10 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    pub(crate) fn read(fields: &Document) -> Option<Self> {
+    pub(crate) fn read(fields: &Document, scope: ScopeId) -> Option<Self> {
         let (elements, mut greatest) = (fields.g_set(Document::VOTERS)?, None);
         elements.visit(&mut |dots, place| {
-            for dot in dots.iter() {
+            for dot in dots.iter().filter(|dot| is_group(scope, dot.replica())) {
                 if let Value::Bytes(bytes) = elements.entry(dot, &place) {
                     greatest = greatest.max(Self::decode(&bytes, dot.replica()));
                 }

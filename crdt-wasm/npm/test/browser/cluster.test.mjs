@@ -22,7 +22,7 @@ async function cluster() {
   return { all, voters };
 }
 
-const ready = (relay, query = "") => fetch(`http://${relay.status}/readyz?${query}`).then(async (answer) => `${answer.status} ${await answer.text()}`);
+const ready = (relay, query = "") => fetch(`http://${relay.status}/readyz?${query}`).then(async (answer) => `${answer.status} ${await answer.text()}`, String);
 
 async function says(relay, words, query) {
   let last;
@@ -65,7 +65,7 @@ test("all three disks are replaced in turn, and closed documents keep their data
   way.close();
 
   // The first one twice: by then its id has been written under.
-  for (const at of [0, 1, 2, 0]) {
+  for (const at of process.env.SHORT ? [0, 1, 2] : [0, 1, 2, 0]) {
     await all[at].loseDisk();
     all[at].command("voters", "replace", voters[at]);
     await all[at].start();
@@ -122,14 +122,69 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   assert.throws(() => c.command("voters", "replace", voters[0]), /that of the voter/);
   assert.throws(() => c.command("voters", "replace", "1".repeat(32)), /not among the voters/);
   assert.throws(() => c.command("voters", "replace", "c"), /no id/);
-  await c.kill();
   const heir = await operated();
-  await configure(heir, voters, [a, b]);
+  await configure(heir, voters, all);
   heir.command("voters", "replace", voters[2]);
   await heir.start();
+  await says(heir, /complete: no, [1-9]/);
+  await assert.rejects(draw(client(heir, "kept"), { within: 600 }), { code: "NOT_YET" });
+  assert.equal(await draw(client(c, "kept")), 2, "a mistyped id does not depose a voter that runs");
+
+  c.pause();
+  await heir.kill();
+  await configure(heir, voters, [a, b]);
+  await heir.start();
   await complete(heir);
-  await c.start();
+  c.resume();
   await says(c, /^503/);
   await b.kill();
-  assert.equal(await drawn(client(heir, "kept")), 1);
+  assert.equal(await drawn(client(heir, "kept")), 2);
+});
+
+test("without voters, a relay copies other documents only if it is told to", async () => {
+  const all = await Promise.all([1, 2, 3].map(() => operated()));
+  const [hub, edge, spare] = all;
+  for (const relay of all) relay.set(`${relay === spare ? "copy_documents = true\n" : ""}${peersOf(all)}`);
+  await hub.start();
+  const doc = client(hub, "closed");
+  await doc.edit(() => doc.root.notes.add("a")).acked(1, LONG).then(leave);
+  await hub.kill();
+  await Promise.all([hub.start(), edge.start()]);
+  await synced(client(edge, "other"));
+  await sleep(200);
+  assert.doesNotMatch(edge.command("documents", "list"), /closed/);
+  await spare.start();
+  await until(() => spare.command("documents", "list").includes("closed") || sleep(100));
+});
+
+test("nobody gets a number twice while voters are killed, rebooted and replaced", { skip: Boolean(process.env.SHORT) }, async (context) => {
+  const { all, voters } = await cluster();
+  const [numbers, rounds] = [[], Number(process.env.ROUNDS ?? 3)];
+  let round = 0;
+  async function keepDrawing(relay) {
+    for (let turn = 0; round < rounds; turn++) {
+      const doc = client(relay, turn % 2 ? "old" : `new-${round}`);
+      await draw(doc, { within: 1_000 }).then(
+        (number) => numbers.push(`${doc.documentId} ${number}`),
+        (error) => assert.match(error.code, /NOT_YET|UNKNOWN/),
+      );
+      doc.dispose();
+      await sleep(50);
+    }
+  }
+  const drawing = Promise.all(all.map(keepDrawing));
+  context.after(() => (round = rounds));
+  for (; round < rounds; round++) {
+    const [at, fault] = [round % 3, ["loseDisk", "powerOff", "kill", "loseDisk"][round % 4]];
+    await all[at][fault]();
+    const enough = numbers.length + 6;
+    await Promise.race([drawing, until(() => numbers.length >= enough)]);
+    if (fault === "loseDisk") all[at].command("voters", "replace", voters[at]);
+    await all[at].start();
+    await complete(...all);
+  }
+  await drawing;
+  assert.deepEqual(numbers, [...new Set(numbers)]);
+  for (const relay of all) assert.ok((await drawn(client(relay, "old"))) >= numbers.filter((one) => one.startsWith("old")).length);
+  context.diagnostic(`${numbers.length} commits`);
 });

@@ -76,7 +76,12 @@ impl Newest {
 impl State {
     pub(super) fn status(&self) -> Option<Status> {
         let store = self.membership.as_ref()?;
-        Some(Status { id: self.me, lists: store.lists, votes: self.votes_on_new(), seats: store.seats.clone() })
+        Some(Status {
+            id: self.me.filter(|_| self.is_seated()),
+            lists: store.lists,
+            votes: self.votes_on_new(),
+            seats: store.seats.clone(),
+        })
     }
 }
 

@@ -35,10 +35,14 @@ impl State {
             || chore.needs_vote && (self.has_all_catalogs() || self.voters.iter().all(is_here))
     }
 
-    fn due_chores(&mut self) -> Option<Vec<ScopeId>> {
+    fn take_due_chores(&mut self) -> Option<Vec<ScopeId>> {
         let now = Some(Instant::now());
-        let due = self.chores.iter().filter(|(_, chore)| chore.rests_until <= now && self.can_do(chore));
-        Some(due.map(|(document, _)| *document).collect::<Vec<_>>()).filter(|due| !due.is_empty())
+        let due =
+            self.chores.iter().filter(|(_, chore)| self.is_seated() && chore.rests_until <= now && self.can_do(chore));
+        let due: Vec<_> =
+            due.map(|(document, _)| *document).filter(|document| !self.taken.contains(document)).collect();
+        self.taken.extend(&due);
+        (!due.is_empty()).then_some(due)
     }
 
     fn change_chore(&mut self, document: ScopeId, f: impl FnOnce(&mut Chore)) {
@@ -52,14 +56,17 @@ impl State {
 
 impl Relay {
     pub(super) async fn do_chores(self: Arc<Self>) {
-        loop {
-            // Each page of a peer wakes this, so a pause needs no timer.
-            let due = self.peers.cluster.state.when(State::due_chores).await;
-            stream::iter(due).for_each_concurrent(AT_ONCE, |document| self.do_chore(document)).await;
-        }
+        // Each page of a peer wakes this, so a pause needs no timer.
+        let due = stream::poll_fn(|context| self.peers.cluster.state.poll(context, State::take_due_chores).map(Some));
+        due.flat_map(stream::iter).for_each_concurrent(AT_ONCE, |document| self.do_chore(document)).await;
     }
 
     async fn do_chore(&self, document: ScopeId) {
+        self.try_chore(document).await;
+        self.peers.cluster.state.update(|state| state.taken.remove(&document));
+    }
+
+    async fn try_chore(&self, document: ScopeId) {
         let state = &self.peers.cluster.state;
         let Some((name, needs_burial, failures)) = state.read(|state| {
             let chore = state.chores.get(&document).filter(|chore| state.can_do(chore))?;

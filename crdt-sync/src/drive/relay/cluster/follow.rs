@@ -81,6 +81,7 @@ impl Relay {
                 followed.entry(address.clone()).or_insert_with(|| Service::spawn(Arc::clone(self).follow(address)));
             }
             let (now, is_replaced) = state.update(|state| (state.conclude(), state.is_replaced()));
+            self.peers.cluster.tell_seats();
             if let Some(new) = now.clone().filter(|_| state.read(|state| now != state.written)) {
                 match self.with_shelf(move |shelf| Ok(new.write(shelf.folder())?)).await {
                     Ok(()) => state.update(|state| state.written.clone_from(&now)),
@@ -103,18 +104,20 @@ impl Relay {
             shelf.archive()?;
             let mut store =
                 look(&file::path_in(shelf.folder()), |store, _| Ok(Membership::read(store, lists, has_old_files)?))?;
-            store.read_seat(shelf.folder(), me)?;
+            store.read_seat(shelf.folder())?;
             // Before a copied document could make the store pass for one that has served.
             store.write(shelf.folder())?;
             let doubted = if store.has_votes { Default::default() } else { all_documents(shelf)? };
             Ok((store, doubted))
         });
+        let copies = self.settings.borrow().config.copy_documents;
         let (store, doubted) = read.await?;
         self.peers.cluster.state.update(|state| {
             state.membership = Some(store);
             state.me = me;
             state.voters =
                 self.electorate.lists().flat_map(|voters| voters.ids()).map(|id| number(id.to_bytes())).collect();
+            state.copies = state.is_voter() || copies.unwrap_or(!state.voters.is_empty());
             for document in doubted.into_iter().filter(|document| self.electorate.may_vote_on(*document)) {
                 state.chores.entry(document).or_default().needs_vote = true;
             }
@@ -170,14 +173,25 @@ impl Relay {
                 Some(Message::Close(why)) => return Ok(why.map(|why| why.code)),
                 _ => return Ok(None),
             };
-            let compared = self.with_shelf(move |shelf| compare(shelf, documents)).await.map_err(io::Error::other)?;
+            let copies = state.read(|state| state.copies);
+            let compared =
+                self.with_shelf(move |shelf| compare(shelf, documents, copies)).await.map_err(io::Error::other)?;
+            if is_first && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
+                error!(
+                    address,
+                    "this peer is the voter that was to be replaced; turn it off, or empty this data folder and name another id"
+                );
+            }
+            // No vote can have been lost on a document that is listed later.
+            let is_old = !is_listed;
             is_listed |= !more;
             state.update(|state| {
                 if std::mem::take(&mut is_first) {
                     state.forget_catalog(address);
                 }
                 for (document, listing, is_lacking) in compared {
-                    let needs_vote = !state.has_met_voters
+                    let needs_vote = is_old
+                        && !state.has_met_voters
                         && !state.is(|store| store.has_votes)
                         && self.electorate.may_vote_on(document);
                     state.note_listing(address, document, listing, is_lacking, needs_vote);
@@ -223,7 +237,8 @@ impl State {
 
     /// Notes what the store has achieved, and returns what it is to remember.
     fn conclude(&mut self) -> Option<Membership> {
-        let has_all_catalogs = self.has_all_catalogs();
+        self.take_seat();
+        let has_all_catalogs = self.copies && self.has_all_catalogs();
         let store = self.membership.as_mut()?;
         store.was_complete =
             store.was_complete || has_all_catalogs && self.chores.values().all(|chore| chore.lacks.is_empty());
@@ -233,7 +248,7 @@ impl State {
 }
 
 /// Says for each document whether the peer has more of it. Those that were deleted here are left out.
-fn compare(shelf: &Shelf, listings: Vec<Listing>) -> Result<Vec<(ScopeId, Listing, bool)>, StorageError> {
+fn compare(shelf: &Shelf, listings: Vec<Listing>, copies: bool) -> Result<Vec<(ScopeId, Listing, bool)>, StorageError> {
     let mut compared = Vec::new();
     if listings.is_empty() {
         return Ok(compared);
@@ -244,7 +259,7 @@ fn compare(shelf: &Shelf, listings: Vec<Listing>) -> Result<Vec<(ScopeId, Listin
             let is_lacking = match (peek(store, tails, document)?, &listing.newest) {
                 (None, _) if store.is_buried(document)? => continue,
                 (_, None) => true,
-                (None, _) if store.was_dropped(document)? => continue,
+                (None, _) if !copies || store.was_dropped(document)? => continue,
                 (here, Some(newest)) => !newest.is_within(&here.unwrap_or_default().0),
             };
             compared.push((document, listing, is_lacking));

@@ -67,7 +67,8 @@ impl State {
 }
 
 impl Relay {
-    /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers.
+    /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers, and
+    /// [copies](crate::drive::relay::RelayConfig::copy_documents) their documents.
     #[must_use]
     pub fn cluster(&self) -> Option<ClusterHealth> {
         self.peers.cluster.state.read(|state| {
@@ -77,8 +78,8 @@ impl Relay {
                 .written
                 .as_ref()
                 .is_some_and(|store| store.was_complete && (store.has_votes || !state.has_met_voters));
-            state.started.map(|_| ClusterHealth {
-                is_complete: is_stored && state.has_all_catalogs() && state.chores.is_empty(),
+            state.started.filter(|_| state.copies || state.membership.is_none()).map(|_| ClusterHealth {
+                is_complete: is_stored && state.is_seated() && state.has_all_catalogs() && state.chores.is_empty(),
                 documents_missing: state.chores.len(),
                 peers_unknown: unknown.map(|(address, _)| address.clone()).collect(),
                 quorum: quorums.min_by_key(|quorum| quorum.voting.cast_signed() - (quorum.voters / 2).cast_signed()),

@@ -58,13 +58,12 @@ impl Membership {
         })
     }
 
-    pub(super) fn read_seat(&mut self, folder: &Path, me: Option<u128>) -> io::Result<()> {
+    pub(super) fn read_seat(&mut self, folder: &Path) -> io::Result<()> {
         let text = match std::fs::read_to_string(folder.join(SEAT)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
             text => text?,
         };
         self.seated = text.trim().parse().map_err(|error| io::Error::other(format!("{SEAT}: {error}")))?;
-        self.hear_of_seats(&me.map(|me| (me, self.seated)).into_iter().collect());
         Ok(())
     }
 
