@@ -51,7 +51,15 @@ impl Asked {
     /// The same for a channel of the socket.
     pub(super) fn on_channel(&self, label: Label) -> Self {
         let relay = self.relay.map(|_| comes_as(label.purpose.as_bytes()));
-        Self { relay, label, path: Arc::clone(&self.path), seats: self.seats.clone(), bearer: None, is_channel: true, ..*self }
+        Self {
+            relay,
+            label,
+            path: Arc::clone(&self.path),
+            seats: self.seats.clone(),
+            bearer: None,
+            is_channel: true,
+            ..*self
+        }
     }
 
     /// The name of this document, if the channel has it or the path ends with it.
