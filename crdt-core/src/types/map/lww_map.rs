@@ -126,7 +126,7 @@ impl<K: Element, T: Element> LwwMap<K, T> {
     #[must_use]
     pub fn len(&self) -> usize {
         let crowded = self.crowded.iter().through(|slots| slots.iter());
-        self.present as usize + crowded.filter(|slot| value(&self.writes.at(**slot).1).is_some()).count()
+        self.present as usize + crowded.filter(|slot| value(self.writes.at(**slot).1).is_some()).count()
     }
 
     /// Returns whether no key has a value.
