@@ -13,12 +13,13 @@ mod level;
 mod open;
 mod own;
 pub(crate) mod schedule;
+mod size;
 mod time;
 mod token;
 mod voters;
 
 pub use ballot::Ballot;
-pub(crate) use ballot::{DECIDES, group_of};
+pub(crate) use ballot::{DECIDES, group_of, is_group, store_group};
 pub use call::{Ack, Call, Outcome, Receipt};
 pub use config::{Applicant, Authorise, Config, Durability, Limits, Mode, Plan, Timing};
 #[cfg(feature = "relay")]
@@ -34,6 +35,7 @@ pub use id::{LinkKind, PeerId, Role, ScopeId};
 pub use level::{Achieved, Guarantees, Level, LevelError};
 pub use open::{Open, Opening, RefuseReason};
 pub use own::Own;
+pub use size::{OverQuota, Transfer};
 pub use time::{Now, Steady, Wall};
 pub use token::{Token, TokenError};
 pub use voters::{SealError, Voters, VotersError};

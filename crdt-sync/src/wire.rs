@@ -1,5 +1,6 @@
 //! What replicas say to each other, and its bytes. `PROTOCOL.md` specifies them.
 
+mod announcement;
 #[cfg(feature = "drive")]
 mod entry;
 pub(crate) mod frame;
@@ -11,7 +12,9 @@ pub(crate) mod record;
 mod rights;
 mod slot;
 mod stats;
+mod transfer;
 
+pub use announcement::Announcement;
 #[cfg(feature = "drive")]
 pub(crate) use entry::Entry;
 pub use frame::{DeltaCodec, FrameReader, FrameWriter, with_check};
@@ -24,3 +27,4 @@ pub use rights::AskRights;
 pub(crate) use slot::VOTES;
 pub use slot::{Fate, Promise, Reply, SlotMessage};
 pub use stats::{Stats, Tier, Traffic, Violations};
+pub use transfer::TransferMessage;

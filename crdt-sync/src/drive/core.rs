@@ -9,6 +9,8 @@ mod clock;
 pub(super) mod disk;
 mod events;
 pub(super) mod have;
+#[cfg(feature = "websocket")]
+pub(super) mod home;
 pub(super) mod later;
 pub(super) mod link;
 mod links;
@@ -20,7 +22,7 @@ pub(super) mod observer;
 mod pool;
 pub(super) mod random;
 pub(super) mod refusal;
-mod store;
+pub(super) mod store;
 #[cfg(feature = "tracing")]
 mod tell;
 #[cfg(test)]

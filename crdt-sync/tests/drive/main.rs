@@ -17,7 +17,11 @@ use crdt_sync::{
 
 #[cfg(feature = "relay")]
 mod admission;
+#[cfg(feature = "relay")]
+mod alone;
 mod backup;
+#[cfg(feature = "relay")]
+mod channels;
 mod commits;
 #[cfg(feature = "relay")]
 mod elected;

@@ -29,7 +29,10 @@ const THREADS_MAX: usize = 1 << 20;
 
 fn main() -> std::io::Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().max_blocking_threads(THREADS_MAX).build()?;
-    Ok(runtime.block_on(command()))
+    let code = runtime.block_on(command());
+    // All is stored by now. A webhook that hangs is sent again after the next start.
+    runtime.shutdown_timeout(std::time::Duration::from_secs(2));
+    Ok(code)
 }
 
 async fn command() -> ExitCode {
@@ -54,7 +57,7 @@ async fn command() -> ExitCode {
     }
 }
 
-/// Carries out a command about documents.
+/// Carries out a command about documents or voters.
 fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
     let config = read(path(given, "config"))?;
     let optional = |name| given.get_one::<String>(name).map(String::as_str);
@@ -68,9 +71,16 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
         "salvage" => documents::salvage(&config, word("document"), word("file")),
         "backup" => documents::backup(&config, word("file")),
         "restore" => documents::restore(&config, word("file"), optional("document")),
+        "replace" => replace_voter(&config, word("voter")),
         "rebuild" => documents::rebuild(&config),
         _ => unreachable!("the grammar has no other command"),
     }
+}
+
+fn replace_voter(config: &RelayConfig, id: &str) -> documents::Outcome {
+    config.replace_voter(id.parse().map_err(|_| format!("{id:?} is no id: take one from the list `voters`"))?)?;
+    say!("this relay is the voter {id} now: start it, and wait until /readyz says \"complete: yes\"")?;
+    Ok(())
 }
 
 fn path<'a>(given: &'a ArgMatches, name: &str) -> Option<&'a Path> {
@@ -78,7 +88,7 @@ fn path<'a>(given: &'a ArgMatches, name: &str) -> Option<&'a Path> {
 }
 
 fn read(file: Option<&Path>) -> Result<RelayConfig, RelayConfigError> {
-    file.map_or_else(|| Ok(RelayConfig::default()), RelayConfig::read)
+    RelayConfig::load(file)
 }
 
 fn check(file: Option<&Path>) -> Result<(), Box<dyn Error>> {

@@ -68,12 +68,20 @@ any_replica! {
     fn set_certificate(self: &mut Self, peer: PeerId, certificate: Vec<u8>);
     fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
     #[cfg(feature = "websocket")]
+    fn let_rest(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "websocket")]
+    fn homes_expected(self: &Self) -> usize;
+    #[cfg(feature = "websocket")]
+    fn expect_homes(self: &mut Self, count: usize);
 
     #[cfg(feature = "relay")]
     fn limit_to_reading(self: &mut Self, peer: PeerId, now: Now);
     #[cfg(feature = "relay")]
     fn limit_to_writing(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "relay")]
+    fn set_quota(self: &mut Self, bytes_max: u64);
     #[cfg(feature = "relay")]
     fn set_owners(self: &mut Self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>);
     #[cfg(feature = "relay")]

@@ -12,8 +12,10 @@ use ipnet::IpNet;
 use serde::Deserialize;
 use serde::de::Error as _;
 
+use super::api::RelayApi;
 use super::engine::{Engine, RelayEngine};
 use super::voters;
+use super::webhook::RelayWebhook;
 use crate::terms::Voters;
 
 /// The configuration of a relay, usually read from a TOML file. Every setting has a default. `RELAY.md` in this crate's
@@ -46,6 +48,8 @@ pub struct RelayConfig {
     pub status: Option<SocketAddr>,
     /// The data folder. One relay at a time can use it. Default: `crdt-relay-data`.
     pub data: PathBuf,
+    /// A database that holds the documents instead, for any number of relays. Default: none.
+    pub postgres: Option<super::RelayPostgres>,
     /// The origins of web pages that may connect, such as `https://app.example`. Default: empty, which permits all.
     pub origins: Vec<String>,
     /// The addresses or networks of trusted reverse proxies. The relay takes a client's address from their
@@ -62,6 +66,13 @@ pub struct RelayConfig {
     /// clients on this computer that come through no proxy, and only if `address` is a loopback address and neither
     /// `signed_tokens` nor `hook` is set.
     pub others: Option<bool>,
+    /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
+    /// Default: false.
+    pub wildcards: bool,
+    /// The HTTP API and the status page. Default: off.
+    pub api: Option<RelayApi>,
+    /// Where changes of documents are reported. Default: nowhere.
+    pub webhook: Option<RelayWebhook>,
     /// How to verify tokens that your own server signs. Such a token expires, and names the documents that it opens.
     pub signed_tokens: Option<SignedTokens>,
     /// An HTTP endpoint of your own server that decides about access.
@@ -76,6 +87,11 @@ pub struct RelayConfig {
     /// The ids that get a vote by a change of the voters. No client may use them. Default: none.
     #[serde(deserialize_with = "relays")]
     pub later_voters: Option<Voters>,
+    /// Whether this relay's store is the only voter of the documents without `voters`. By default it is, unless somebody else
+    /// has decided commits in the document. `true` takes those over, too.
+    pub vote_alone: Option<bool>,
+    /// Whether this relay copies all documents of its peers in the background. A voter always does. Default: if there are `voters`.
+    pub copy_documents: Option<bool>,
     /// Tokens for your own servers that are no relays. They open every document, and permit voting and changing the voters.
     /// Default: none.
     pub servers: Tokens,
@@ -100,6 +116,8 @@ pub struct RelayConfig {
     /// The maximum number of clients in one document. Readers leave a quarter of these places to writers. Servers need none.
     /// Default: 1,024.
     pub document_sockets_max: usize,
+    /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB.
+    pub document_bytes_max: u64,
 }
 
 /// The tokens that permit access to a document. If there are none of either kind, everybody who knows the name of the
@@ -298,13 +316,15 @@ pub struct RelayHook {
 }
 
 /// Another relay. Both name each other, with the same tokens; one of them may also name itself, so all relays can share one
-/// file. The connection is not encrypted: use a private network, and a reverse proxy instead of [`RelayConfig::tls`].
+/// file. All documents share one socket to it.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RelayPeer {
-    /// Its address and port, such as `relay-2.internal:8787`.
+    /// Its address and port, such as `relay-2.internal:8787`, or its URL. Only `wss://` is encrypted.
     pub address: String,
+    /// A PEM file with the authority that signed its certificate. Default: the authorities of the system.
+    pub authority: Option<PathBuf>,
     /// Tokens that open every document, for relays only. This relay shows the first one to the peer, and lets in whoever
     /// shows any of them. So a token can be replaced without an interruption.
     pub tokens: Tokens,
@@ -409,12 +429,14 @@ pub enum RelayConfigError {
     File(PathBuf, io::Error),
     /// The settings contradict each other.
     Contradiction(String),
+    /// The database can't be used.
+    Database(String),
 }
 
 impl fmt::Display for RelayConfigError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Text(why) | Self::Contradiction(why) => f.write_str(why),
+            Self::Text(why) | Self::Contradiction(why) | Self::Database(why) => f.write_str(why),
             Self::File(path, error) => write!(f, "{}: {error}", path.display()),
         }
     }
@@ -428,6 +450,7 @@ impl Default for RelayConfig {
             address: SocketAddr::from(([127, 0, 0, 1], 8787)),
             status: None,
             data: PathBuf::from("crdt-relay-data"),
+            postgres: None,
             origins: Vec::new(),
             proxies: ["127.0.0.0/8", "::1"]
                 .iter()
@@ -437,11 +460,16 @@ impl Default for RelayConfig {
             tls: None,
             documents: BTreeMap::new(),
             others: None,
+            wildcards: false,
+            api: None,
+            webhook: None,
             signed_tokens: None,
             hook: None,
             peers: Vec::new(),
             voters: None,
             later_voters: None,
+            vote_alone: None,
+            copy_documents: None,
             servers: Tokens::default(),
             trust_writers: false,
             engine: None,
@@ -452,6 +480,7 @@ impl Default for RelayConfig {
             document_idle_seconds: 60,
             sockets_max: 16_384,
             document_sockets_max: 1_024,
+            document_bytes_max: 128 << 20,
         }
     }
 }
@@ -475,17 +504,27 @@ impl RelayConfig {
     /// # Errors
     /// If the file can't be read, and as [`parse`](Self::parse).
     pub fn read(path: &Path) -> Result<Self, RelayConfigError> {
+        Self::read_with(path, &Self::parse)
+    }
+
+    pub(super) fn read_with(
+        path: &Path,
+        parse: &dyn Fn(&str) -> Result<Self, RelayConfigError>,
+    ) -> Result<Self, RelayConfigError> {
         let text = std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?;
         if text.trim_start_matches('\u{feff}').trim().is_empty() {
             return Err(RelayConfigError::Text(format!("{} is empty; for the defaults, name no file", path.display())));
         }
         let mut config =
-            Self::parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
+            parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut files = vec![&mut config.data];
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
         files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
+        files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
+        files.extend(config.postgres.as_mut().and_then(|postgres| postgres.authority.as_mut()));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
+        files.extend(config.peers.iter_mut().filter_map(|peer| peer.authority.as_mut()));
         files.extend(config.engine.iter_mut().flat_map(RelayEngine::files));
         for file in files {
             *file = folder.join(&*file);
@@ -497,11 +536,12 @@ impl RelayConfig {
     /// [`Relay::check`](super::Relay::check).
     ///
     /// # Errors
-    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, there are both peers and
+    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, a peer has no URL despite
     /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
-        if self.documents.is_empty() && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
+        let is_listed = !self.documents.is_empty() || self.api.as_ref().is_some_and(|api| !api.admins.is_empty());
+        if !is_listed && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
             return no("nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
                 .to_owned());
         }
@@ -514,7 +554,7 @@ impl RelayConfig {
             limits.sockets_max == 0 || limits.documents_max == 0 || rates.contains(&0)
         };
         let totals = [self.documents_max, self.documents_open_max, self.sockets_max, self.document_sockets_max];
-        if totals.contains(&0) || clients.iter().any(none) {
+        if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
             return no("a limit must not be 0".to_owned());
         }
         let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.0.iter().any(|token| token.len() < 16);
@@ -524,21 +564,22 @@ impl RelayConfig {
                 peer.address
             ));
         }
-        if self.tls.is_some() && !self.peers.is_empty() {
+        if self.tls.is_some() && self.peers.iter().any(|peer| !peer.address.contains("://")) {
             return no(
-                "peers connect without TLS: remove [tls], and let a reverse proxy terminate TLS for the clients"
+                "with [tls], write the address of each peer as wss://HOST:PORT, or as ws://HOST:PORT if it has no TLS"
                     .to_owned(),
+            );
+        }
+        if self.vote_alone == Some(true) && !voters::is_lone(self) {
+            return no(
+                "relays that share documents can't each vote alone: remove `vote_alone`, and set `voters`".to_owned()
             );
         }
         // With `servers`, the voters need not be relays.
         for voters in voters::by_document(self).into_values().filter(|_| self.servers.is_empty()) {
             let count = voters.ids().len();
             if count == 1 {
-                return no(
-                    "a relay can't vote alone, as no other one could tell after a restart that its disk is the \
-                           newest: name two voters or more"
-                        .to_owned(),
-                );
+                return no(voters::ONE_VOTER.to_owned());
             }
             if self.peers.len() + 1 < count {
                 return no(format!(
@@ -556,14 +597,22 @@ impl RelayConfig {
         }
     }
 
+    /// The tables of `documents` that stand for a prefix.
+    pub(super) fn prefixes(&self) -> impl Iterator<Item = (&str, &DocumentAccess)> {
+        self.documents
+            .iter()
+            .filter(|_| self.wildcards)
+            .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
+    }
+
     pub(super) fn allows_others(&self) -> bool {
-        let decides = self.signed_tokens.is_some() || self.hook.is_some();
+        let decides = self.signed_tokens.is_some() || self.hook.is_some() || self.prefixes().next().is_some();
         self.others.unwrap_or(self.address.ip().is_loopback() && !decides)
     }
 }
 
 /// An error message without the text that it is about.
-fn without_value(message: &str) -> String {
+pub(super) fn without_value(message: &str) -> String {
     let Some((before, rest)) = message.split_once("string \"") else { return message.trim_end().to_owned() };
     let after = rest.rsplit_once("\", expected").map_or("", |(_, after)| after);
     format!("{before}text, expected{after}").trim_end().to_owned()
@@ -630,10 +679,10 @@ mod tests {
     }
 
     #[test]
-    fn peers_and_tls_are_refused_together() {
+    fn with_tls_a_peer_needs_a_url() {
         let text = "[tls]\ncertificate = 'a'\nkey = 'b'\n[[peers]]\naddress = 'b:1'\ntokens = 'a long random word'";
         let error = RelayConfig::parse(text).unwrap().check().unwrap_err().to_string();
-        assert!(error.contains("reverse proxy"), "{error}");
+        assert!(error.contains("wss://"), "{error}");
     }
 
     #[test]

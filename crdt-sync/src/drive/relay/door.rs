@@ -1,21 +1,24 @@
 //! The WebSocket greeting: which pages may come in, and for whom a proxy connects.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use percent_encoding::percent_decode_str;
 use tokio_tungstenite::tungstenite::handshake::server::{ErrorResponse, Request, Response};
 use tokio_tungstenite::tungstenite::http::uri::Authority;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 
+use super::cluster::{SEATS, Seats};
 use super::config::Network;
 use super::documents::Who;
-use super::peers::{FOR_VOTE, FROM_RELAY, NAME, Peers};
+use super::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use super::{RelayConfig, count_refused};
-use crate::drive::net::websocket::echo_protocol;
+use crate::drive::net::websocket::mux::{self, Label};
+use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
 use crate::terms::ScopeId;
 
 /// A request with one of these has come through a proxy.
-const OF_PROXIES: [&str; 6] =
+pub(super) const OF_PROXIES: [&str; 6] =
     ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
@@ -28,20 +31,53 @@ pub(super) struct Asked {
     pub(super) forwarded_for: Option<IpAddr>,
     /// The client is on this computer, and came through no proxy.
     pub(super) is_local: bool,
-    path: String,
+    path: Arc<str>,
+    /// What its channel was opened for.
+    pub(super) label: Label,
     /// It says that it is another relay, and for whom it comes.
     pub(super) relay: Option<Who>,
+    pub(super) seats: Option<Arc<Seats>>,
     /// It offers the subprotocol, as the JavaScript package does.
     pub(super) has_protocol: bool,
+    pub(super) has_channels: bool,
+    /// It is a relay with the same database, and has shown this one's secret.
+    pub(super) is_forwarded: bool,
+    pub(super) is_channel: bool,
+    /// The token by which a relay frees its channels from the limits of its address.
+    pub(super) bearer: Option<String>,
 }
 
 impl Asked {
-    /// The name of this document, if the path ends with it.
+    /// The same for a channel of the socket.
+    pub(super) fn on_channel(&self, label: Label) -> Self {
+        let relay = self.relay.map(|_| comes_as(label.purpose.as_bytes()));
+        Self {
+            relay,
+            label,
+            path: Arc::clone(&self.path),
+            seats: self.seats.clone(),
+            bearer: None,
+            is_channel: true,
+            ..*self
+        }
+    }
+
+    /// The name of this document, if the channel has it or the path ends with it.
     pub(super) fn name_of(&self, document: ScopeId) -> Option<String> {
+        if ScopeId::named(&self.label.name) == document {
+            return Some(self.label.name.clone());
+        }
         let ends = self.path.rmatch_indices('/').take(SLASHES_MAX + 1).map(|(at, _)| &self.path[at + 1..]);
         let mut names = ends.filter_map(|name| percent_decode_str(name).decode_utf8().ok());
         names.find(|name| ScopeId::named(name) == document).map(String::from)
     }
+}
+
+fn comes_as(purpose: &[u8]) -> Who {
+    if purpose == FOR_CATALOG.as_bytes() {
+        return Who::Copier;
+    }
+    if purpose == FOR_VOTE.as_bytes() { Who::Voter } else { Who::Relay }
 }
 
 /// An origin as a browser sends it, or `None` if no browser has such an origin.
@@ -65,6 +101,7 @@ pub(super) fn as_sent(origin: &str) -> Option<String> {
 pub(super) fn check<'a>(
     config: &'a RelayConfig,
     relays: &'a Peers,
+    secret: Option<&'a String>,
     peer: IpAddr,
     asked: &'a mut Asked,
 ) -> impl FnOnce(&Request, Response) -> Result<Response, ErrorResponse> + Unpin + 'a {
@@ -72,6 +109,14 @@ pub(super) fn check<'a>(
         let (headers, origins) = (request.headers(), &config.origins);
         if let Some(refusal) = relays.refuse_own(headers) {
             return Err(refusal);
+        }
+        match super::shared::forward::is_for(secret, headers) {
+            Some(false) => {
+                let mut refusal = ErrorResponse::new(Some("this is not the relay that was meant".to_owned()));
+                *refusal.status_mut() = StatusCode::MISDIRECTED_REQUEST;
+                return Err(refusal);
+            }
+            shown => asked.is_forwarded = shown.is_some(),
         }
         let origin = headers.get(header::ORIGIN).map(|origin| String::from_utf8_lossy(origin.as_bytes()));
         let is_ours = |origin: &str| origins.iter().any(|ours| as_sent(ours) == as_sent(origin));
@@ -84,14 +129,18 @@ pub(super) fn check<'a>(
             return Err(refusal);
         }
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
-        asked.relay = headers.get(FROM_RELAY).map(|why| if why == FOR_VOTE { Who::Voter } else { Who::Relay });
+        asked.seats = headers.get(SEATS).and_then(|seats| serde_json::from_slice(seats.as_bytes()).ok()).map(Arc::new);
+        asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
+        let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
+        asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());
         asked.is_local =
             peer.to_canonical().is_loopback() && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
         asked.path = match headers.get(NAME).and_then(|name| name.to_str().ok()) {
-            Some(name) => format!("/{name}"),
-            None => request.uri().path().to_owned(),
+            Some(name) => format!("/{name}").into(),
+            None => request.uri().path().into(),
         };
-        let response = echo_protocol(request, response)?;
+        let mut response = echo_protocol(request, response)?;
+        asked.has_channels = agree_on(mux::PROTOCOL, request, &mut response);
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)
     }
@@ -99,7 +148,7 @@ pub(super) fn check<'a>(
 
 /// Each proxy adds who connected to it, so the last one that is no proxy of ours is the client. What stands before it may
 /// be made up.
-fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Option<IpAddr> {
+pub(super) fn forwarded_for(headers: &HeaderMap, peer: IpAddr, proxies: &[Network]) -> Option<IpAddr> {
     let is_proxy = |address: &IpAddr| proxies.iter().any(|proxy| proxy.contains(*address));
     if !is_proxy(&peer) {
         return None;

@@ -46,18 +46,20 @@ impl Gaps {
         self.claimed.union_with(dots);
     }
 
-    /// The missing dots that linked peers have said to have.
-    pub(crate) fn claimed(&mut self, view: &View<'_>) -> &DotSet {
+    /// The missing dots that linked peers have said to have. What a peer that does not count has said is kept for later.
+    pub(crate) fn claimed(&mut self, view: &View<'_>, counts: &dyn Fn(PeerId) -> bool) -> DotSet {
         let is_complete = core::mem::take(&mut self.claimed_runs) <= CLAIMED_RUNS_MAX;
         let missing = core::mem::take(&mut self.claimed).difference(view.received);
-        for acked in view.peers.values().filter(|peer| peer.is_open()).map(|peer| &peer.acked) {
-            self.claimed.union_with(&if is_complete {
-                acked.intersection(&missing)
-            } else {
-                acked.difference(view.received)
-            });
+        let mut wanted = DotSet::new();
+        for (link, peer) in view.peers.iter().filter(|(_, peer)| peer.is_open()) {
+            let said =
+                if is_complete { peer.acked.intersection(&missing) } else { peer.acked.difference(view.received) };
+            self.claimed.union_with(&said);
+            if counts(*link) {
+                wanted.union_with(&said);
+            }
         }
-        &self.claimed
+        wanted
     }
 
     /// Whether a wait may have to begin. To look at all links takes a reason.

@@ -4,7 +4,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use crate::replica::Replica;
-use crate::replica::links::peer::Peer;
+use crate::replica::links::peer::{Peer, Rank};
 use crate::terms::{Applicant, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
@@ -42,9 +42,11 @@ impl<S: DotStore> Replica<S> {
         let replica = gone.open.as_ref().map(|open| open.replica);
         self.links.remove(peer);
         self.rescue.remove_link(peer);
+        self.quota.forget(peer);
         self.delivery.fetches.forget(peer);
         self.calls.forget_asked(&view!(self), peer, replica);
         self.order.forget_in_order(peer);
+        self.voting.forget_link(peer);
         self.lose_ways(peer, replica);
         if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
             self.set_checkpoint_now(now);
@@ -61,6 +63,12 @@ impl<S: DotStore> Replica<S> {
     /// there, and the peer gets them later through a repair. So a slow peer takes a limited amount of memory.
     pub fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         self.links.set_backlog(peer, bytes);
+    }
+
+    /// Lets periodic repairs on a stream link pause for five minutes at a time, while both ends have the same and nobody
+    /// edits. The link is then silent, so both ends need another way to notice that it has died, such as pings.
+    pub fn let_rest(&mut self, peer: PeerId) {
+        self.links.let_rest(peer);
     }
 
     /// Limits the length of frames on a link, for a proxy or a server that does not accept longer ones.
@@ -90,7 +98,10 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn greeting(&self) -> Open {
         let mut open = Open::new(self.id(), self.identity.instance(), &self.config);
         open.schema = self.schema();
-        open.features |= Open::LONG_FRAMES;
+        if self.voting.serves() {
+            open.features |= Open::VOTERS;
+        }
+        open.features |= Open::LONG_FRAMES | Open::TRANSFERS;
         open.former = self.identity.former().map(|former| former.replica);
         open
     }
@@ -131,6 +142,10 @@ impl<S: DotStore> Replica<S> {
         self.with_rescue(|rescue, cx| rescue.remember_opening(cx, from));
         self.meet_guarded(&open, now);
         let Some(peer) = self.links.get(from) else { return };
+        if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
+            let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
+            self.delivery.repairs.make_paced(from, is_bounded, now.steady);
+        }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
         let before = self.links.note_open(from, open).map(|before| before.replica);
@@ -155,6 +170,7 @@ impl<S: DotStore> Replica<S> {
         self.identity.hear_lent(replica, now);
         self.events.push_back(Event::PeerOpened { peer: from, replica });
         self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
+        self.ask_for_voters(from);
         self.with_calls(|calls, cx| calls.ask_newcomer(cx, from, now));
         if self.roster.retired().contains_key(&replica) {
             // It may read on; to write, it needs a fresh id.

@@ -98,7 +98,7 @@ impl<S: DotStore> Replica<S> {
         now: Now,
     ) -> Result<(), FrameError> {
         let Some(message) = self.admit(from, kind, message, now) else { return Ok(()) };
-        if !self.screen(from, &message, now) {
+        if !self.ration(from, &message, now) || !self.screen(from, &message, now) {
             return Ok(());
         }
         self.rescue.watch_mut().hear(from, &message, &mut self.events);
@@ -124,9 +124,12 @@ impl<S: DotStore> Replica<S> {
             Message::Ask(ask) => return self.take_ask(from, ask, now),
             Message::Answer(answer) => return self.take_answer(from, answer, now),
             Message::Slot(message) => return self.take_slot(from, message, now),
+            Message::AskVoters => self.take_ask_for_voters(from, now),
+            Message::Voters(said) => self.take_voters(from, said),
             Message::AskRights(ask) => return self.take_ask_for_rights(from, *ask, now),
             Message::Write(_) | Message::Written(_) => self.say_refused(from, kind, RefuseReason::Unsupported),
             Message::Heard(opening) => self.take_opening(opening, false, now),
+            Message::OverQuota(over) => self.told_over_quota(from, over, now),
             Message::Borrow => self.lend(from, now),
             Message::Lent { replica, next } => self.take_lent(from, replica, next),
             Message::Return { replica, last } => self.take_back(from, replica, last, now),
@@ -152,6 +155,9 @@ impl<S: DotStore> Replica<S> {
         self.note_peer_has(from, &shown, now);
         for record in records {
             self.check_named(&record, now);
+            if !self.ration_record(from, &record) {
+                continue;
+            }
             let writer = record.own.replica;
             // What a repair brings says nothing of who is quick.
             if !self.delivery.repairs.is_open(from)
@@ -270,6 +276,7 @@ impl<S: DotStore> Replica<S> {
     /// Merges a delta; says which dots it moved, and what a reader sees differently.
     pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
+        self.quota.note_merge(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);
         self.rescue.watch_mut().merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
@@ -325,7 +332,8 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn tell_equivocation(&mut self, dot: Dot) {
-        if dot.replica() == self.voting.group() {
+        // A store that votes alone knows its own commits, whatever a writer says.
+        if dot.replica() == self.voting.group() && self.voting.alone().is_none() {
             self.order.note_contradicted();
         }
         self.events.push_back(Event::Equivocation(dot));

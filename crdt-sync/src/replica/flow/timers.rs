@@ -24,10 +24,11 @@ impl<S: DotStore> Replica<S> {
             self.journal.record_due(),
             self.batch_due(),
             self.links.due(),
-            self.delivery.due(&self.view()),
+            self.delivery.due(&self.view(), &self.stats),
             self.order.due(),
             self.calls.due(),
             self.rights.due(),
+            self.quota.due(),
         ]
         .into_iter()
         .flatten()
@@ -85,11 +86,13 @@ impl<S: DotStore> Replica<S> {
     /// With a random peer now and then: what the pushes lost is found by nothing else.
     fn repair_somebody(&mut self, now: Now) {
         self.delivery.rounds.plan_repair(&self.config, &mut self.draw, now);
+        let mut rest = self.delivery.rounds.rest;
+        let repairs = rest.begin(&self.view(), &self.stats, now);
+        self.delivery.rounds.rest = rest;
         let checks_all = self.delivery.rounds.checks_all(self.journal.received().replica_count());
+        let is_due = |peer: &Peer| repairs && !rest.spares(&self.view(), peer) && self.view().is_worth_a_repair(peer);
         let mut free = self.view().partners(|id, peer| {
-            (checks_all || !peer.is_in_step())
-                && !self.delivery.repairs.is_open(id)
-                && self.view().is_worth_a_repair(peer)
+            (checks_all || !peer.is_in_step()) && !self.delivery.repairs.is_open(id) && is_due(peer)
         });
         // Peers for which pushes were dropped come first.
         let behind: Vec<PeerId> =
@@ -106,7 +109,7 @@ impl<S: DotStore> Replica<S> {
     /// Dots that are known to exist and are missing here.
     fn missing(&mut self) -> DotSet {
         let mut exist = self.delivery.inbox.causes();
-        exist.union_with(self.delivery.gaps.claimed(&view!(self)));
+        exist.union_with(&self.delivery.gaps.claimed(&view!(self), &|link| !self.quota.holds(link)));
         exist.union_with(&self.needs());
         exist.difference(self.journal.received()).difference(&self.delivery.inbox.dots())
     }

@@ -6,9 +6,11 @@ use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
-use crate::terms::{FrameError, Limits, Mode, Open, Plan, RefuseReason, Role, ScopeId, Voters};
+use crate::terms::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
+use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::rights::ASK_RIGHTS;
+use crate::wire::transfer::{OFFER, OVER_QUOTA, PULL, TransferMessage};
 use crate::wire::{
     Answer, Ask, AskRights, CancelReason, Cell, Finish, Hello, Message, Record, Refuse, RepairId, SlotMessage,
     SummaryOf, Verdict,
@@ -117,6 +119,8 @@ impl<S: DotStore> Message<S> {
             Self::Finish(_) => 15,
             Self::Done { .. } => 16,
             Self::Cancel { .. } => 17,
+            Self::Transfer(_, message) => message.kind(),
+            Self::OverQuota(_) => OVER_QUOTA,
             Self::Known(_) => 18,
             Self::Retirements(_) => 19,
             Self::Write(_) => 20,
@@ -128,6 +132,8 @@ impl<S: DotStore> Message<S> {
             Self::Ask(_) => 26,
             Self::Answer(_) => 27,
             Self::Slot(message) => message.kind(),
+            Self::AskVoters => ASK_VOTERS,
+            Self::Voters(_) => VOTERS,
             Self::AskRights(_) => ASK_RIGHTS,
             Self::Heard(_) => super::HEARD,
         }
@@ -149,6 +155,7 @@ impl<S: DotStore> Message<S> {
             Self::Summary(summary) => summary.sets().for_each(each),
             Self::Entries { entries, .. } => each(entries.own()),
             Self::LiveSet { live, .. } => each(live),
+            Self::Transfer(_, TransferMessage::Kept(dots)) => each(dots),
             Self::Ask(ask) => {
                 each(&ask.need);
                 ask.pass_to.iter().for_each(|voter| take(*voter));
@@ -158,6 +165,8 @@ impl<S: DotStore> Message<S> {
                 answer.of.into_iter().for_each(take);
             }
             Self::Slot(message) => message.each_id(take),
+            Self::AskVoters => {}
+            Self::Voters(said) => said.iter().flat_map(Announcement::ids).for_each(take),
             Self::AskRights(ask) => ask.each_id(take),
             Self::Heard(opening) => take(opening.replica),
             Self::Finish(finish) => {
@@ -176,6 +185,8 @@ impl<S: DotStore> Message<S> {
             | Self::Cells { .. }
             | Self::More { .. }
             | Self::Done { .. }
+            | Self::Transfer(..)
+            | Self::OverQuota(_)
             | Self::Cancel { .. }
             | Self::Write(_)
             | Self::Written(_)
@@ -229,6 +240,14 @@ impl<S: DotStore> Message<S> {
                 to.varint(u64::from(*count));
             }
             Self::Finish(finish) => finish.write(to),
+            Self::Transfer(repair, message) => {
+                to.varint(repair.0);
+                message.write(to);
+            }
+            Self::OverQuota(over) => {
+                to.varint(over.bytes);
+                to.varint(over.bytes_max);
+            }
             Self::Done { repair, check } => {
                 to.varint(repair.0);
                 to.byte(flag(0, *check != 0));
@@ -271,6 +290,8 @@ impl<S: DotStore> Message<S> {
                 to.few_dots(&answer.frontier);
             }
             Self::Slot(message) => message.write(to),
+            Self::AskVoters => {}
+            Self::Voters(said) => Announcement::write(said.as_ref(), to),
             Self::AskRights(ask) => ask.write(to),
             Self::Heard(opening) => {
                 to.id(opening.replica);
@@ -339,6 +360,8 @@ impl<S: DotStore> Message<S> {
                 Self::Done { repair, check }
             }
             17 => Self::Cancel { repair: read_repair(from)?, reason: read_code(&CANCEL_REASONS, from)? },
+            OFFER..=PULL => Self::Transfer(read_repair(from)?, TransferMessage::read(kind, limits, from)?),
+            OVER_QUOTA => Self::OverQuota(OverQuota { bytes: from.varint()?, bytes_max: from.varint()? }),
             18 => {
                 let count = bounded(from.count(2)?, "roster_max", limits.roster_max)?;
                 let row = |_| Ok((from.replica()?, from.dot_set()?));
@@ -366,6 +389,8 @@ impl<S: DotStore> Message<S> {
                 let of = if code & 0x80 == 0 { None } else { Some(from.replica()?) };
                 Self::Answer(Answer { call, of, verdict, frontier: read_newest(limits, from)? })
             }
+            ASK_VOTERS => Self::AskVoters,
+            VOTERS => Self::Voters(Announcement::read(from)?),
             ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(from)?)),
             super::HEARD => Self::Heard(crate::terms::Opening {
                 replica: from.replica()?,

@@ -1,24 +1,20 @@
 //! The thread that writes: all changes that wait, in one transaction.
 
-use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use super::file;
 use super::rows::Head;
 use super::tables::{Tables, Tails};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::drive::relay::store::{Done, Held, Stored, Trust, Write};
+use crate::drive::relay::store::pace::Pace;
+use crate::drive::relay::store::{Along, Done, Held, Stored, Trust, Write};
 use crate::storage::parts::Witness;
 use crate::terms::{ScopeId, StorageFault};
 
-/// While so many documents change within `LOAD_WINDOW`, flushes begin at least `GATHER` apart. A lone writer never waits.
-const LOAD_DOCUMENTS: usize = 16;
-const LOAD_WINDOW: Duration = Duration::from_millis(50);
-const GATHER: Duration = Duration::from_millis(5);
 /// The journal is swept at this size. All documents wait meanwhile.
 const JOURNAL_BYTES_MAX: usize = 2 << 20;
 
@@ -28,11 +24,14 @@ pub(super) enum Change {
     Write(u64, Vec<Vec<u8>>, Write),
     Claims(Vec<u8>),
     Release,
+    Bury(Option<Vec<u8>>),
+    Delivered(Vec<u8>),
 }
 
 pub(super) struct Job {
     pub(super) document: ScopeId,
     pub(super) change: Change,
+    pub(super) along: Along,
     pub(super) done: Done<Option<Held>>,
 }
 
@@ -76,6 +75,7 @@ impl Writer {
         }
         tables.state.judge(trust);
         tables.sweep()?;
+        tables.upgrade()?;
         // The verdict is durable before the new marker wipes out the evidence.
         tables.commit()?;
         let marker = u64::from_le_bytes(random()).max(1);
@@ -85,24 +85,18 @@ impl Writer {
     }
 
     pub(super) fn run(mut self) {
-        let (mut window, mut active, mut was_loaded) = (Instant::now(), BTreeSet::new(), false);
+        let mut pace = Pace::new();
         loop {
             let take = |queue: &mut Queue| {
                 (queue.is_closed || !queue.jobs.is_empty()).then(|| std::mem::take(&mut queue.jobs))
             };
             let Some(jobs) = self.queue.wait(None, take).filter(|jobs| !jobs.is_empty()) else { break };
-            let start = Instant::now();
-            if start > window + LOAD_WINDOW {
-                (window, was_loaded) = (start, std::mem::take(&mut active).len() >= LOAD_DOCUMENTS);
-            }
-            active.extend(jobs.iter().map(|job| job.document));
+            let next = pace.next_flush(jobs.iter().map(|job| job.document));
             match catch_unwind(AssertUnwindSafe(|| self.flush(&jobs))).unwrap_or(Err(StorageFault::Poisoned)) {
                 Ok(answers) => jobs.into_iter().zip(answers).for_each(|(job, answer)| (job.done)(answer)),
                 Err(fault) => return self.fail(jobs, &fault),
             }
-            if was_loaded {
-                std::thread::sleep(GATHER.saturating_sub(start.elapsed()));
-            }
+            std::thread::sleep(next.saturating_duration_since(Instant::now()));
         }
         // It only saves the next opening some work.
         let _ = Tables::write(&self.connection).and_then(|mut tables| tables.sweep().and_then(|()| tables.commit()));
@@ -115,7 +109,7 @@ impl Writer {
             queue.is_closed = true;
             jobs.append(&mut queue.jobs);
         });
-        let reason = if let StorageFault::Io(error) = error { error.to_string() } else { error.to_string() };
+        let reason = crate::drive::relay::store::reason(error);
         jobs.into_iter().for_each(|job| (job.done)(Err(std::io::Error::other(reason.clone()).into())));
     }
 
@@ -126,7 +120,7 @@ impl Writer {
         if jobs.iter().any(|job| matches!(job.change, Change::Hold)) && self.witness.has_clock_jumped() {
             tables.state.judge(Trust::Doubted);
         }
-        let answers = jobs.iter().map(|job| self.apply(&mut tables, job)).collect::<Stored<_>>()?;
+        let answers = jobs.iter().map(|job| self.apply_all(&mut tables, job)).collect::<Stored<_>>()?;
         let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX);
         if is_full {
             tables.sweep()?;
@@ -141,10 +135,25 @@ impl Writer {
         Ok(answers)
     }
 
+    fn apply_all(&self, tables: &mut Tables<'_>, job: &Job) -> Stored<Answer> {
+        let (answer, Along { claims, due }) = (self.apply(tables, job)?, &job.along);
+        if answer.is_ok() {
+            claims.iter().try_for_each(|claims| tables.set_claims(job.document, Some(claims)))?;
+            due.iter().try_for_each(|due| tables.set_due(job.document, Some(due)))?;
+        }
+        Ok(answer)
+    }
+
     /// The outer error ends the transaction. The inner one refuses this job, which has then changed nothing.
     fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
-        if let Change::Write(first, entries, Write::Append) = change {
-            return self.append(tables, document, *first, entries).map(|()| Ok(None));
+        match change {
+            Change::Write(first, entries, Write::Append) => {
+                return self.append(tables, document, *first, entries).map(|()| Ok(None));
+            }
+            Change::Bury(due) => return tables.bury(document, due.as_deref()).map(|()| Ok(None)),
+            Change::Delivered(due) => return tables.delivered(document, due).map(|()| Ok(None)),
+            Change::Create(..) if tables.is_buried(document)? => return Ok(Err(StorageFault::InUse)),
+            _ => {}
         }
         let head = match tables.head(document) {
             Err(fault @ StorageFault::Damaged(_)) => return Ok(Err(fault)),
@@ -157,7 +166,7 @@ impl Writer {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
             }
             (Change::Create(..), Some(_)) | (Change::Write(..), None) => return Ok(Err(StorageFault::InUse)),
-            (_, None) => {}
+            (_, None) | (Change::Bury(_) | Change::Delivered(_), _) => {}
             (Change::Hold, Some(head)) => {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
                 let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);
