@@ -29,6 +29,9 @@ pub(super) type Stored<T> = Result<T, StorageFault>;
 /// Is called once: when a change is durable, or has failed. It must not block.
 pub(super) type Done<T> = Box<dyn FnOnce(Stored<T>) + Send>;
 
+/// So much of a fold goes into a flush that other documents share.
+const FOLD_BYTES_MAX: usize = 512 << 10;
+
 /// Takes one entry with its number.
 pub(super) type Each<'a> = &'a mut dyn FnMut(u64, &[u8]) -> Stored<()>;
 
@@ -136,7 +139,7 @@ pub(super) enum Write {
     Opening {
         epoch: u64,
     },
-    /// The entries replace all earlier ones.
+    /// The entries replace all earlier ones. Above [`FOLD_BYTES_MAX`], the call blocks its thread instead of other documents.
     Fold,
 }
 

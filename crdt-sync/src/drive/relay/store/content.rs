@@ -94,10 +94,15 @@ impl Content {
 }
 
 fn pieces<T>(items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
+    pieces_of(PIECE_BYTES, items, len)
+}
+
+/// Each piece ends with the item that fills it.
+pub(super) fn pieces_of<T>(bytes_max: usize, items: Vec<T>, len: fn(&T) -> usize) -> impl Iterator<Item = Vec<T>> {
     let mut items = items.into_iter();
     std::iter::from_fn(move || {
         let (mut piece, mut bytes) = (Vec::new(), 0);
-        while bytes < PIECE_BYTES
+        while bytes < bytes_max
             && let Some(item) = items.next()
         {
             bytes += len(&item);

@@ -239,7 +239,14 @@ impl Archive for Postgres {
             Write::Opening { epoch } => (Kind::Append, Some(epoch.cast_signed())),
             Write::Fold => (Kind::Fold, None),
         };
-        self.change(document, Change { kind, first, entries, epoch, along }, done);
+        let (bytes, change) =
+            (entries.iter().map(Vec::len).sum::<usize>(), Change { kind, first, entries, epoch, along });
+        if kind == Kind::Fold && bytes > super::FOLD_BYTES_MAX {
+            // No earlier write of this document is under way, so another connection will do.
+            let job = Job { document, change, done: Box::new(|outcome| done(held(outcome).map(drop))) };
+            return writer::apply(&self.tables.0.for_bytes(bytes as u64), &self.queue, &self.lease, vec![job]);
+        }
+        self.change(document, change, done);
     }
 
     fn release(&self, _: ScopeId) {}

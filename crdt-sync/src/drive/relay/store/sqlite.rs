@@ -18,7 +18,8 @@ use std::thread::{self, JoinHandle};
 
 use self::tables::{Tables, Tails};
 use self::writer::{Change, Job, Queue, Writer};
-use super::{Along, Archive, Done, Each, Held, Listed, Stored, Trust, Write};
+use super::content::pieces_of;
+use super::{Along, Archive, Done, Each, FOLD_BYTES_MAX, Held, Listed, Stored, Trust, Write, wait};
 use crate::drive::core::watch::Watch;
 use crate::terms::{ScopeId, StorageFault};
 
@@ -53,6 +54,18 @@ impl Sqlite {
         }
     }
 
+    /// Writes a fold ahead, a piece in each flush. Returns the last piece with its number.
+    fn stage(&self, document: ScopeId, mut next: u64, entries: Vec<Vec<u8>>) -> Stored<(u64, Vec<Vec<u8>>)> {
+        let mut pieces: Vec<_> = pieces_of(FOLD_BYTES_MAX, entries, Vec::len).collect();
+        let last = pieces.pop().unwrap_or_default();
+        for piece in pieces {
+            let count = piece.len() as u64;
+            wait(|done| self.change(document, Change::Stage(next, piece), done))?;
+            next += count;
+        }
+        Ok((next, last))
+    }
+
     fn change(&self, document: ScopeId, change: Change, done: Done<()>) {
         self.change_with(document, change, Along::default(), done);
     }
@@ -83,7 +96,16 @@ impl Archive for Sqlite {
     }
 
     fn write(&self, document: ScopeId, first: u64, entries: Vec<Vec<u8>>, kind: Write, along: Along, done: Done<()>) {
-        self.change_with(document, Change::Write(first, entries, kind), along, done);
+        match kind {
+            Write::Append => self.change_with(document, Change::Append(first, entries, None), along, done),
+            Write::Opening { epoch } => {
+                self.change_with(document, Change::Append(first, entries, Some(epoch)), along, done)
+            }
+            Write::Fold => match self.stage(document, first, entries) {
+                Ok((next, rest)) => self.change_with(document, Change::Fold(first..next, rest), along, done),
+                Err(fault) => done(Err(fault)),
+            },
+        }
     }
 
     fn release(&self, document: ScopeId) {

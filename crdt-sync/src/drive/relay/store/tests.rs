@@ -194,6 +194,26 @@ fn after_a_failed_flush_nothing_is_written_until_a_document_is_opened_again() {
     assert!(other.commit(&[edit(4, 9)]).is_err());
 }
 
+#[test]
+fn a_large_fold_takes_many_flushes_and_leaves_nothing_if_it_is_cut_short() {
+    let folder = Folder::new();
+    let shelf = folder.shelf();
+    let (mut store, _) = open(&shelf, 0);
+    store.commit(&[edit(1, 9)]).unwrap();
+    folder.sql("CREATE TRIGGER cut BEFORE DELETE ON chunks BEGIN SELECT RAISE(FAIL, 'cut'); END");
+    let commits = || Tables::read(&folder.sql("")).unwrap().state.commits;
+    let before = commits();
+    store.commit(&Vec::from_iter((2..=20).map(|counter| edit(counter, 70_000)))).unwrap();
+    drop(store);
+    assert!(commits() >= before + 5);
+    folder.sql("DROP TRIGGER cut");
+    for counter in 21..=23 {
+        let (mut store, loaded) = open(&shelf, 0);
+        assert_eq!(loaded.rows.len() as u64, counter - 1);
+        store.commit(&[edit(counter, 9)]).unwrap();
+    }
+}
+
 /// Reads as the relay does, without the flushes of an opening.
 fn read(path: &Path, number: u64) -> super::Stored<Option<Loaded>> {
     let connection = file::connect(path)?;

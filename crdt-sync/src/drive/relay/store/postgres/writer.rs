@@ -129,20 +129,24 @@ impl Queue {
 /// Flushes until the queue is closed.
 pub(super) fn run(queue: &Watch<Queue>, lease: &Lease) {
     let (pool, mut pace) = (lease.database.pool(1), Pace::new());
-    while let Some((mut jobs, bytes)) = queue.wait(None, Queue::take).filter(|(jobs, _)| !jobs.is_empty()) {
+    while let Some((jobs, bytes)) = queue.wait(None, Queue::take).filter(|(jobs, _)| !jobs.is_empty()) {
         let next = pace.next_flush(jobs.iter().map(|job| job.document));
-        // Relays that want the same documents lock them in the same order.
-        jobs.sort_by_key(|job| job.document);
-        let read = |jobs: &[Job], rows: Vec<Row>| {
-            jobs.iter().zip(&rows).map(|(job, row)| outcome(queue, lease, job, row)).collect::<Stored<Vec<_>>>()
-        };
-        match flush(&pool.for_bytes(bytes), lease, &mut jobs).and_then(|rows| read(&jobs, rows)) {
-            Ok(outcomes) => jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| (job.done)(Ok(outcome))),
-            Err(fault) => return fail(queue, jobs, &fault),
-        }
-        metrics::counter!("crdt_relay_flushes").increment(1);
+        apply(&pool.for_bytes(bytes), queue, lease, jobs);
         std::thread::sleep(next.saturating_duration_since(Instant::now()));
     }
+}
+
+pub(super) fn apply(pool: &Pool, queue: &Watch<Queue>, lease: &Lease, mut jobs: Vec<Job>) {
+    // Relays that want the same documents lock them in the same order.
+    jobs.sort_by_key(|job| job.document);
+    let read = |jobs: &[Job], rows: Vec<Row>| {
+        jobs.iter().zip(&rows).map(|(job, row)| outcome(queue, lease, job, row)).collect::<Stored<Vec<_>>>()
+    };
+    match flush(pool, lease, &mut jobs).and_then(|rows| read(&jobs, rows)) {
+        Ok(outcomes) => jobs.into_iter().zip(outcomes).for_each(|(job, outcome)| (job.done)(Ok(outcome))),
+        Err(fault) => return fail(queue, jobs, &fault),
+    }
+    metrics::counter!("crdt_relay_flushes").increment(1);
 }
 
 /// Nothing is tried again, as it may have taken effect. Under the next lease, documents are read anew.

@@ -306,16 +306,34 @@ impl Tables<'_> {
     ) -> Stored<Head> {
         self.state.documents += 1;
         self.add_name(document)?;
-        self.fold(document, Head { epoch: self.state.epoch_for(trust), ..Head::default() }, 0, entries)
+        self.fold(document, Head { epoch: self.state.epoch_for(trust), ..Head::default() }, 0..0, entries)
     }
 
     /// The journal may keep rows with earlier numbers. They count for nothing.
-    pub(super) fn fold(&self, document: ScopeId, head: Head, first: u64, entries: &[Vec<u8>]) -> Stored<Head> {
-        self.run("DELETE FROM chunks WHERE document = ?", &[&document.to_bytes()])?;
-        let mut head = Head { first, next: first, bytes: 0, ..head };
-        let chunks = (first..).zip(entries).map(|(number, entry)| Ok((number, rows::chunk(document, number, entry))));
-        self.add_chunks(document, &mut head, chunks)?;
+    pub(super) fn fold(&self, document: ScopeId, head: Head, staged: Range<u64>, rest: &[Vec<u8>]) -> Stored<Head> {
+        let (key, first, next) = (document.to_bytes(), staged.start, staged.end);
+        self.run(
+            "DELETE FROM chunks WHERE document = ? AND (first < ? OR first >= ?)",
+            &[&key, &first.cast_signed(), &next.cast_signed()],
+        )?;
+        let mut head = Head { first, next, bytes: 0, ..head };
+        self.query("SELECT length(bytes) FROM chunks WHERE document = ?", &[&key], &mut |row| {
+            head.bytes += row.get(0).map_or(0, i64::cast_unsigned);
+            Ok(())
+        })?;
+        self.stage(document, &mut head, next, rest)?;
         self.set_head(document, &head).map(|()| head)
+    }
+
+    /// Nobody reads these entries until that head is stored.
+    pub(super) fn stage(&self, document: ScopeId, head: &mut Head, first: u64, entries: &[Vec<u8>]) -> Stored<()> {
+        let chunks = (first..).zip(entries).map(|(number, entry)| Ok((number, rows::chunk(document, number, entry))));
+        self.add_chunks(document, head, chunks)
+    }
+
+    /// A fold that was cut short has left entries under the numbers that come next.
+    pub(super) fn drop_staged(&self, document: ScopeId, next: u64) -> Stored<()> {
+        self.run("DELETE FROM chunks WHERE document = ? AND first >= ?", &[&document.to_bytes(), &next.cast_signed()])
     }
 
     /// Small ones share a row.

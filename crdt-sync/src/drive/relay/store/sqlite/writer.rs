@@ -1,5 +1,6 @@
 //! The thread that writes: all changes that wait, in one transaction.
 
+use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use super::tables::{Tables, Tails};
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
 use crate::drive::relay::store::pace::Pace;
-use crate::drive::relay::store::{Along, Done, Held, Stored, Trust, Write};
+use crate::drive::relay::store::{Along, Done, Held, Stored, Trust};
 use crate::storage::parts::Witness;
 use crate::terms::{ScopeId, StorageFault};
 
@@ -21,7 +22,12 @@ const JOURNAL_BYTES_MAX: usize = 2 << 20;
 pub(super) enum Change {
     Hold,
     Create(Vec<Vec<u8>>, Trust),
-    Write(u64, Vec<Vec<u8>>, Write),
+    /// With the epoch, if the replica has acted on a verdict by it.
+    Append(u64, Vec<Vec<u8>>, Option<u64>),
+    /// Entries that count only once a fold names them.
+    Stage(u64, Vec<Vec<u8>>),
+    /// The staged entries, and the rest.
+    Fold(Range<u64>, Vec<Vec<u8>>),
     Claims(Vec<u8>),
     Release,
     Bury(Option<Vec<u8>>),
@@ -147,7 +153,7 @@ impl Writer {
     /// The outer error ends the transaction. The inner one refuses this job, which has then changed nothing.
     fn apply(&self, tables: &mut Tables<'_>, &Job { document, ref change, .. }: &Job) -> Stored<Answer> {
         match change {
-            Change::Write(first, entries, Write::Append) => {
+            Change::Append(first, entries, None) => {
                 return self.append(tables, document, *first, entries).map(|()| Ok(None));
             }
             Change::Bury(due) => return tables.bury(document, due.as_deref()).map(|()| Ok(None)),
@@ -165,18 +171,24 @@ impl Writer {
                 let head = tables.create(document, entries, *trust)?;
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
             }
-            (Change::Create(..), Some(_)) | (Change::Write(..), None) => return Ok(Err(StorageFault::InUse)),
-            (_, None) | (Change::Bury(_) | Change::Delivered(_), _) => {}
+            (Change::Create(..), Some(_)) | (Change::Append(..) | Change::Stage(..) | Change::Fold(..), None) => {
+                return Ok(Err(StorageFault::InUse));
+            }
+            (_, None) | (Change::Append(.., None) | Change::Bury(_) | Change::Delivered(_), _) => {}
             (Change::Hold, Some(head)) => {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
                 let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);
+                tables.drop_staged(document, numbers.end)?;
                 return Ok(Ok(Some(Held { numbers, trust: state.trust(head.epoch), epoch: state.epoch })));
             }
-            (Change::Write(first, entries, Write::Opening { epoch }), Some(head)) => {
+            (Change::Append(first, entries, Some(epoch)), Some(head)) => {
                 tables.set_head(document, &Head { epoch: *epoch, ..head })?;
                 self.append(tables, document, *first, entries)?;
             }
-            (Change::Write(first, entries, _), Some(head)) => _ = tables.fold(document, head, *first, entries)?,
+            (Change::Stage(first, entries), Some(_)) => {
+                tables.stage(document, &mut Head::default(), *first, entries)?
+            }
+            (Change::Fold(staged, rest), Some(head)) => _ = tables.fold(document, head, staged.clone(), rest)?,
             (Change::Claims(claims), Some(_)) => tables.set_claims(document, Some(claims))?,
             (Change::Release, Some(head)) => {
                 tables.set_head(document, &Head { holder: 0, ..head })?;
