@@ -205,7 +205,12 @@ impl<S: DotStore> Replica<S> {
         }
         self.with_order(now, Order::take_early_offer);
         let durable = self.journal.durable_ticket();
+        let was_doubted = !self.order.knows_order(&self.view());
         self.with_order(now, |order, cx| order.count_own_vote(cx, durable, now));
+        if was_doubted && self.order.knows_order(&self.view()) && !self.calls.is_empty() {
+            // Reads that began without this vote count it now.
+            self.ask_present_voters(now);
+        }
         if let Some(record) = self.order.take_chosen(&view!(self)) {
             self.take_chosen(record, now);
             return true;

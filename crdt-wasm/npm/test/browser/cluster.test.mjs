@@ -188,3 +188,20 @@ test("nobody gets a number twice while voters are killed, rebooted and replaced"
   for (const relay of all) assert.ok((await drawn(client(relay, "old"))) >= numbers.filter((one) => one.startsWith("old")).length);
   context.diagnostic(`${numbers.length} commits`);
 });
+
+test("a read at one of two voters counts the vote that this one recovers meanwhile", async () => {
+  const all = await Promise.all([1, 2].map(() => operated()));
+  const [a, b] = all;
+  for (const relay of all) await configure(relay, all.map((one) => one.id()), all);
+  await Promise.all([a.start(), b.start()]);
+  await draw(client(a)).then(leave);
+  await complete(a, b);
+  b.pause();
+  await a.powerOff();
+  await a.start();
+  const read = fetch(`${a.url.replace("ws", "http")}/v1/documents/queue?level=linearizable&within_ms=10000`, { headers: { authorization: `Bearer ${ADMIN}` } });
+  await sleep(1_200);
+  b.resume();
+  const answer = await read;
+  assert.equal(answer.status, 200, await answer.text());
+});
