@@ -401,6 +401,9 @@ impl Relay {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
+        if self.peers.cluster.awaits_seat() {
+            return Err("the relay has not taken over the voter's id: it reaches no peer, or one has that id or an earlier release".to_owned());
+        }
         if self.shelf.database().is_none() {
             self.probe_folder().await?;
         }

@@ -111,8 +111,10 @@ impl View<'_> {
     /// as far as anybody knows.
     pub(super) fn all_have(&self, dots: &DotSet) -> bool {
         let lacks = |replica| matches!(self.roster.standing(replica), Some(Standing::Joining | Standing::Dormant));
-        dots.is_subset(self.roster.stable())
-            && self.roster.active().next().is_some()
+        // A lone relay knows that nobody else has a store.
+        let is_lone = || self.voting.alone().is_some_and(super::voting::Alone::is_lone) && !self.voting.is_sequenced();
+        let has_others = self.roster.active().next().is_some();
+        (has_others && dots.is_subset(self.roster.stable()) || !has_others && is_lone() && dots.is_subset(self.on_disk))
             && !self.linked_replicas().any(lacks)
     }
 

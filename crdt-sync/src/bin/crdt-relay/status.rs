@@ -38,7 +38,9 @@ pub(crate) fn record() -> Result<PrometheusHandle, BuildError> {
 
 /// Edits need no peer, so the cluster decides the code only if the query asks for that.
 fn readiness(cluster: Option<ClusterHealth>, query: &str) -> (StatusCode, String) {
-    let Some(cluster) = cluster else { return (StatusCode::OK, "ready\n".to_owned()) };
+    let Some(cluster) = cluster.filter(|cluster| cluster.copies || !query.is_empty()) else {
+        return (StatusCode::OK, "ready\n".to_owned());
+    };
     let fails = |part: &str| match part.split('=').next() {
         Some("quorum") => cluster.quorum.is_some_and(|quorum| !quorum.is_reached()),
         Some("complete") => !cluster.is_complete,

@@ -283,7 +283,12 @@ impl<S: Data> Shared<S> {
         let now = self.now();
         self.read(|replica| match replica.sequencer() {
             Some(went) => went.is_ok(),
-            None => replica.health(now).voters.is_some_and(|voters| voters.reached >= voters.majority),
+            None => {
+                let health = replica.health(now);
+                // A linked relay may be about to name them.
+                let are_awaited = !health.linked.is_empty() && replica.check_level(&Level::quorum()).is_ok();
+                health.voters.map_or(are_awaited, |voters| voters.reached >= voters.majority)
+            }
         })
     }
 }

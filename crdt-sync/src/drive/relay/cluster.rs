@@ -64,6 +64,8 @@ struct State {
     copies: bool,
     /// It has had the catalog of each other voter in this run.
     has_met_voters: bool,
+    /// A peer has answered under the id that this relay is to take over.
+    has_met_rival: bool,
     peers: BTreeMap<String, Peer>,
     chores: BTreeMap<ScopeId, Chore>,
     /// Those that are being done, or are in line for that.
@@ -74,6 +76,8 @@ struct State {
 struct Peer {
     contact: Contact,
     status: Status,
+    /// It has sent a page in this run, so it knows of seats.
+    is_current: bool,
     /// The id under which it has listed all its documents.
     listed_as: Option<u128>,
 }
@@ -168,7 +172,7 @@ impl Cluster {
     }
 
     pub(super) fn may_lack(&self, document: ScopeId) -> bool {
-        self.state.read(|state| state.may_lack(document))
+        self.state.read(|state| state.may_lack(document)) || self.awaits_seat()
     }
 
     /// Waits until an open document has edits, or is known to be new. Returns false if that takes too long.

@@ -77,6 +77,8 @@ struct Opened {
     ride: DocumentRide,
     vitals: Vitals,
     cluster: Arc<Cluster>,
+    /// How many dots it had when it was opened.
+    dots: u64,
 }
 
 /// Who enters a document.
@@ -101,6 +103,7 @@ impl Opened {
         peers: &Peers,
     ) -> Self {
         Self {
+            dots: node.core.read(|replica| replica.received().len()),
             ride: engine.ride(&node),
             document,
             node: Arc::new(node),
@@ -481,12 +484,19 @@ impl Table {
 /// is no concern of who wants its place: all that was acknowledged is durable.
 async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     // Frames that wait for a worker come first.
-    opened.node.core.driver().call(|core| core.close()).await;
+    let typed = Arc::clone(&opened.node.core);
+    let closed = opened.node.core.driver().call(move |core| {
+        core.close();
+        typed.read(|replica| replica.received().len())
+    });
+    let dots = closed.await;
     let outcome = RelayNode::clone(&opened.node).close().await;
     if let Err(error) = &outcome {
         super::store_failed(opened.document, error);
     }
-    opened.cluster.note_change(opened.document);
+    if dots != Some(opened.dots) {
+        opened.cluster.note_change(opened.document);
+    }
     (opened.room, outcome)
 }
 

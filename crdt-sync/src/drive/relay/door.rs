@@ -129,7 +129,9 @@ pub(super) fn check<'a>(
             return Err(refusal);
         }
         asked.forwarded_for = forwarded_for(headers, peer, &config.proxies);
-        asked.seats = headers.get(SEATS).and_then(|seats| serde_json::from_slice(seats.as_bytes()).ok()).map(Arc::new);
+        asked.seats = headers
+            .contains_key(FROM_RELAY)
+            .then(|| Arc::new(Seats::read(headers.get(SEATS).map(|seats| seats.as_bytes()))));
         asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
         let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());

@@ -81,6 +81,7 @@ impl Peers {
             let mut told = self.cluster.seats_told.subscribe();
             Service::spawn(async move {
                 while peers.addresses().contains(&peer.address) {
+                    peers.cluster.may_dial(&peer.address).await;
                     let (route, greeting) = peers.way_to(&peer, document, why);
                     let _link = websocket::dial(Arc::clone(&core), route, Box::new(greeting));
                     let _ = told.changed().await;

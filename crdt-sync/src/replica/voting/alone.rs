@@ -34,6 +34,10 @@ pub(crate) struct Alone {
 }
 
 impl Alone {
+    pub(crate) fn is_lone(self) -> bool {
+        self.mandate != Mandate::Claimed
+    }
+
     /// What this store announces now. `claimed_as` is the store under whose id this copy of the scope last made a claim.
     pub(in crate::replica) fn offer(
         self,

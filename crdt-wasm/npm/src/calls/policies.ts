@@ -1,6 +1,6 @@
 import type { Asks } from "./asks.js";
 import { CrdtError } from "../base/errors.js";
-import { steady } from "../base/host.js";
+import { later, steady } from "../base/host.js";
 import { type Answer, meets, msOf, type Within } from "./level.js";
 import { asksOthers, checkRules, deciding, type Need, needOf, type PolicyLevel, type PolicyRule, type PolicyWrite } from "./rules.js";
 import type { Session } from "./session.js";
@@ -62,18 +62,21 @@ interface Call extends Pick<State, "rule" | "needs" | "step"> {
 }
 
 const RECENT = 1_000;
+const PROBE_MS = 2_000;
 
 /** Rules that were checked. Made by {@link Doc.policy}. */
 export class Policies {
   readonly #rules: readonly PolicyRule[];
   readonly #states: readonly State[];
+  #probe: Promise<boolean> | undefined;
+  #wasReached = true;
 
   /** @internal */
   constructor(
     rules: readonly PolicyRule[],
     private readonly asks: Asks,
     private readonly session: Session,
-    private readonly reachesMajority: () => boolean,
+    private readonly majority: () => "reached" | "unheard" | "cut off",
   ) {
     checkRules(rules);
     this.#rules = rules.map((rule) => Object.freeze({ ...rule, read: [...rule.read] }));
@@ -108,6 +111,20 @@ export class Policies {
     });
   }
 
+  /** Voters behind a relay say nothing unless they are asked. Once they have failed to answer, no call waits for that. */
+  async #reachesMajority(within: number): Promise<boolean> {
+    const known = this.majority();
+    if (known !== "unheard") return known === "reached";
+    this.#probe ??= this.asks.read("", "quorum", { within: PROBE_MS }, () => {}).then(() => true, () => false).then((isReached) => {
+      this.#probe = undefined;
+      return (this.#wasReached = isReached);
+    });
+    if (!this.#wasReached) return false;
+    let cancel = () => {};
+    const late = new Promise<boolean>((resolve) => (cancel = later(() => resolve(false), within)));
+    return Promise.race([this.#probe, late]).finally(cancel);
+  }
+
   async #call<R>(state: State, session: Session, options: Within, run: (call: Call) => Promise<[R, isFull: boolean]>): Promise<R> {
     const [start, within] = [steady(), msOf("within", options.within)];
     const { cutOff = "wait", sla, write: ack } = state.rule;
@@ -115,7 +132,7 @@ export class Policies {
     try {
       // Before anything is written.
       this.asks.needsVoters(cutOff === "wait" ? ack : "majority");
-      const isCutOff = cutOff !== "wait" && !this.reachesMajority();
+      const isCutOff = cutOff !== "wait" && !(await this.#reachesMajority(within / 2));
       if (isCutOff && cutOff === "refuse") throw new CrdtError("UNAVAILABLE", "the policy refuses calls while most voters can't be reached");
       const [result, isFull] = await run({ ...state, session, isCutOff, left: () => Math.max(0, start + within - steady()) });
       verdict = isFull ? "met" : "weaker";

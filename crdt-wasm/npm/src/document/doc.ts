@@ -289,7 +289,9 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   policy(rules: readonly PolicyRule[]): Policies {
     return new Policies(rules, this.inside.asks, this.session(), () => {
       const { voters } = this.health();
-      return voters ? voters.reached >= voters.majority : ["syncing", "synced"].includes(this.status.snapshot().server);
+      const isLinked = ["syncing", "synced"].includes(this.status.snapshot().server);
+      if (voters ? voters.reached >= voters.majority : isLinked) return "reached";
+      return isLinked ? "unheard" : "cut off";
     });
   }
 

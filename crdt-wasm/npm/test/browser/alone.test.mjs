@@ -156,3 +156,11 @@ test("policies ask the relay, and answer or refuse when it is gone", async () =>
   assert.deepEqual([value, achieved], [2, ["eventual", "session"]]);
   assert.deepEqual(policies.report().map(({ met, weaker, failed, keepsSla }) => [met, weaker, failed, keepsSla]), [[1, 0, 1, true], [2, 2, 0, false]]);
 });
+
+test("what a lone relay has on disk is stable, if nobody else has a store", async () => {
+  const token = "a word that only operators know";
+  const relay = await started(`api.admins = ["${token}"]\n`);
+  await draw(client(relay)).then(leave);
+  const answer = await fetch(`${relay.url.replace("ws", "http")}/v1/documents/queue?level=stable`, { headers: { authorization: `Bearer ${token}` } });
+  assert.equal(answer.status, 200, await answer.text());
+});

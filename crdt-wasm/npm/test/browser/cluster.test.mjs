@@ -35,6 +35,10 @@ test("a new document commits with one voter down, and /readyz tells when it can'
   const [a, b, c] = (await cluster()).all;
   await c.kill();
   assert.equal(await draw(client(a, "first")), 1);
+  const quiet = client(a, "first");
+  await quiet.edit(() => quiet.root.notes.add("a")).acked("majority", LONG);
+  assert.equal(quiet.health().voters.reached, 1);
+  await quiet.policy([{ data: "*", read: ["eventual"], cutOff: "refuse" }]).of("notes").read(LONG, () => {});
   await says(a, /^200.*quorum: yes, 2 of 3/s, "quorum");
   leave();
 
@@ -91,10 +95,11 @@ test("a relay with a new disk neither serves a missing document as empty, nor de
   const { status } = link(doc, a);
   await until(() => ["offline", "synced"].includes(status.snapshot().state));
   assert.equal(status.snapshot().state, "offline");
-  await says(a, /^503.*complete: no.*waiting for/s, "complete");
+  await says(a, /^503/, "complete");
   leave();
 
   await c.start();
+  await says(a, /^503.*complete: no.*waiting for/s, "complete");
   await assert.rejects(draw(client(c), { within: 500 }), { code: "NOT_YET" });
   leave();
   await b.start();
@@ -109,7 +114,9 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   const { all, voters } = await cluster();
   const [a, b, c] = all;
   for (const name of ["gone", "dropped", "kept"]) await draw(client(c, name)).then(leave);
-  await c.kill();
+  // A peer that still has a document open would bring it back.
+  await Promise.all(all.map((relay) => relay.kill()));
+  await Promise.all([a.start(), b.start()]);
   c.command("documents", "delete", "dropped");
   const deleted = await fetch(`${a.url.replace("ws", "http")}/v1/documents/gone`, { method: "DELETE", headers: { authorization: `Bearer ${ADMIN}` } });
   assert.ok(deleted.ok, await deleted.text());
@@ -126,10 +133,15 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   await configure(heir, voters, all);
   heir.command("voters", "replace", voters[2]);
   await heir.start();
-  await says(heir, /complete: no, [1-9]/);
+  await says(heir, /^503.*has not taken over/);
   await assert.rejects(draw(client(heir, "kept"), { within: 600 }), { code: "NOT_YET" });
   assert.equal(await draw(client(c, "kept")), 2, "a mistyped id does not depose a voter that runs");
 
+  await c.kill();
+  await sleep(100);
+  assert.match(await ready(heir), /^503/, "nor one that is restarted");
+  await c.start();
+  await drawn(client(c, "kept"));
   c.pause();
   await heir.kill();
   await configure(heir, voters, [a, b]);

@@ -105,7 +105,8 @@ impl Relay {
     }
 
     async fn guest(&self, id: ScopeId) -> Result<Guest, Reply> {
-        Ok(self.documents.enter(id, Who::Client).await?.ok_or(Farewell::FULL)?)
+        let why = || if self.peers.cluster.may_lack(id) { Farewell::INCOMPLETE } else { Farewell::FULL };
+        Ok(self.documents.enter(id, Who::Client).await?.ok_or_else(why)?)
     }
 }
 

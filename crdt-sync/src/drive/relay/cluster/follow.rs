@@ -177,9 +177,10 @@ impl Relay {
             let compared =
                 self.with_shelf(move |shelf| compare(shelf, documents, copies)).await.map_err(io::Error::other)?;
             if is_first && state.read(|state| !state.is_seated() && state.me.is_some() && state.me == status.id) {
+                state.update(|state| state.has_met_rival = true);
                 error!(
                     address,
-                    "this peer is the voter that was to be replaced; turn it off, or empty this data folder and name another id"
+                    "this peer is the voter that was to be replaced; turn it off and restart, or empty this data folder and name another id"
                 );
             }
             // No vote can have been lost on a document that is listed later.
@@ -201,7 +202,7 @@ impl Relay {
                 let id = status.id.filter(|_| is_listed && state.is(|store| store.lists == status.lists));
                 if let Some(peer) = state.peers.get_mut(address) {
                     peer.contact = if is_listed { Contact::Listed } else { Contact::Listing };
-                    (peer.status, peer.listed_as) = (status, id);
+                    (peer.status, peer.listed_as, peer.is_current) = (status, id, true);
                 }
                 let has_met = |voter: &u128| {
                     state.me == Some(*voter) || state.peers.values().any(|peer| peer.listed_as == Some(*voter))

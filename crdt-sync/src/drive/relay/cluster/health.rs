@@ -12,6 +12,8 @@ use crate::terms::Voters;
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ClusterHealth {
+    /// Whether it [copies](crate::drive::relay::RelayConfig::copy_documents) the documents of its peers.
+    pub copies: bool,
     /// Whether this relay has compared its store with those of all peers, and lacks no edit and no vote.
     pub is_complete: bool,
     /// The number of documents of which it is known to lack something.
@@ -46,6 +48,9 @@ impl fmt::Display for ClusterHealth {
         if let Some(quorum) = self.quorum {
             writeln!(f, "quorum: {}, {} of {} voters", word(quorum.is_reached()), quorum.voting, quorum.voters)?;
         }
+        if !self.copies {
+            return writeln!(f, "complete: no, this relay does not copy; see `copy_documents`");
+        }
         writeln!(f, "complete: {}, {} documents to copy", word(self.is_complete), self.documents_missing)?;
         self.peers_unknown.iter().try_for_each(|address| writeln!(f, "waiting for: {address}"))
     }
@@ -67,8 +72,7 @@ impl State {
 }
 
 impl Relay {
-    /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers, and
-    /// [copies](crate::drive::relay::RelayConfig::copy_documents) their documents.
+    /// Whether this relay is complete, and has a quorum. `None` unless it [serves](Self::serve) with peers.
     #[must_use]
     pub fn cluster(&self) -> Option<ClusterHealth> {
         self.peers.cluster.state.read(|state| {
@@ -78,8 +82,13 @@ impl Relay {
                 .written
                 .as_ref()
                 .is_some_and(|store| store.was_complete && (store.has_votes || !state.has_met_voters));
-            state.started.filter(|_| state.copies || state.membership.is_none()).map(|_| ClusterHealth {
-                is_complete: is_stored && state.is_seated() && state.has_all_catalogs() && state.chores.is_empty(),
+            state.started.map(|_| ClusterHealth {
+                copies: state.copies,
+                is_complete: state.copies
+                    && is_stored
+                    && state.is_seated()
+                    && state.has_all_catalogs()
+                    && state.chores.is_empty(),
                 documents_missing: state.chores.len(),
                 peers_unknown: unknown.map(|(address, _)| address.clone()).collect(),
                 quorum: quorums.min_by_key(|quorum| quorum.voting.cast_signed() - (quorum.voters / 2).cast_signed()),
@@ -89,7 +98,7 @@ impl Relay {
 
     /// Sets the gauges, and logs what has changed since it was `told` whether the relay is complete.
     pub(super) fn tell_of_cluster(&self, told: &mut Option<bool>) {
-        let Some(health) = self.cluster() else { return };
+        let Some(health) = self.cluster().filter(|health| health.copies) else { return };
         gauge!("crdt_relay_complete").set(u8::from(health.is_complete));
         gauge!("crdt_relay_documents_missing").set(health.documents_missing as f64);
         health.quorum.iter().for_each(|quorum| gauge!("crdt_relay_voters_voting").set(quorum.voting as f64));
