@@ -135,6 +135,7 @@ pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut O
         Outcome::Passed => (9, &none, &none.quorum),
         Outcome::Undecided => (10, &none, &none.quorum),
         Outcome::Rights { .. } => (11, &none, &none.quorum),
+        Outcome::OverQuota(_) => (12, &none, &none.quorum),
         _ => (6, &none, &none.quorum),
     };
     let session = got.guarantees == Guarantees::ALL;

@@ -169,6 +169,10 @@ impl Quota {
         is_first
     }
 
+    pub(super) fn refusal_on(&self, link: PeerId) -> Option<OverQuota> {
+        self.refusals.get(&link).copied()
+    }
+
     pub(super) fn refusal(&self) -> Option<OverQuota> {
         self.refusals.values().next().copied()
     }

@@ -118,4 +118,6 @@ pub enum Outcome {
     /// The store has failed. This replica's edits that were waiting for acknowledgement may be lost, unless another
     /// replica has them.
     Closed,
+    /// The commit does not fit the [quota](crate::Replica::set_quota) of the server. It never takes effect.
+    OverQuota(crate::terms::OverQuota),
 }

@@ -111,8 +111,12 @@ fn a_commit_has_to_fit_too() {
         net.replicas[0].0.propose(now, by, |shop| Ok::<_, ()>(shop.tags().insert("x".repeat(len)))).unwrap().unwrap();
         net.events[0].clear();
         net.drain();
-        net.pass(2_000);
-        assert_eq!(net.events[0].iter().any(|event| matches!(event, Event::OverQuota { .. })), !fits);
+        net.pass(500);
+        assert!(!is_refused(&net, 0), "no edit waits");
+        assert_eq!(
+            net.events[0].iter().any(|event| matches!(event, Event::Answered { outcome: Outcome::OverQuota(_), .. })),
+            !fits
+        );
         assert_eq!(
             net.events[0].iter().any(|event| matches!(event, Event::Answered { outcome: Outcome::Committed(_), .. })),
             fits

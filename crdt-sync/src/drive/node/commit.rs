@@ -14,7 +14,7 @@ use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
-use crate::terms::{Call, EditError, Level, NodeError, Outcome, Own, Steady};
+use crate::terms::{Call, EditError, Level, NodeError, Outcome, OverQuota, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
 #[derive(Debug)]
@@ -43,6 +43,8 @@ pub enum CommitError<E> {
     /// The node refuses the edit ([`NodeError::Refused`]): nothing has changed. Or it was closed, or its store has failed: then
     /// the commit may have taken effect, or may still do so. Look into the data at another node before you commit again.
     Node(NodeError),
+    /// The commit does not fit the quota of the relay. Nothing has changed, and nothing will.
+    OverQuota(OverQuota),
 }
 
 impl<E: fmt::Display> fmt::Display for CommitError<E> {
@@ -57,6 +59,7 @@ impl<E: fmt::Display> fmt::Display for CommitError<E> {
             Self::NotYet => write!(f, "edits that the client has seen have not arrived"),
             Self::Busy => write!(f, "too many commits wait"),
             Self::Node(error) => error.fmt(f),
+            Self::OverQuota(over) => over.fmt(f),
         }
     }
 }
@@ -197,7 +200,7 @@ impl<S: Data> Node<S> {
             });
             match followed.map_err(CommitError::Node)?.outcome().await {
                 Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
-                Outcome::Passed | Outcome::NoMajority { .. } => Ok(false),
+                Outcome::Passed | Outcome::NoMajority { .. } | Outcome::OverQuota(_) => Ok(false),
                 Outcome::Closed => Err(CommitError::Node(core.end())),
                 _ => Err(CommitError::Unknown { call: commit }),
             }
@@ -354,6 +357,7 @@ async fn decide<S: Data, R, E>(
                 core.show().await.map_err(CommitError::Node)?;
             }
             Outcome::NoMajority { .. } => return Err(CommitError::NoMajority),
+            Outcome::OverQuota(over) => return Err(CommitError::OverQuota(over)),
             Outcome::Busy => return Err(CommitError::Busy),
             Outcome::Closed => return Err(CommitError::Node(core.end())),
             _ => return Err(CommitError::Unknown { call }),

@@ -111,6 +111,7 @@ impl LeaseError {
             CommitError::Refused(()) => None,
             CommitError::NoMajority => Some(Self::NoMajority),
             CommitError::Unknown { .. } => Some(Self::Unknown),
+            CommitError::OverQuota(_) => Some(Self::Node(NodeError::Refused(crate::terms::EditError::TooLarge))),
             CommitError::Node(error) => Some(Self::Node(error)),
             CommitError::Contended { .. } | CommitError::Busy | CommitError::NotYet => Some(Self::Busy),
         }

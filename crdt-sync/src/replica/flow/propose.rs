@@ -10,7 +10,9 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
 use crate::strong::{Claim, Electorate};
-use crate::terms::{Call, DECIDES, EditError, FrameError, Mode, Now, Own, PeerId, SealError, Steady, Voters, group_of};
+use crate::terms::{
+    Call, DECIDES, EditError, Event, FrameError, Mode, Now, Outcome, Own, PeerId, SealError, Steady, Voters, group_of,
+};
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 /// Why a closure's changes were undone.
@@ -263,6 +265,11 @@ impl<S: DotStore> Replica<S> {
             }
             SlotMessage::Proposed { call, fate } => {
                 self.order.take_fate(&view!(self), from, call, fate, now);
+                if let (Fate::Dropped, Some(over)) = (fate, self.quota.refusal_on(from))
+                    && let Some(call) = self.order.take_refused(call)
+                {
+                    self.events.push_back(Event::Answered { call, outcome: Outcome::OverQuota(over) });
+                }
                 Ok(())
             }
             _ if !DECIDES || self.is_sequenced() => Ok(()),

@@ -157,9 +157,10 @@ impl<S: DotStore> Replica<S> {
 
     pub(super) fn told_over_quota(&mut self, peer: PeerId, over: OverQuota, now: Now) {
         self.events.push_back(Event::OverQuota { peer, over });
-        let lacks = self.links.get(peer).is_some_and(|peer| !peer.is_repaired);
-        // If the server had opened the refused repair, it has not sent its own part.
-        if self.quota.note_refusal(peer, over) && lacks {
+        // Only a repair ends the refusal, so the link must not rest.
+        self.links.set_behind(peer, true);
+        // After a refused commit it succeeds at once. If the server had opened a refused repair, it brings the server's part.
+        if self.quota.note_refusal(peer, over) {
             self.repair_with(peer, now);
         }
     }

@@ -24,6 +24,7 @@ export const enum End {
   Passed,
   Undecided,
   Rights,
+  OverQuota,
 }
 
 interface Ended {

@@ -68,6 +68,7 @@ export class Commits {
       const outcome = this.#outcome(call, show);
       const end = call < 0 ? End.Committed : await asks.call("commit", () => call, ({ end }) => end);
       if (end === End.NoMajority) throw this.#unreached(NO_MAJORITY);
+      if (end === End.OverQuota) throw new CrdtError("TOO_LARGE", "the document would exceed the quota of its server, so nothing was committed");
       if (end === End.Undecided) throw unknown(outcome);
       if (end === End.Committed) return show(call >= 0).then(() => value);
     } while (steady() < by);

@@ -77,6 +77,15 @@ impl<S: DotStore> Order<S> {
         }
     }
 
+    /// Gives up an own proposal that a server has refused, unless somebody else may have it. Returns who waits for it.
+    pub(crate) fn take_refused(&mut self, number: u64) -> Option<Call> {
+        let waiting = &mut self.proposals.waiting;
+        let at = waiting.iter().position(|one| one.number == number && !one.may_be_out())?;
+        let Origin::Here { waiting: Some(call), .. } = waiting[at].origin else { return None };
+        waiting.remove(at);
+        Some(call)
+    }
+
     /// What became of a proposal whose slot is decided, if that is known here.
     fn fate_of(&self, view: &View<'_>, log: &Log<S>, proposal: &Proposal<S>) -> Option<Fate> {
         let own = proposal.record.own;
