@@ -18,7 +18,7 @@ type Device = (url: string, Socket: typeof WebSocket) => (documentId: string) =>
 const schema = { body: t.text() };
 
 const relay: Device = (url, Socket) => {
-  const server = webSocket(url, { open: (to, protocols) => new Socket(to, protocols) });
+  const server = webSocket(url, { share: true, open: (to, protocols) => new Socket(to, protocols) });
   return (documentId) => {
     const doc = createDoc({ schema, documentId });
     const { body } = doc.root;

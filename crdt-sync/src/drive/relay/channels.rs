@@ -3,7 +3,6 @@
 use std::pin::pin;
 use std::sync::Arc;
 
-use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_tungstenite::tungstenite::Message;
@@ -16,14 +15,11 @@ use crate::drive::net::websocket::Link;
 use crate::drive::net::websocket::mux::Mux;
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
 
-/// So many tokens of a socket are checked at once. Each counts as wrong meanwhile, and only ten of those are free.
-const CHECKS_MAX: usize = 4;
-
 impl Relay {
     pub(super) async fn serve_channels(self: &Arc<Self>, socket: Link, first: Message, seat: Seat, caller: Caller) {
         let is_relay = caller.asked.relay.is_some()
             && self.settings.borrow().rules.admit_relay(caller.asked.bearer.as_deref()).is_ok();
-        let (mux, checks, mut visits) = (Mux::server(), Arc::new(Semaphore::new(CHECKS_MAX)), JoinSet::new());
+        let (mux, mut visits) = (Mux::server(), JoinSet::new());
         let mut running = pin!(Arc::clone(&mux).run(socket, Some(first)));
         // Without channels, the socket has the seat of the last one, until the client has read why that has ended.
         let (mut first_seat, mut spare) = (Some(seat), None::<Seat>);
@@ -60,7 +56,6 @@ impl Relay {
                 address: caller.address,
                 asked: caller.asked.on_channel(label),
                 deadline: Instant::now() + GREETING_WITHIN,
-                checks: (!is_relay).then(|| Arc::clone(&checks)),
             };
             let relay = Arc::clone(self);
             visits.spawn(async move {

@@ -11,7 +11,7 @@ use futures_util::{SinkExt as _, StreamExt as _, stream};
 use metrics::counter;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::accept_hdr_async_with_config;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
@@ -39,8 +39,6 @@ pub(super) struct Caller {
     pub(super) asked: Asked,
     /// By then it has to name its document.
     pub(super) deadline: Instant,
-    /// The channels of a socket take turns to have their tokens checked.
-    pub(super) checks: Option<Arc<Semaphore>>,
 }
 
 /// A client that may enter a document, and is counted.
@@ -105,7 +103,7 @@ impl Relay {
             Ok(()) => self.hear(&mut link, &seat, deadline).await,
             Err(refused) => Err(refused),
         };
-        let caller = Caller { address, asked, deadline, checks: None };
+        let caller = Caller { address, asked, deadline };
         match first {
             // The subprotocol alone does not decide: a proxy or a wrapper of the socket may hide it from the client.
             Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
@@ -209,22 +207,25 @@ impl Relay {
             None => Span::current().record("document", display(document)),
         };
 
-        let mut turn = match &caller.checks {
-            Some(checks) => checks.acquire().await.ok(),
-            None => None,
-        };
-        if let Some(wait) = token.as_ref().map(|_| seat.share.doubt()).filter(|wait| !wait.is_zero()) {
-            turn = None;
-            sleep(wait).await;
+        if token.is_some() {
+            let wait = seat.share.doubt();
+            // A page shows the tokens of all its channels at once, so those count only when they have turned out wrong.
+            if asked.is_channel {
+                seat.share.trust();
+            }
+            if !wait.is_zero() {
+                sleep(wait).await;
+            }
         }
         let question =
             Question { scope: document, name: name.clone(), token: token.clone(), address, is_local: asked.is_local };
         let judged =
             if asked.relay.is_some() { rules.admit_relay(token.as_deref()) } else { rules.admit(question).await };
-        if token.is_some() && judged != Err(Farewell::UNAUTHORIZED) {
-            seat.share.trust();
+        match token.as_ref().map(|_| judged == Err(Farewell::UNAUTHORIZED)) {
+            Some(true) if asked.is_channel => _ = seat.share.doubt(),
+            Some(false) if !asked.is_channel => seat.share.trust(),
+            _ => {}
         }
-        drop(turn);
         let pass = judged?;
         if let Some(user) = &pass.user {
             Span::current().record("user", user.as_str());

@@ -30,6 +30,8 @@ export class Channel implements WebSocketLike {
   onopen: WebSocketLike["onopen"] = null;
   onmessage: WebSocketLike["onmessage"] = null;
   onclose: WebSocketLike["onclose"] = null;
+  /** Hears now and then that the server is there. */
+  onalive = () => {};
 
   readonly #trunk: Trunk;
   readonly #outbox: [kind: number, piece: Bytes][] = [];

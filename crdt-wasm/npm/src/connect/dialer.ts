@@ -1,7 +1,7 @@
 // Gets each document a connection to one server: a channel of the socket that they share, or else a socket of its own.
 import { soon } from "../base/host.js";
 import { Mux } from "./mux.js";
-import { type Ended, handshake, type WebSocketLike } from "./socket.js";
+import { type Ended, handshake, watch, type WebSocketLike } from "./socket.js";
 
 const [PLAIN, SHARED] = ["crdt.v1", "crdt.mux.v1"];
 /** URLs may differ for each document, so not all are remembered. */
@@ -40,7 +40,7 @@ export class Dialer {
   readonly #pending = new Map<Call, () => void>();
   /**
    * Some servers fail a handshake that offers two subprotocols, and a page can't tell that from an outage. So until an offer is
-   * taken, every other attempt leaves it out.
+   * taken, every other attempt leaves it out. If that one succeeds, the offer gets a last try.
    */
   #offer: "untried" | "failed" | "taken" = "untried";
 
@@ -98,6 +98,10 @@ export class Dialer {
     const offers = this.#offer !== "failed";
     const opened = (socket: WebSocketLike) => {
       this.#offer = offers ? "taken" : "untried";
+      if (!offers) {
+        watch(socket, () => {})();
+        return this.#probe(true);
+      }
       if (socket.protocol === SHARED) {
         this.#mux = new Mux(socket);
         return this.#answer((call) => this.#join(call));
@@ -105,8 +109,7 @@ export class Dialer {
       const [first] = this.#waiting;
       this.#waiting.delete(first!);
       first!.opened(socket);
-      if (offers || this.#waiting.size === 0) this.#answer((call) => this.#dialAlone(call));
-      else if (!this.#giveUp) this.#probe(true);
+      this.#answer((call) => this.#dialAlone(call));
     };
     const failed: Ended = (code, cause) => {
       if (this.#offer !== "taken") this.#offer = offers ? "failed" : "untried";
@@ -114,7 +117,7 @@ export class Dialer {
     };
     // A server that knows neither mostly takes the first.
     this.#dial(offers ? [PLAIN, SHARED] : [PLAIN], { opened, failed }, (giveUp) => (this.#giveUp = giveUp));
-    for (const again of [...this.#sleepers]) if (this.#giveUp) again();
+    for (const again of this.#sleepers) if (this.#giveUp) again();
   }
 
   /** An answer runs listeners, which may call or hang up. */

@@ -8,6 +8,8 @@ import { watch, type WebSocketLike } from "./socket.js";
 const NAME_BYTES_MAX = 2 << 10;
 /** After a silence the server is pinged, and has to answer: a laptop that slept leaves sockets half open. Some proxies wait only 30 seconds. */
 const [SILENCE_MS, ANSWER_MS] = [25_000, 20_000];
+/** Channels are told no more often that the server is there. */
+const ALIVE_MS = 10_000;
 
 /** It closes its socket with the last channel. */
 export class Mux {
@@ -20,6 +22,7 @@ export class Mux {
   #newest = 0;
   #isOpen = true;
   #heardMs = steady();
+  #toldMs = steady();
   #isDoubted = false;
   #hush = () => {};
 
@@ -29,6 +32,9 @@ export class Mux {
     socket.onmessage = ({ data }: { data: unknown }) => {
       [this.#heardMs, this.#isDoubted] = [steady(), false];
       if (!this.#receive(data)) this.end(1_002, new Error("the server has broken the rules of crdt.mux.v1"));
+      if (this.#heardMs - this.#toldMs < ALIVE_MS) return;
+      this.#toldMs = this.#heardMs;
+      for (const channel of this.#channels.values()) channel.onalive();
     };
     this.#listen();
   }

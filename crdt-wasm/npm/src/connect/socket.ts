@@ -7,10 +7,12 @@ export interface WebSocketLike {
   readonly bufferedAmount: number;
   /** The subprotocol that the server has chosen. Without it, each document has a socket of its own. */
   readonly protocol?: string | null | undefined;
+  /* oxlint-disable typescript/no-explicit-any -- each runtime has its own types of events */
   onopen: ((event: any) => void) | null;
   onmessage: ((event: any) => void) | null;
   onclose: ((event: any) => void) | null;
   onerror?: ((event: any) => void) | null;
+  /* oxlint-enable typescript/no-explicit-any */
   send(data: Uint8Array<ArrayBuffer> | string): void;
   close(code?: number, reason?: string): void;
 }

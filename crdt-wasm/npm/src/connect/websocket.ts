@@ -28,7 +28,8 @@ export interface WebSocketOptions {
   token?: string | (() => string | Promise<string>);
   /**
    * Whether documents with the same URL and the same `open` share one socket, if the server can do that. Turn it off if a proxy
-   * has to see a handshake for each document, for example to check a cookie. Default: `true`.
+   * has to see a handshake for each document, for example to check a cookie. Default: `true`, unless `open` is given, which may add
+   * other credentials each time.
    */
   share?: boolean;
 }
@@ -74,7 +75,7 @@ export function webSocket(url: string, options: WebSocketOptions = {}): Hub {
   const maker = options.open ?? findWebSocket();
   const make = options.open ?? openOf(maker as Constructor);
   const open = (protocols: string[]) => make(url, protocols);
-  const dialer = options.share === false ? new Dialer(open, false) : Dialer.of(maker, url, open);
+  const dialer = (options.share ?? !options.open) ? Dialer.of(maker, url, open) : new Dialer(open, false);
   return {
     server: true,
     start(documentId, host) {
@@ -224,7 +225,7 @@ function carry(
     ordered: true,
     server: true,
     frameMax,
-    mayRest: socket instanceof Channel,
+    onAlive: socket instanceof Channel ? (listener) => (socket.onalive = listener) : undefined,
     get buffered() {
       return socket.bufferedAmount;
     },
@@ -241,7 +242,7 @@ function carry(
   const begin = async () => {
     heardMs = steady();
     // A shared socket listens for all its channels.
-    if (!port.mayRest) listen(SILENCE_MS);
+    if (!port.onAlive) listen(SILENCE_MS);
     try {
       const word = typeof token === "function" ? await token() : token;
       if (over) return;

@@ -208,7 +208,12 @@ export class Links {
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
     this.#wires.set(number, wire);
     link.wires.add(wire);
-    if (port.mayRest) seam.link_rests(machine.doc, number);
+    if (port.onAlive) seam.link_rests(machine.doc, number);
+    port.onAlive?.(() => {
+      if (!this.#wires.get(number)?.synced || inside.core.closed || inside.status.snapshot().unacked > 0) return;
+      this.lastSyncedMs = Date.now();
+      inside.status.update();
+    });
     const tell = () => {
       const before = inside.source;
       inside.source = link;

@@ -32,8 +32,8 @@ export interface Port {
   readonly buffered?: number;
   /** The longest frame that this connection can carry, in bytes, if less than 1 MiB. Read once, when the port is opened. */
   readonly frameMax?: number;
-  /** @internal Whether it notices a dead connection by itself, so that a quiet document may stay silent. */
-  readonly mayRest?: boolean;
+  /** @internal A port with this watches its connection, and says now and then that it is alive. A quiet document stays silent there. */
+  readonly onAlive?: ((listener: () => void) => void) | undefined;
 }
 
 /** A source of connections that come and go, such as tabs on a channel or connections to a server. */

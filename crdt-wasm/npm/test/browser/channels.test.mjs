@@ -30,7 +30,7 @@ function device(context, url, change = (socket) => socket) {
   const enter = (documentId, options) => {
     const doc = createDoc({ schema: { map: t.lwwMap() }, documentId });
     context.after(() => doc.dispose());
-    const link = connect(doc, webSocket(url, { open, ...options }));
+    const link = connect(doc, webSocket(url, { open, share: true, ...options }));
     return { doc, link, map: doc.root.map, is: (state) => until(() => link.status.snapshot().state === state, `${documentId} is ${state}`) };
   };
   return { sockets, enter };
@@ -57,7 +57,7 @@ async function withHook(context, answer) {
 function played(context, count) {
   const [sockets, hubs] = [[], Array.from({ length: count }, () => ({}))];
   const open = () => sockets[sockets.push({ protocol: "crdt.mux.v1", sent: [], send(data) { this.sent.push(data); }, close() { this.isClosed = true; } }) - 1];
-  for (const hub of hubs) context.after((hub.stop = webSocket("ws://unused", { open }).start("d", { status: (status) => (hub.status = status), port: (port) => (hub.port = port) })));
+  for (const hub of hubs) context.after((hub.stop = webSocket("ws://unused", { open, share: true }).start("d", { status: (status) => (hub.status = status), port: (port) => (hub.port = port) })));
   sockets[0].onopen();
   return { sockets, hubs, say: (data) => sockets.at(-1).onmessage({ data: typeof data === "string" ? data : Uint8Array.from(data).buffer }) };
 }
@@ -90,6 +90,35 @@ test("the hook is asked for each channel by name, and a token that expires ends 
   await until(() => tokens.length === 0);
   await Promise.all([lasting.is("synced"), brief.is("synced")]);
   assert.deepEqual([sockets.length, asked.sort()], [1, ["brief", "brief", "team/ä b"]]);
+});
+
+test("the tokens of a socket are checked side by side, and wrong ones slow its address down", async (context) => {
+  let [asked, most] = [0, 0];
+  const hooked = await withHook(context, async ({ token }) => {
+    most = Math.max(most, ++asked);
+    await until(() => most >= 20, "", 4_000).catch(() => {});
+    asked--;
+    return { access: token };
+  });
+  const { enter } = device(context, hooked.url);
+  await Promise.all(Array.from({ length: 20 }, (_, at) => enter(`at once ${at}`, { token: "write" }).is("synced")));
+  assert.equal(most, 20);
+  const start = performance.now();
+  await Promise.all(Array.from({ length: 10 }, () => enter("guessed", { token: "none" }).is("refused")));
+  await enter("guessed", { token: "none" }).is("refused");
+  assert.ok(performance.now() - start > 900);
+});
+
+test("a start without a network ends on a shared socket, and a quiet document stays freshly synced", async (context) => {
+  const { sockets, enter } = device(context, relay.url, (socket) => (sockets.length === 1 && socket.terminate(), socket));
+  const { doc, is } = enter("late");
+  await is("synced");
+  assert.deepEqual(sockets.filter(({ readyState }) => readyState === WebSocket.OPEN).map(({ protocol }) => protocol), ["crdt.mux.v1"]);
+  const [steady, wall] = [performance.now() + 25_000, Date.now() + 25_000];
+  context.mock.method(performance, "now", () => steady);
+  context.mock.method(Date, "now", () => wall);
+  sockets.at(-1).onmessage({ data: Uint8Array.from(packet(CREDIT, 1, [0, 0, 0, 0])).buffer });
+  assert.equal(doc.status.snapshot().lastSyncedMs, wall);
 });
 
 test("a channel counts as a connection, also for somebody who claims to be a relay", async (context) => {
@@ -167,7 +196,7 @@ test("a silent socket is pinged and given up, and its documents dial as one", (c
 });
 
 test("each document gets a socket where they can't share one", async (context) => {
-  const cases = [[device(context, relay.url), { share: false }], [device(context, relay.url, (socket) => Object.defineProperty(socket, "protocol", { value: undefined }))]];
+  const cases = [[device(context, relay.url), { share: undefined }], [device(context, relay.url, (socket) => Object.defineProperty(socket, "protocol", { value: undefined }))]];
   // An application's own servers: one takes the first subprotocol, and one refuses an offer of two.
   for (const verifyClient of [undefined, ({ req }) => req.headers["sec-websocket-protocol"] === "crdt.v1"]) {
     const [server, home] = [new WebSocketServer({ host: "127.0.0.1", port: 0, verifyClient }), createDoc({ schema: { map: t.lwwMap() }, documentId: "plain" })];

@@ -15,6 +15,6 @@ export async function loadCheckout(checkout) {
     folder,
     relay: resolve(checkout, "target/debug/crdt-relay"),
     connect,
-    link: (doc, relay) => connect(doc, crdt.webSocket(relay.url, { open: (url, protocols) => new WebSocket(url, protocols) })),
+    link: (doc, relay) => connect(doc, crdt.webSocket(relay.url, { share: true, open: (url, protocols) => new WebSocket(url, protocols) })),
   };
 }
