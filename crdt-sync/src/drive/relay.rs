@@ -16,7 +16,8 @@
 //! client receives all edits, and the relay accepts none of its own. Only other relays and those with a token of
 //! [`servers`](RelayConfig::servers) may vote.
 //!
-//! **Several relays.** Relays can name each other as peers. While a client is in a document, its relay links the document
+//! **Several relays.** Relays with one PostgreSQL database are one service ([`RelayPostgres`]).
+//! Without it, relays can name each other as peers. While a client is in a document, its relay links the document
 //! with the same document at each peer. So it does not matter which of them a client connects to. Relays can also be the
 //! [`Voters`](crate::Voters) of their documents. Many relays can share documents through NATS instead ([`RelayEngine`]).
 //!
@@ -37,35 +38,49 @@
 //! | name | kind | labels |
 //! |---|---|---|
 //! | `crdt_relay_connections`, `crdt_relay_documents_open`, `crdt_relay_documents_kept`, `crdt_relay_documents_memory_bytes` | gauge | |
+//! | `crdt_relay_complete`, `crdt_relay_documents_missing`, `crdt_relay_voters_voting` | gauge, with peers | |
+//! | `crdt_relay_documents_copied` | counter | |
 //! | `crdt_relay_entered` | counter | `access`: read, write |
 //! | `crdt_relay_refused` | counter | `reason` |
-//! | `crdt_relay_stores_failed`, `crdt_relay_flushes` | counter | |
+//! | `crdt_relay_requests` | counter | `status` |
+//! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
+//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded` | counter | |
 
 mod access;
 mod allowance;
+mod annex;
+mod api;
 mod backup;
 mod blocking;
+mod burial;
 mod channels;
 mod claims;
 mod clients;
+mod cluster;
 mod config;
 mod documents;
 mod door;
 mod engine;
+mod environment;
 mod farewell;
 mod hook;
 mod kept;
 mod keys;
+mod lag;
 mod mistakes;
+mod notice;
 mod peers;
 mod presence;
+mod receipts;
 mod rooms;
+mod shared;
 mod shelf;
 mod signed;
 mod store;
 mod visit;
 mod vitals;
 mod voters;
+mod webhook;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -79,7 +94,9 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{MissedTickBehavior, interval, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
-pub use backup::{Rebuilt, Restored};
+pub use api::RelayApi;
+pub use backup::{BackedUp, Rebuilt, Restored};
+pub use cluster::{ClusterHealth, Quorum};
 pub use config::{
     ClientLimits, DocumentAccess, LogFormat, LogLevel, Network, RelayConfig, RelayConfigError, RelayHook, RelayLimits,
     RelayLog, RelayPeer, RelayTls, SignedTokens, TokenAlgorithm, Tokens,
@@ -87,6 +104,8 @@ pub use config::{
 pub use documents::Guest;
 pub use engine::RelayEngine;
 pub use kept::KeptDocument;
+pub use shared::RelayPostgres;
+pub use webhook::RelayWebhook;
 
 use self::access::Rules;
 use self::blocking::Blocking;
@@ -113,8 +132,11 @@ pub type RelayNode = Node<Document>;
 pub struct Relay {
     documents: Documents,
     peers: Arc<peers::Peers>,
+    electorate: Arc<Electorate>,
+    to_owners: shared::forward::Sockets,
     shelf: Arc<Shelf>,
     rooms: Arc<Rooms>,
+    api: api::Api,
     /// Reads what was claimed in a document.
     reading: Blocking,
     clients: Arc<Clients>,
@@ -127,6 +149,7 @@ pub struct Relay {
 struct Settings {
     config: RelayConfig,
     rules: Rules,
+    webhook: Option<Arc<webhook::Webhook>>,
     tls: Option<TlsAcceptor>,
 }
 
@@ -140,7 +163,8 @@ impl Settings {
             let acceptor = server_tls(&read(&tls.certificate)?, &read(&tls.key)?);
             acceptor.map_err(|error| RelayConfigError::File(tls.certificate.clone(), error))
         });
-        Ok(Arc::new(Self { tls: tls.transpose()?, rules: Rules::new(&config)?, config }))
+        let webhook = config.webhook.as_ref().map(webhook::Webhook::new).transpose()?;
+        Ok(Arc::new(Self { webhook, tls: tls.transpose()?, rules: Rules::new(&config)?, config }))
     }
 }
 
@@ -156,35 +180,54 @@ impl Relay {
     /// # Errors
     /// If the configuration is invalid, or a file can't be used.
     pub fn check(config: RelayConfig) -> Result<(), RelayConfigError> {
-        engine::Engine::new(Settings::read(config)?.config.engine.as_ref()).map(drop)
+        let settings = Settings::read(config)?;
+        shared::database(&settings.config)?;
+        engine::Engine::new(settings.config.engine.as_ref()).map(drop)
     }
 
-    /// Creates a relay: creates the data folder, and reads certificates and keys. Documents are opened when a client
+    /// Creates a relay: creates the data folder or connects to the database, and reads certificates and keys. Documents are opened when a client
     /// needs them. Call [`serve`](Self::serve) to accept clients.
     ///
     /// # Errors
-    /// If the configuration is invalid, the folder can't be created, or a file can't be used.
+    /// If the configuration is invalid, the folder can't be created, or a file or the database can't be used.
     pub fn new(config: RelayConfig) -> Result<Arc<Self>, RelayConfigError> {
         describe();
         let settings = Settings::read(config)?;
         let config = &settings.config;
         let file = |error| RelayConfigError::File(config.data.clone(), error);
-        std::fs::create_dir_all(&config.data).map_err(file)?;
-        let shelf = Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?);
-        let rooms = Arc::new(Rooms::default());
+        let (shelf, store_id) = match shared::database(config)? {
+            Some(database) => shared::shelf(database, config).map(|(shelf, id)| (Arc::new(shelf), Some(id)))?,
+            None => {
+                std::fs::create_dir_all(&config.data).map_err(file)?;
+                (Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?), None)
+            }
+        };
+        shelf.annexes.follow(config);
+        let rooms = Arc::clone(&shelf.annexes.rooms);
         let (open_max, peers, electorate) = (
             config.documents_open_max,
             peers::Peers::new(config.peers.clone(), Arc::clone(&rooms)),
-            Electorate::new(config)?,
+            Arc::new(Electorate::new(config, store_id)?),
         );
         let workers = Workers::new().map_err(file)?;
         let engine = engine::Engine::new(config.engine.as_ref())?;
         Ok(Arc::new(Self {
-            documents: Documents::new(Arc::clone(&shelf), open_max, Arc::clone(&peers), electorate, engine, workers),
+            documents: Documents::new(
+                Arc::clone(&shelf),
+                open_max,
+                Arc::clone(&peers),
+                Arc::clone(&electorate),
+                engine,
+                workers,
+            ),
+            electorate,
             peers,
             shelf,
             rooms,
-            reading: Blocking::new(2),
+            api: api::Api::new(),
+            to_owners: Default::default(),
+            // With a database, each waits for a flush.
+            reading: Blocking::new(if store_id.is_some() { 16 } else { 2 }),
             clients: Clients::new(),
             limits: Limits::default(),
             settings: watch::Sender::new(settings),
@@ -213,7 +256,7 @@ impl Relay {
         }
         let new = Settings::read(config)?;
         let bound = |config: &RelayConfig| {
-            let files = (config.data.clone(), config.documents_max, config.documents_open_max);
+            let files = (config.data.clone(), config.postgres.clone(), config.documents_max, config.documents_open_max);
             (
                 config.address,
                 config.status,
@@ -221,14 +264,16 @@ impl Relay {
                 config.engine.clone(),
                 voters::by_document(config),
                 config.later_voters.clone(),
+                (config.vote_alone, config.copy_documents),
             )
         };
         if bound(&new.config) != bound(&old.config) {
             tracing::warn!(
-                "new addresses, data folder, engine, voters or maximum numbers of documents take effect after a restart"
+                "new addresses, store, engine, voters or maximum numbers of documents take effect after a restart"
             );
         }
         self.peers.set(new.config.peers.clone());
+        self.shelf.annexes.follow(&new.config);
         self.settings.send_replace(new);
         Ok(())
     }
@@ -238,12 +283,19 @@ impl Relay {
     /// # Panics
     /// If it is called outside a tokio runtime.
     pub fn serve(self: &Arc<Self>, listener: TcpListener) -> Service {
+        if let (Some(database), Ok(listens)) = (self.shelf.database(), listener.local_addr()) {
+            shared::advertise(database, listens);
+        }
         let relay = Arc::clone(self);
+        let cluster = self.join_cluster();
         Service::spawn(async move {
+            let _cluster = cluster;
             // In a task of its own, because it may wait for a busy document.
             let tidied = Arc::clone(&relay);
             let _tidying = Service::spawn(aside::task(async move { tidied.tidy().await }));
             let _migrating = Service::spawn(Arc::clone(&relay).migrate());
+            let _reporting = Service::spawn(Arc::clone(&relay).deliver_webhooks());
+            let _sampling = Service::spawn(Arc::clone(&relay).take_samples());
             relay.accept(listener).await;
         })
     }
@@ -293,8 +345,15 @@ impl Relay {
                 self.settings.borrow().config;
             let bytes = self.documents.close_idle(Duration::from_secs(idle), bytes_max).await;
             gauge!("crdt_relay_documents_memory_bytes").set(bytes as f64);
+            if let Some(database) = self.shelf.database() {
+                database.offer.update(|offer| offer.is_full = bytes > bytes_max);
+            }
             self.save_rooms().await;
             self.clients.forget();
+            if self.electorate.gains_peers(&self.settings.borrow().config) {
+                let electorate = Arc::clone(&self.electorate);
+                self.documents.each(move |node| drop(electorate.announce(node))).await;
+            }
             self.tell().await;
             if self.shelf.take_failure() {
                 self.documents.fail();
@@ -327,7 +386,7 @@ impl Relay {
     }
 
     async fn tell(&self) {
-        gauge!("crdt_relay_connections").set(self.clients.connections() as f64);
+        gauge!("crdt_relay_connections").set(self.connections() as f64);
         gauge!("crdt_relay_documents_open").set(self.documents.len() as f64);
         if let Ok(kept) = self.with_shelf(Shelf::count).await {
             gauge!("crdt_relay_documents_kept").set(kept as f64);
@@ -342,6 +401,13 @@ impl Relay {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
         }
+        if self.shelf.database().is_none() {
+            self.probe_folder().await?;
+        }
+        self.with_shelf(Shelf::count).await.map(drop).map_err(|error| error.to_string())
+    }
+
+    async fn probe_folder(&self) -> Result<(), String> {
         let probe = self
             .shelf
             .folder()
@@ -351,22 +417,24 @@ impl Relay {
             written.and(std::fs::remove_file(&probe))
         });
         let written = written.await.unwrap_or_else(|panic| Err(std::io::Error::other(panic)));
-        written.map_err(|error| format!("the data folder can't be written to: {error}"))?;
-        self.with_shelf(Shelf::count).await.map(drop).map_err(|error| error.to_string())
+        written.map_err(|error| format!("the data folder can't be written to: {error}"))
     }
 
     /// The number of connected clients.
     #[must_use]
     pub fn connections(&self) -> usize {
-        self.clients.connections()
+        self.clients.connections().saturating_sub(self.peers.cluster.followers())
     }
 
     /// Opens the document with this name, to read or edit it from the server's side. It stays open until the returned
     /// guest is dropped.
     ///
     /// # Errors
-    /// If too many documents are open or stored, or the store of this one can't be opened.
+    /// If too many documents are open or stored, or the store of this one can't be opened. With a database, that includes
+    /// [`InUse`](crate::StorageFault::InUse) while another relay has it open; the HTTP API works at every relay.
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
+        // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
+        let _place = self.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
         self.documents.enter(ScopeId::named(name), Who::Client).await?.ok_or(NodeError::Closed)
     }
 
@@ -393,6 +461,15 @@ fn store_failed(document: ScopeId, error: &NodeError) {
     tracing::error!(%document, %error, "the store of a document failed");
 }
 
+/// What a client is told of an error of the store.
+fn store_refusal(document: ScopeId, error: StorageError) -> farewell::Farewell {
+    if matches!(error.fault(), crate::terms::StorageFault::InUse) && error.path() == Some(Path::new(shelf::DATABASE)) {
+        return farewell::Farewell::MOVED;
+    }
+    store_failed(document, &error.into());
+    farewell::Farewell::STORE_FAILED
+}
+
 fn count_refused(reason: &'static str) {
     counter!("crdt_relay_refused", "reason" => reason).increment(1);
 }
@@ -402,7 +479,18 @@ fn describe() {
     describe_gauge!("crdt_relay_documents_open", Unit::Count, "Open documents.");
     describe_gauge!("crdt_relay_documents_kept", Unit::Count, "Documents on disk.");
     describe_gauge!("crdt_relay_documents_memory_bytes", Unit::Bytes, "Estimated memory of the open documents.");
+    describe_gauge!("crdt_relay_complete", Unit::Count, "1 if the relay has all that its peers have listed.");
+    describe_gauge!("crdt_relay_documents_missing", Unit::Count, "Documents that are still to be copied from peers.");
+    describe_gauge!("crdt_relay_voters_voting", Unit::Count, "Voters that are in reach and vote on new documents.");
+    describe_counter!("crdt_relay_documents_copied", Unit::Count, "Documents that were synced in the background.");
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
+    describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
+    describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
+    describe_counter!(
+        "crdt_relay_forwarded",
+        Unit::Count,
+        "Clients and requests that were passed to the owner of their document."
+    );
     describe_counter!("crdt_relay_entered", Unit::Count, "Clients that entered a document.");
     describe_counter!("crdt_relay_refused", Unit::Count, "Connections that were refused or ended by the relay.");
     describe_counter!("crdt_relay_stores_failed", Unit::Count, "Stores that failed.");

@@ -34,11 +34,14 @@ macro_rules! view {
 }
 
 mod admit;
+mod announce;
 mod ask;
 mod carry;
 mod commit;
 mod connect;
 mod edit;
+#[cfg(feature = "relay")]
+mod guest;
 #[cfg(feature = "drive")]
 mod hint;
 mod ids;
@@ -47,6 +50,7 @@ mod open;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
+mod ration;
 mod receive;
 mod screen;
 #[cfg(feature = "drive")]

@@ -203,7 +203,7 @@ pub struct Timing {
     /// The shortest interval between the periodic repairs that this replica opens. Default: 1 s.
     pub repair_every_min: Duration,
     /// The longest interval between periodic repairs. Each interval is random, so that replicas do not synchronise
-    /// their repairs. Default: 10 s.
+    /// their repairs. Default: 10 s. For each 1,024 writers, a stream that has lost nothing sits out one more interval.
     pub repair_every_max: Duration,
     /// The timeout of a repair: without a message for this long, it is cancelled. Default: 30 s.
     pub repair_idle_max: Duration,
@@ -329,13 +329,17 @@ pub struct Limits {
     pub repairs_max: usize,
     /// Bytes of entries that one side prepares for one repair. A later repair sends the rest. Default: 32 MiB.
     ///
-    /// That works while one frame can list the dots of the entries: at most 8,192 runs, or about 400 in a datagram. If more
-    /// entries were removed or overwritten between them, one repair sends them all, up to
+    /// On a stream, more than this or 2 MiB travels as a [transfer](crate::Transfer), with about that much on its way at a time.
+    ///
+    /// On datagram links and with older releases, parts work while one frame can list the dots of the entries: at most 8,192 runs,
+    /// or about 400 in a datagram. If more entries were removed or overwritten between them, one repair sends them all, up to
     /// [`staged_bytes_max`](Self::staged_bytes_max). Such a repair starts again if it loses a frame.
     pub part_bytes_max: usize,
     /// Bytes of entries that are kept in memory until a repair ends, and bytes of one parcel. Default: 64 MiB.
     ///
-    /// This bounds the state that a new replica can receive. If it lacks more, the repair may fail with
+    /// This bounds the state that a new replica can receive on a datagram link, or from an older release. It bounds a
+    /// [transfer](crate::Transfer) only if you change it, or if the sender is a writer and there is no
+    /// [quota](crate::Replica::set_quota). If a replica lacks more, the repair may fail with
     /// [`Event::TooLarge`](crate::Event::TooLarge). Entries count with their size on the network, or with a quarter of
     /// their size in memory if that is more.
     pub staged_bytes_max: usize,
@@ -347,6 +351,7 @@ pub struct Limits {
     pub roster_max: usize,
     /// Runs of dots in all tracked acknowledgements together. The default uses up to 16 MiB. Above it, new
     /// acknowledgements are not noted, which is safe: it only delays [`Event::Stable`](crate::Event::Stable).
+    /// Among more than 1,024 writers, most of what replicas have in common counts once.
     pub roster_runs_max: usize,
     /// Retired replicas, at 24 bytes each.
     pub retired_max: usize,
@@ -364,7 +369,23 @@ pub struct Limits {
     pub strikes_max: u32,
 }
 
+const STAGED_BYTES: usize = 64 << 20;
+
 impl Limits {
+    /// About how many bytes of entries are on their way to a peer that knows transfers.
+    pub(crate) fn window_bytes(&self) -> usize {
+        self.part_bytes_max.min(2 << 20)
+    }
+
+    /// The most bytes that transfers may stage. If the limit was set or `is_bounded`, that is what a repair in parts would bring.
+    pub(crate) fn transfer_bytes_max(&self, is_bounded: bool) -> usize {
+        match self.staged_bytes_max {
+            STAGED_BYTES if !is_bounded => usize::MAX,
+            staged if self.part_bytes_max <= staged => staged.saturating_add(self.part_bytes_max),
+            staged => staged,
+        }
+    }
+
     /// The most bytes of entries that one repair sends.
     pub(crate) fn repair_bytes_max(&self) -> usize {
         self.part_bytes_max.max(self.staged_bytes_max)
@@ -402,7 +423,7 @@ impl Default for Limits {
             whole_bytes_max: 4_096,
             repairs_max: 8,
             part_bytes_max: 32 << 20,
-            staged_bytes_max: 64 << 20,
+            staged_bytes_max: STAGED_BYTES,
             window_cells_max: 4_096,
             links_max: 256,
             roster_max: 10_000,

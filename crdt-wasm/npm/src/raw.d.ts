@@ -24,6 +24,7 @@ export function load_drop(load: number): number;
 export function dispose(doc: number): number;
 export function scope_of(name: Uint8Array): Bytes;
 export function replica(doc: number): Bytes;
+export function id_after(doc: number): Bytes;
 export function adopt(doc: number, id: Uint8Array, next: number, steady: number, wall: number): number;
 export function set_deltas(doc: number, on: number): number;
 
@@ -82,6 +83,7 @@ export function link_receive(doc: number, link: number, frame: Uint8Array, stead
 export function link_close(doc: number, link: number, steady: number, wall: number): number;
 export function link_backlog(doc: number, link: number, bytes: number): number;
 export function link_frames(doc: number, link: number, bytesMax: number): number;
+export function seek_voters(doc: number, homes: number, steady: number, wall: number): number;
 export function link_rests(doc: number, link: number): number;
 export function borrow(doc: number, link: number): number;
 export function give_back(doc: number, link: number, steady: number, wall: number): number;

@@ -4,7 +4,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 
-const APART = ["firefox", "hosts", "install", "mixed"];
+const APART = ["firefox", "hosts", "install", "mixed", "stores"];
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** In a short run, only these run on both builds. */
@@ -41,11 +41,11 @@ if (which === "hosts") {
   if (status !== 0) process.exit(status ?? 1);
 }
 if (APART.includes(which)) {
-  runTests(`${which}/`, testsIn(`${which}/`));
+  runTests(`${which}/`, testsIn(`${which}/`), which === "stores" ? 2 : 1);
   process.exit();
 }
 if (which !== "browser") {
-  if (!word) for (const types of ["test/types", "test/types/dom"]) run("node_modules/typescript/bin/tsc", "-p", types);
+  if (!word) for (const types of ["test/types", "test/types/dom", "test/types/status-page"]) run("node_modules/typescript/bin/tsc", "-p", types);
   runInNode(testsIn("").filter((name) => !(short && LONG.test(name))));
   // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
   runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);

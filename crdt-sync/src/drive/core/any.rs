@@ -25,8 +25,8 @@ macro_rules! any_replica {
 
             fn behind(&self) -> u64 {
                 let own = self.written();
-                let others = self.active().filter(|(other, _)| *other != self.id());
-                others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
+                let others = self.active_among(&own).filter(|(other, _)| *other != self.id());
+                others.map(|(_, has)| own.difference(&has).len()).max().unwrap_or(0)
             }
         }
     };
@@ -71,11 +71,17 @@ any_replica! {
     fn let_rest(self: &mut Self, peer: PeerId);
     #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "websocket")]
+    fn homes_expected(self: &Self) -> usize;
+    #[cfg(feature = "websocket")]
+    fn expect_homes(self: &mut Self, count: usize);
 
     #[cfg(feature = "relay")]
     fn limit_to_reading(self: &mut Self, peer: PeerId, now: Now);
     #[cfg(feature = "relay")]
     fn limit_to_writing(self: &mut Self, peer: PeerId);
+    #[cfg(feature = "relay")]
+    fn set_quota(self: &mut Self, bytes_max: u64);
     #[cfg(feature = "relay")]
     fn set_owners(self: &mut Self, peer: PeerId, owners: std::sync::Arc<dyn crate::replica::Owners>);
     #[cfg(feature = "relay")]

@@ -10,6 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::RelayNode;
 use super::blocking::Blocking;
+use super::cluster::Cluster;
 use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::presence::Presence;
@@ -17,6 +18,7 @@ use super::shelf::Shelf;
 use super::vitals::Vitals;
 use super::voters::Electorate;
 use crate::drive::core::disk::Done;
+use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
@@ -74,6 +76,7 @@ struct Opened {
     links: (Option<Who>, Vec<Service>),
     ride: DocumentRide,
     vitals: Vitals,
+    cluster: Arc<Cluster>,
 }
 
 /// Who enters a document.
@@ -85,6 +88,8 @@ pub(super) enum Who {
     /// Another relay that votes, as somebody is in the document there. Two relays would keep it open for each other, so it
     /// is kept open for none of them.
     Voter,
+    /// A relay that keeps its store complete. It brings its own links.
+    Copier,
 }
 
 impl Opened {
@@ -93,6 +98,7 @@ impl Opened {
         (node, vitals): (RelayNode, Vitals),
         room: OwnedSemaphorePermit,
         engine: &Engine,
+        peers: &Peers,
     ) -> Self {
         Self {
             ride: engine.ride(&node),
@@ -100,6 +106,7 @@ impl Opened {
             node: Arc::new(node),
             room,
             vitals,
+            cluster: Arc::clone(&peers.cluster),
             left: None,
             clients: Arc::default(),
             relays: Arc::default(),
@@ -111,16 +118,16 @@ impl Opened {
     fn welcome(&mut self, who: Who, peers: &Arc<Peers>) -> Guest {
         let held = match who {
             Who::Client => Some(Arc::clone(&self.clients)),
-            Who::Relay => Some(Arc::clone(&self.relays)),
+            Who::Relay | Who::Copier => Some(Arc::clone(&self.relays)),
             Who::Voter => None,
         };
         self.left.take_if(|_| held.is_some());
         self.clients_left.take_if(|_| who == Who::Client);
         let needed = self.needed_links();
-        if needed == Some(Who::Relay) || self.links.0.is_none() {
+        if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed, peers);
         }
-        Guest { node: Arc::clone(&self.node), _held: held }
+        Guest { node: Arc::clone(&self.node), vitals: self.vitals.clone(), _held: held }
     }
 
     /// As whom this relay has to be in the same document at others, at this moment.
@@ -174,6 +181,7 @@ impl Opened {
 #[derive(Clone)]
 pub struct Guest {
     node: Arc<RelayNode>,
+    vitals: Vitals,
     /// It is not closed while somebody holds this.
     _held: Option<Arc<()>>,
 }
@@ -197,20 +205,27 @@ impl Documents {
         shelf: Arc<Shelf>,
         open_max: usize,
         peers: Arc<Peers>,
-        electorate: Electorate,
+        electorate: Arc<Electorate>,
         engine: Engine,
         workers: Workers,
     ) -> Self {
+        let cluster = Arc::clone(&peers.cluster);
         let opener = move |document| {
             let Some(store) = shelf.take(document)? else { return Ok(None) };
+            let way = cluster.way_to_vote(&shelf, document);
             let mut config = electorate.config(document);
             // `Rooms` limits them, and tells the client.
             config.limits.links_max = usize::MAX;
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
+            let tenure = store.tenure.clone();
             let node = Node::<Document>::start(&workers, Box::new(store), config)?;
-            electorate.join(&node)?;
+            if let Some(tenure) = tenure {
+                let report = reporter(Arc::downgrade(&node.core.driver()));
+                tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
+            }
+            electorate.join(&node, way)?;
             node.core.observe(Presence::default())?;
             Ok(Some(node))
         };
@@ -229,7 +244,8 @@ impl Documents {
         }))
     }
 
-    /// The replica of a scope; none where there is no room for it, or all are closed for good.
+    /// The replica of a scope; none where there is no room for it, or all are closed for good. A client also gets none if the
+    /// document may be missing here.
     pub(super) async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
@@ -237,6 +253,40 @@ impl Documents {
         tokio::spawn(crate::drive::core::aside::task(async move { table.enter(scope, who).await }))
             .await
             .expect("opening a store does not panic")
+    }
+
+    /// Closes a document whoever is in it, and does blocking work before anybody can open it again.
+    pub(super) async fn while_closed<R: Send + 'static>(
+        &self,
+        document: ScopeId,
+        work: impl FnOnce() -> R + Send + 'static,
+    ) -> Option<R> {
+        let table = Arc::clone(&self.0);
+        let task = async move {
+            let place = table.places(|places| Some(Arc::clone(places.as_mut()?.entry(document).or_default())))?;
+            let mut locked = place.0.lock().await;
+            if let Some(opened) = locked.take() {
+                drop(end(opened).await);
+            }
+            let answer = table.opening.run(work).await.ok();
+            table.peers.cluster.note_change(document);
+            drop(locked);
+            drop(place);
+            table.forget_empty(document);
+            answer
+        };
+        tokio::spawn(crate::drive::core::aside::task(task)).await.ok()?
+    }
+
+    /// Some of the open nodes, from this id on and around.
+    pub(super) fn sample(&self, from: ScopeId, count: usize) -> Vec<Arc<crate::drive::core::Driver>> {
+        self.0.places(|places| {
+            let around = places.iter().flat_map(|places| places.range(from..).chain(places.range(..from)));
+            around
+                .filter_map(|(_, place)| Some(place.0.try_lock().ok()?.as_ref()?.node.core.driver()))
+                .take(count)
+                .collect()
+        })
     }
 
     /// How many are open.
@@ -285,11 +335,32 @@ impl Documents {
         bytes
     }
 
+    /// Closes a document without the usual wait, unless somebody is in it or its edits are unsent.
+    pub(super) async fn close_if_left(&self, document: ScopeId) {
+        if let Some(place) = self.0.places(|places| places.as_ref()?.get(&document).cloned())
+            && !place.0.lock().await.as_mut().is_some_and(|opened| opened.is_over(Duration::ZERO))
+        {
+            return;
+        }
+        let table = Arc::clone(&self.0);
+        let _ = tokio::spawn(crate::drive::core::aside::task(async move { table.close_unused(document).await })).await;
+    }
+
     /// Ends all open documents, as the store that they share has failed.
     pub(super) fn fail(&self) {
         for (_, place) in self.0.all() {
             if let Some(core) = place.0.try_lock().ok().and_then(|opened| Some(opened.as_ref()?.node.core.driver())) {
                 core.post(|core| core.done(Done::Failed(StorageFault::Poisoned.into())));
+            }
+        }
+    }
+
+    /// Has a worker call `f` for each open document.
+    pub(super) async fn each(&self, f: impl FnOnce(&RelayNode) + Clone + Send + 'static) {
+        for (_, place) in self.0.all() {
+            if let Some(opened) = &*place.0.lock().await {
+                let (node, f) = (Arc::clone(&opened.node), f.clone());
+                opened.node.core.driver().post(move |_| f(&node));
             }
         }
     }
@@ -341,13 +412,19 @@ impl Table {
     }
 
     async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+        if !self.peers.cluster.may_open().await {
+            return Ok(None);
+        }
         let Some(place) = self.places(|places| Some(Arc::clone(places.as_mut()?.entry(scope).or_default()))) else {
             return Ok(None);
         };
         let entered = self.enter_at(&place, scope, who).await;
         drop(place);
         self.forget_empty(scope);
-        entered
+        let Some(guest) = entered? else { return Ok(None) };
+        let may_serve =
+            who != Who::Client || self.peers.cluster.may_serve(scope, || guest.vitals.known().is_empty).await;
+        Ok(may_serve.then_some(guest))
     }
 
     async fn enter_at(&self, place: &Place, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
@@ -367,7 +444,7 @@ impl Table {
         let open = move || opener(scope)?.map(|node| Vitals::of(&node).map(|vitals| (node, vitals))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
-        let opened = place.insert(Opened::new(scope, node, room, &self.engine));
+        let opened = place.insert(Opened::new(scope, node, room, &self.engine, &self.peers));
         Ok(Some(opened.welcome(who, &self.peers)))
     }
 
@@ -409,6 +486,7 @@ async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     if let Err(error) = &outcome {
         super::store_failed(opened.document, error);
     }
+    opened.cluster.note_change(opened.document);
     (opened.room, outcome)
 }
 

@@ -11,13 +11,14 @@ use tokio_tungstenite::tungstenite::handshake::server::ErrorResponse;
 use tokio_tungstenite::tungstenite::http::{HeaderMap, HeaderValue, StatusCode, header};
 
 use super::RelayNode;
+use super::cluster::{Cluster, SEATS};
 use super::config::{RelayConfigError, RelayPeer};
 use super::rooms::Rooms;
 use crate::drive::net::tcp::Service;
 use crate::drive::net::trust;
 use crate::drive::net::websocket::mux::Label;
 use crate::drive::net::websocket::{self, Greeting, Route, SharedSocket};
-use crate::terms::ScopeId;
+use crate::terms::{Limits, ScopeId};
 
 /// What a relay says of itself when it connects to another one, in the head of the request. With a token that no peer has
 /// it would else pass for a client, and each of the two keep a document open for the other.
@@ -29,6 +30,9 @@ pub(super) const FOR_CLIENTS: &str = "clients";
 /// It comes as voters have to know each other. Nobody keeps a document open for that.
 pub(super) const FOR_VOTE: &str = "vote";
 
+/// It comes for the list of all documents.
+pub(super) const FOR_CATALOG: &str = "catalog";
+
 /// The header with the mark of the relay that connects. No address tells a relay that it is its own: names, proxies and
 /// containers hide that.
 const MARK: &str = "crdt-relay-mark";
@@ -36,13 +40,17 @@ const MARK: &str = "crdt-relay-mark";
 /// Each open document has its own link to a peer, and they all fail together.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
+/// The address, the authority, and what the request has said of seats.
+type SocketKey = (String, Option<PathBuf>, Option<String>);
+
 pub(super) struct Peers {
     /// Drawn at the start, so no other relay has it.
     mark: HeaderValue,
     list: Mutex<Vec<RelayPeer>>,
-    sockets: Mutex<BTreeMap<(String, Option<PathBuf>), Arc<SharedSocket>>>,
+    sockets: Mutex<BTreeMap<SocketKey, Arc<SharedSocket>>>,
     warned: Mutex<BTreeMap<String, Instant>>,
     rooms: Arc<Rooms>,
+    pub(super) cluster: Arc<Cluster>,
 }
 
 impl Peers {
@@ -53,6 +61,7 @@ impl Peers {
             sockets: Mutex::default(),
             warned: Mutex::default(),
             rooms,
+            cluster: Arc::default(),
         })
     }
 
@@ -68,18 +77,55 @@ impl Peers {
     /// Links a document with each peer, which is told why.
     pub(super) fn link(self: &Arc<Self>, document: ScopeId, node: &RelayNode, why: &'static str) -> Vec<Service> {
         let link = |peer: &RelayPeer| {
-            let (route, greeting) = self.way_to(peer, document, why);
-            websocket::dial(node.core.driver(), route, Box::new(greeting))
+            let (peers, peer, core) = (Arc::clone(self), peer.clone(), node.core.driver());
+            let mut told = self.cluster.seats_told.subscribe();
+            Service::spawn(async move {
+                while peers.addresses().contains(&peer.address) {
+                    let (route, greeting) = peers.way_to(&peer, document, why);
+                    let _link = websocket::dial(Arc::clone(&core), route, Box::new(greeting));
+                    let _ = told.changed().await;
+                }
+            })
         };
         self.list().iter().map(link).collect()
+    }
+
+    pub(super) fn addresses(&self) -> Vec<String> {
+        self.list().iter().map(|peer| peer.address.clone()).collect()
+    }
+
+    pub(super) async fn open_catalog(
+        self: &Arc<Self>,
+        address: &str,
+        limits: &Limits,
+    ) -> std::io::Result<websocket::Link> {
+        let peer =
+            self.list().iter().find(|peer| peer.address == address).cloned().ok_or(std::io::ErrorKind::NotFound)?;
+        let (route, greeting) = self.way_to(&peer, ScopeId::from_bytes([0; 16]), FOR_CATALOG);
+        websocket::open(&route, &greeting, limits).await.inspect_err(|error| {
+            if !error.get_ref().and_then(|error| error.downcast_ref()).is_some_and(|error| greeting.gives_up(error)) {
+                greeting.failed(error);
+            }
+        })
     }
 
     fn way_to(self: &Arc<Self>, peer: &RelayPeer, document: ScopeId, why: &'static str) -> (Route, ToPeer) {
         let mut route = Route::from(peer.address.clone());
         route.authority.clone_from(&peer.authority);
+        let seats = self.cluster.seats();
         let mut sockets = self.sockets.lock().unwrap_or_else(PoisonError::into_inner);
-        let socket = Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone())).or_default());
-        (route, ToPeer { peers: Arc::clone(self), socket, address: peer.address.clone(), document, why })
+        let socket =
+            Arc::clone(sockets.entry((peer.address.clone(), peer.authority.clone(), seats.clone())).or_default());
+        (route, ToPeer { peers: Arc::clone(self), socket, seats, address: peer.address.clone(), document, why })
+    }
+
+    pub(super) fn warn(&self, address: &str, error: &std::io::Error) {
+        let mut warned = self.warned.lock().unwrap_or_else(PoisonError::into_inner);
+        warned.retain(|_, last| last.elapsed() < WARN_EVERY);
+        warned.entry(address.to_owned()).or_insert_with(|| {
+            tracing::warn!(%address, %error, "a link to this peer failed");
+            Instant::now()
+        });
     }
 
     fn is_own(&self, headers: &HeaderMap) -> bool {
@@ -107,6 +153,7 @@ pub(super) fn check_authorities(peers: &[RelayPeer]) -> Result<(), RelayConfigEr
 struct ToPeer {
     peers: Arc<Peers>,
     socket: Arc<SharedSocket>,
+    seats: Option<String>,
     address: String,
     document: ScopeId,
     why: &'static str,
@@ -127,6 +174,9 @@ impl Greeting for ToPeer {
     fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(FROM_RELAY, HeaderValue::from_static(self.why));
         headers.insert(MARK, self.peers.mark.clone());
+        if let Some(Ok(seats)) = self.seats.as_deref().map(HeaderValue::from_str) {
+            headers.insert(SEATS, seats);
+        }
         if let Some(Ok(bearer)) =
             self.token().map(|token| format!("Bearer {}", utf8_percent_encode(&token, NON_ALPHANUMERIC)).try_into())
         {
@@ -140,11 +190,7 @@ impl Greeting for ToPeer {
     }
 
     fn failed(&self, error: &std::io::Error) {
-        let mut warned = self.peers.warned.lock().unwrap_or_else(PoisonError::into_inner);
-        if warned.get(&self.address).is_none_or(|last| last.elapsed() >= WARN_EVERY) {
-            warned.insert(self.address.clone(), Instant::now());
-            tracing::warn!(address = %self.address, %error, "a link to this peer failed");
-        }
+        self.peers.warn(&self.address, error);
     }
 
     fn gives_up(&self, error: &Error) -> bool {
@@ -152,6 +198,8 @@ impl Greeting for ToPeer {
         if is_own {
             tracing::info!(address = %self.address, "this peer is the relay itself, and is left out");
             self.peers.list().retain(|peer| peer.address != self.address);
+            // Links that have shared this attempt do not know why it failed.
+            self.peers.cluster.seats_told.send_modify(|_| {});
         }
         is_own
     }

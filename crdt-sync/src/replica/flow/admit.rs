@@ -18,7 +18,9 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
 use crate::strong::Electorate;
 use crate::terms::{Event, Now, PeerId, RefuseReason};
-use crate::wire::{Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf};
+use crate::wire::{
+    Answer, CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, SummaryOf, TransferMessage,
+};
 
 /// An honest client proposes one commit at a time, and passes on those of its other tabs.
 const PROPOSALS_OF_WRITER_MAX: usize = 16;
@@ -85,16 +87,20 @@ impl<S: DotStore> Replica<S> {
             | Message::Graft(_)
             | Message::Same(_)
             | Message::More { .. }
+            | Message::Transfer(_, TransferMessage::Kept(_) | TransferMessage::Pull)
             | Message::Done { .. }
             | Message::Cancel { .. }
             | Message::Write(_)
             | Message::Written(_)
             | Message::Gossip(_) => Some(message),
+            Message::AskVoters => Some(message),
+            Message::Voters(_) => None,
             Message::Have(dots) => Some(Message::Have(self.view().credible(from, &dots).into_owned())),
             Message::Refuse(ref refuse) => {
                 (!matches!(refuse.reason, RefuseReason::IdInUse | RefuseReason::RetiredId)).then_some(message)
             }
             Message::Lent { .. }
+            | Message::OverQuota(_)
             | Message::Slot(Proposed { .. } | Prepare { .. } | Promise { .. } | Accept { .. } | Accepted { .. }) => {
                 None
             }
@@ -113,6 +119,7 @@ impl<S: DotStore> Replica<S> {
             | Message::Entries { .. }
             | Message::Cells { .. }
             | Message::LiveSet { .. }
+            | Message::Transfer(..)
             | Message::Finish(_)
                 if reads =>
             {
@@ -123,6 +130,7 @@ impl<S: DotStore> Replica<S> {
             _ if reads => None,
 
             Message::NotInLog(_)
+            | Message::Transfer(..)
             | Message::Cells { .. }
             | Message::LiveSet { .. }
             | Message::Borrow
@@ -204,7 +212,8 @@ impl<S: DotStore> Replica<S> {
             return false;
         }
         // One that cannot be decided would keep its place for a minute, here and at the leader.
-        let is_early = record.own.first > self.view().slot() + 1 || !record.after.is_subset(self.journal.received());
+        let is_early = record.own.first > self.journal.received().last(record.own.replica) + 1
+            || !record.after.is_subset(self.journal.received());
         let is_greedy = self.order.count_from(from) >= PROPOSALS_OF_WRITER_MAX;
         let waits =
             self.delivery.withheld.withhold(from, self.view().unvouched_causes(record), now) || is_early || is_greedy;
@@ -219,6 +228,7 @@ impl<S: DotStore> Replica<S> {
         match action {
             RepairAction::Commit { peer, repair, delta, received, .. } if self.view().rank(*peer) != Rank::Server => {
                 self.admit_delta(*peer, *repair, delta, received, now)
+                    && self.ration_repair(*peer, *repair, delta, received, now)
             }
             _ => true,
         }

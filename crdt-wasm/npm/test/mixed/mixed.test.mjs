@@ -140,3 +140,67 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   }
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
+
+test(`a client of ${RELEASE} fetches a large document, is held at the quota, and deletes`, { skip: RELEASE === UNCHECKED }, async (context) => {
+  const relay = await startRelay("document_bytes_max = 3_050_000\n", today.relay);
+  context.after(relay.stop);
+  const [writer, other] = await Promise.all([old, today].map((version) => open(version, { schema: { values: version.t.lwwMap() } })));
+  const value = "x".repeat(100_000);
+  for (let key = 0; key < 30; key++) other.root.values.set(`${key}`, value);
+  today.link(other, relay);
+  await until(() => other.status.snapshot().server === "synced");
+  old.link(writer, relay);
+  await until(() => writer.root.values.size === 30);
+  writer.root.values.set("more", value);
+  await new Promise((resolve) => setTimeout(resolve, 2_000));
+  assert.deepEqual([writer.status.snapshot().unacked, other.root.values.has("more")], [1, false]);
+  writer.root.values.delete("0");
+  await until(() => other.root.values.has("more") && writer.status.snapshot().unacked === 0);
+});
+
+test(`a document of a lone relay of ${RELEASE} gets commits, and its old client goes on`, linked, async (context) => {
+  const relay = await startRelay("", old.relay);
+  context.after(relay.stop);
+  const [a, b] = [await open(old), await open(today)];
+  editAll(a, 0);
+  old.link(a, relay);
+  today.link(b, relay);
+  await same(a, b);
+  const commit = (name) => b.commit(() => b.root.red.set(name, 1), LONG);
+  await relay.kill();
+  await relay.start(today.relay);
+  await until(() => b.status.snapshot().server === "synced");
+  await commit("first");
+  editAll(a, 1);
+  await commit("second");
+  const late = await open(old);
+  old.link(late, relay);
+  await until(() => a.root.red.size === 2 && late.root.red.size === 2);
+  await same(a, b);
+  await same(late, b);
+  assert.equal(a.health().violations, 0);
+});
+
+test(`a page of ${RELEASE} reads the grants to many visitors, and waits for the causes of a short first delta`, async () => {
+  const make = ({ createDoc, t }, initial) => {
+    docs.push(createDoc({ schema: { stock: t.boundedCounter() }, documentId, initial }));
+    return docs.at(-1);
+  };
+  const [bank, page] = [make(today), make(old)];
+  bank.root.stock.increment(100);
+  for (let n = 1; n <= 40; n++) for (const to of [String(n).padStart(32, "0"), page.replicaId]) assert.ok(bank.root.stock.grant(to, 1));
+  assert.ok(bank.root.stock.tryDecrement(5));
+  page.merge(bank.encode());
+  assert.deepEqual([page.root.stock.value, page.root.stock.rights, page.encode()], [95, 40, bank.encode()]);
+  if (RELEASE === UNCHECKED) return;
+
+  let [saved, visit, sent] = [undefined, bank, undefined];
+  for (let n = 0; n < 40; n++) {
+    if (saved) page.merge(saved);
+    const next = (visit = make(today, (saved = visit.encode())));
+    sent = new Promise((got) => next.onDelta(got));
+    next.root.stock.increment(1);
+  }
+  assert.ok((await sent).length < 200);
+  assert.deepEqual([page.merge(await sent).waiting, page.merge(saved).waiting, page.root.stock.value], [1, 0, 135]);
+});
