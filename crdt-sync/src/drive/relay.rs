@@ -430,7 +430,7 @@ impl Relay {
     }
 
     /// Opens the document with this name, to read or edit it from the server's side. It stays open until the returned
-    /// guest is dropped.
+    /// guest is dropped. With peers, it may lack their edits for a while: read at a level to be sure.
     ///
     /// # Errors
     /// If too many documents are open or stored, or the store of this one can't be opened. With a database, that includes
@@ -438,7 +438,7 @@ impl Relay {
     pub async fn document(&self, name: &str) -> Result<Guest, NodeError> {
         // So that lists, prefixes and webhooks know the name. The program itself is refused nothing.
         let _place = self.claim(ScopeId::named(name), Some(name.to_owned()), false).await;
-        self.documents.enter(ScopeId::named(name), Who::Client).await?.ok_or(NodeError::Closed)
+        self.documents.enter_as_it_is(ScopeId::named(name), Who::Client).await?.ok_or(NodeError::Closed)
     }
 
     /// Shuts the relay down: tells every client, writes the last edits and closes all documents. Clients have up to 5

@@ -1,5 +1,6 @@
 //! What the later parts may read of the earlier ones. It does not name the data type, so code on it is compiled once.
 
+mod alone;
 mod homes;
 mod rank;
 mod voters;

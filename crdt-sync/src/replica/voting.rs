@@ -2,9 +2,7 @@
 
 mod alone;
 
-pub(crate) use alone::Alone;
-#[cfg(feature = "relay")]
-pub(crate) use alone::Mandate;
+pub(crate) use alone::{Alone, Mandate};
 
 use crdt_core::small::Nested as _;
 use crdt_core::{Document, DotSet, DotStore, ReplicaId};

@@ -250,6 +250,14 @@ impl Documents {
     /// The replica of a scope; none where there is no room for it, or all are closed for good. A client also gets none if the
     /// document may be missing here.
     pub(super) async fn enter(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
+        let Some(guest) = self.enter_as_it_is(scope, who).await? else { return Ok(None) };
+        let may_serve =
+            who != Who::Client || self.0.peers.cluster.may_serve(scope, || guest.vitals.known().is_empty).await;
+        Ok(may_serve.then_some(guest))
+    }
+
+    /// The same, even if the document is empty only because it was not copied yet.
+    pub(super) async fn enter_as_it_is(&self, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {
         let table = Arc::clone(&self.0);
         // Whoever comes may be gone before the store is open; it is opened to its end all the same, or the next one would
         // find a store that is in use.
@@ -424,10 +432,7 @@ impl Table {
         let entered = self.enter_at(&place, scope, who).await;
         drop(place);
         self.forget_empty(scope);
-        let Some(guest) = entered? else { return Ok(None) };
-        let may_serve =
-            who != Who::Client || self.peers.cluster.may_serve(scope, || guest.vitals.known().is_empty).await;
-        Ok(may_serve.then_some(guest))
+        entered
     }
 
     async fn enter_at(&self, place: &Place, scope: ScopeId, who: Who) -> Result<Option<Guest>, NodeError> {

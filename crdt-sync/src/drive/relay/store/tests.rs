@@ -83,8 +83,9 @@ fn trust(loaded: &Loaded) -> Trust {
     Trust::of(loaded, loaded.meta.as_ref().map(|meta| meta.marker))
 }
 
+/// A relay keeps the rows of the feed to itself, for the receipts of patches.
 fn content(loaded: Loaded) -> Loaded {
-    Loaded { marker: None, is_newest: false, commits_missing: 0, ..loaded }
+    Loaded { feed: Default::default(), marker: None, is_newest: false, commits_missing: 0, ..loaded }
 }
 
 /// Three open documents, each with one edit in a chunk and two in the journal.
