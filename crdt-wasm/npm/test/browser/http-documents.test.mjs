@@ -74,7 +74,8 @@ test("each operation reaches a client", async (context) => {
     op("test", ["pages", "none"], null),
     op("increment", ["n"], -3),
     op("splice", ["note"], "d", { at: 2, remove: 1 }),
-    op("splice", ["pages", "a"], "!"),
+    op("splice", ["pages", "a"], "!?"),
+    op("splice", ["pages", "a"], "", { remove: 1 }),
     op("add", ["tags"], "y"),
     op("discard", ["tags"], "x"),
     op("insert", ["cards"], { title: "c" }),
@@ -113,6 +114,7 @@ test("a bad patch says what is wrong, and changes nothing", async (context) => {
     [422, /ops\[1\]: expected a string, at \["cards",2,"title"\]/, op("insert", ["cards"], { title: 1 })],
     [422, /no such field/, op("set", ["x"], 1)],
     [422, /no such operation/, op("increment", ["note"], 1)],
+    [422, /53 bits/, op("set", ["look", "id"], 2 ** 60)],
     [422, /only grows/, op("increment", ["up"], -1)],
     [422, /cannot be removed/, op("remove", ["up"])],
     [422, /rights/, op("increment", ["x"], 1), { x: "boundedCounter" }],
@@ -197,6 +199,14 @@ test("patches share one replica id", async (context) => {
   assert.ok((await doc.encode()).length < 200);
 });
 
+test("a relay without peers has the levels of voters", async (context) => {
+  const relay = await startApi(context);
+  for (const [done, query] of [{ level: "quorum" }, { level: "linearizable" }, { level: "committed" }, { level: "bounded", age_ms: 100 }].entries()) {
+    assert.equal((await relay.count("a", { query: { ...query, ack: "majority" } })).detail, undefined);
+    assert.deepEqual((await relay.get("a", { query })).data, { n: done + 1 });
+  }
+});
+
 test("reads and patches wait for a session and for a level, or say that they could not", async (context) => {
   const relays = await Promise.all([0, 1].map(() => makeApi(context, "", { embedded: true })));
   const [voters, [one, other]] = [JSON.stringify(relays.map((relay) => relay.id())), relays];
@@ -216,6 +226,9 @@ test("reads and patches wait for a session and for a level, or say that they cou
   await one.kill();
   await other.start();
   assert.deepEqual([(await other.get("a", { query })).code, (await other.count("a", { query })).code], ["not_yet", "not_yet"]);
+  const reset = (time) => other.patch("a", schema, [op("test", ["n"], 2), op("set", ["n"], 9)], { query: { level: "quorum", ...time } });
+  assert.equal((await reset(hasty)).code, "not_yet");
   await one.start();
-  assert.deepEqual((await other.get("a", { query: { ...query, ...patient } })).data, { n: 2 });
+  assert.equal((await reset(patient)).status, 200);
+  assert.deepEqual((await other.get("a", { query: { ...query, ...patient } })).data, { n: 9 });
 });

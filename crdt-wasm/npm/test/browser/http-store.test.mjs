@@ -64,6 +64,22 @@ test("neither a client, nor a patch, nor a backup brings a deleted document back
   }
 });
 
+test("a deletion reaches a peer, also one that was down", async (context) => {
+  const relays = await Promise.all([0, 1].map(() => makeApi(context, API, embedded)));
+  relays.forEach((relay, at) => relay.configure(`[[peers]]\naddress = "${new URL(relays[1 - at].url).host}"\ntokens = "a word that only relays know"\n`));
+  await Promise.all(relays.map((relay) => relay.start()));
+  const [one, other] = relays;
+  const answers = (name, status) => until(async () => (await other.get(name)).status === status, `${name}: ${status}`);
+  for (const name of ["a", "b"]) await one.count(name).then(() => answers(name, 200));
+  await one.delete("a");
+  await answers("a", 410);
+  await other.kill();
+  await one.delete("b");
+  await other.start();
+  await answers("b", 410);
+  assert.deepEqual([await one.names(), await other.names()], [[], []]);
+});
+
 test("webhooks are signed, survive a kill, are repeated until taken, and miss no edit", async (context) => {
   const [secrets, heard] = [[1, 2].map((byte) => Buffer.alloc(32, byte)), []];
   const server = createServer(async (request, response) => heard.push({ headers: request.headers, body: await text(request), response })).listen(0, "127.0.0.1");

@@ -50,6 +50,7 @@ impl Relay {
     }
 
     async fn carry_out(&self, request: DocumentRequest) -> Outcome {
+        let level = level(request.level.as_deref(), request.age_ms)?;
         let (id, DocumentRequest { name, by_prefix, session, within_ms, action, .. }) = (request.document(), request);
         let token = session.map_or(Ok(Token::new(id)), |token| token.parse()).map_err(bad_session)?;
         let within = Duration::from_millis(within_ms.into());
@@ -58,8 +59,8 @@ impl Relay {
             Action::Delete if matches!(place, Err(Farewell::UNAUTHORIZED)) => Err(Farewell::UNAUTHORIZED.into()),
             // Also one that is damaged, or whose deletion was cut short.
             Action::Delete => Ok(self.bury(id, name).await.map(|()| Reply::DONE)?),
-            Action::Read { level, age_ms, schema } => {
-                let (_place, level) = (place?, self::level(level.as_deref(), age_ms)?);
+            Action::Read { schema } => {
+                let _place = place?;
                 let (schema, shelf) = (schema.as_deref().map(schema::parse).transpose()?, Arc::clone(&self.shelf));
                 let may_come = self.documents.has(id) || self.shares_documents() || token != Token::new(id);
                 if !may_come && !self.reading.run(move || shelf.has(id)).await.map_err(Reply::unavailable)?? {
@@ -76,7 +77,7 @@ impl Relay {
                 // These are of another opening only if the guest's node is closed, and then it takes no edit.
                 let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
                 let quota = self.settings.borrow().config.document_bytes_max;
-                let write = Write { patch, quota, receipt, receipts, majority, within };
+                let write = Write { patch, quota, receipt, receipts, majority, level, within };
                 in_session(guest, token, move |session| write.run(session).boxed()).await
             }
         }
@@ -127,11 +128,7 @@ fn level(names: Option<&str>, age_ms: Option<u32>) -> Result<Level, Reply> {
 
 async fn read(mut session: Session<Document>, level: Level, within: Duration, schema: Option<Fields>) -> Outcome {
     let answer = session.read(level, within, |document| super::read::document(document, schema.as_ref())).await;
-    let answer = answer.map_err(|error| match error {
-        ReadError::Level(error) => Reply::bad(error),
-        ReadError::Node(error) => error.into(),
-        missed => not_yet(missed),
-    })?;
+    let answer = answer.map_err(unread)?;
     let token = session.token().await?;
     if token.reads().is_empty() {
         return Err(not_found());
@@ -147,6 +144,7 @@ struct Write {
     receipt: Option<Receipt>,
     receipts: Arc<Watch<Receipts>>,
     majority: bool,
+    level: Level,
     within: Duration,
 }
 
@@ -160,6 +158,9 @@ impl Write {
             WriteError::Node(error) => error.into(),
             missed => not_yet(missed),
         })?;
+        if self.level != Level::eventual() {
+            session.read(self.level, self.within, |_| ()).await.map_err(unread)?;
+        }
         let replayed = core.edit(|replica, now, _| {
             let earlier =
                 self.receipt.and_then(|new| Some(self.receipts.read(|all| all.patch_of(&new.key))? == new.patch));
@@ -210,6 +211,14 @@ async fn in_session(
             (Poll::Pending, work) => work,
         };
         woken.0.notified().await;
+    }
+}
+
+fn unread<R>(error: ReadError<R>) -> Reply {
+    match error {
+        ReadError::Level(error) => Reply::bad(error),
+        ReadError::Node(error) => error.into(),
+        missed => not_yet(missed),
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 
 use super::read;
 use super::schema::{Fields, Type};
-use super::values::{from_json, number};
+use super::values::{from_json, integer};
 
 #[derive(Clone, Copy)]
 pub(super) enum Act<'p> {
@@ -251,7 +251,12 @@ impl<'p> Step<'p> {
             let new = match value {
                 Json::Object(_) => from_json(&json!({}))?,
                 Json::Array(_) => Value::List(Vec::new()),
-                scalar => scalar.as_f64().map_or_else(|| from_json(scalar), |given| Ok(number(given)))?,
+                scalar => match from_json(scalar)? {
+                    Value::Int(number) if !integer(number).is_number() => {
+                        return Err("JSON has integers of only 53 bits: send a string".into());
+                    }
+                    scalar => scalar,
+                },
             };
             if tag.as_ref() != Some(&new) {
                 // The containers go, too: they hold the old value, or edits that came after that was removed.

@@ -29,13 +29,15 @@ pub(in crate::drive::relay) struct DocumentRequest {
     pub(super) name: Option<String>,
     pub(super) by_prefix: bool,
     pub(super) session: Option<String>,
+    pub(super) level: Option<String>,
+    pub(super) age_ms: Option<u32>,
     pub(super) within_ms: u32,
     pub(super) action: Action,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Action {
-    Read { level: Option<String>, age_ms: Option<u32>, schema: Option<String> },
+    Read { schema: Option<String> },
     Patch { body: String, key: Option<Hash>, majority: bool },
     Delete,
 }
@@ -67,26 +69,29 @@ pub(super) async fn read(
         (ScopeId::named(&called), Some(called.into_owned()))
     };
     let pass = caller.for_document(id, name.as_deref()).await?;
-    let request = |action, session, within_ms| DocumentRequest {
+    let mut request = DocumentRequest {
         id: id.to_bytes(),
         name,
         by_prefix: pass.by_prefix,
-        session,
-        within_ms,
-        action,
+        session: None,
+        level: None,
+        age_ms: None,
+        within_ms: 0,
+        action: Action::Delete,
     };
     if head.method == Method::DELETE {
         if !caller.is_admin() {
             return Err(Reply::problem(403, "forbidden", "only a token of `admins` may delete"));
         }
-        return query.end().map(|()| request(Action::Delete, None, 0));
+        return query.end().map(|()| request);
     }
-    let (session, within_ms) = (query.text("session"), query.number("within_ms", 0..=60_000)?.unwrap_or(5_000));
+    (request.session, request.level) = (query.text("session"), query.text("level"));
+    request.age_ms = query.number("age_ms", 0..=u32::MAX)?;
+    request.within_ms = query.number("within_ms", 0..=60_000)?.unwrap_or(5_000);
     if head.method != Method::PATCH {
-        let age_ms = query.number("age_ms", 0..=u32::MAX)?;
-        let action = Action::Read { level: query.text("level"), age_ms, schema: query.text("schema") };
+        let action = Action::Read { schema: query.text("schema") };
         query.end()?;
-        return caller.count(id, &pass, false).await.map(|()| request(action, session, within_ms));
+        return caller.count(id, &pass, false).await.map(|()| DocumentRequest { action, ..request });
     }
     if pass.access == Access::Read {
         return Err(Reply::problem(403, "forbidden", "this token may only read"));
@@ -97,7 +102,7 @@ pub(super) async fn read(
     let body = timeout(BODY_WITHIN, text(head, body, caller.api.body_bytes_max)).await;
     let body = body.map_err(|_| Reply::problem(408, "timeout", "the body did not arrive in time"))??;
     caller.afford(body.len()).await;
-    Ok(request(Action::Patch { body, key, majority }, session, within_ms))
+    Ok(DocumentRequest { action: Action::Patch { body, key, majority }, ..request })
 }
 
 /// Each user has keys of their own.

@@ -35,7 +35,7 @@ pub(super) fn to_key(key: &Value) -> String {
 }
 
 /// A number as JavaScript would store it, which cannot tell 1.0 from 1.
-pub(super) fn number(number: f64) -> Value {
+fn number(number: f64) -> Value {
     let is_integer = number.fract() == 0.0 && number.abs() <= SAFE as f64;
     if is_integer { Value::Int(number as i128) } else { Float::new(number).map_or(Value::Null, Value::Float) }
 }

@@ -124,7 +124,7 @@ impl<'p> Step<'p> {
     pub(super) fn text(self, text: &mut Edit<'_, Text>) -> Done {
         let len = text.view().map_or(0, Text::len);
         if let Act::Splice(at, remove, new) = self.act {
-            let start = at.unwrap_or(len);
+            let start = at.unwrap_or(len.saturating_sub(remove));
             let end = start.checked_add(remove).filter(|end| *end <= len);
             text.splice(start..end.ok_or_else(|| conflict(format_args!("the text has only {len} characters")))?, new);
             return Ok(());
