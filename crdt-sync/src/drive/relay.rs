@@ -29,7 +29,7 @@
 //! **Limits.** [`RelayConfig`] limits the connections, the documents on disk and the open documents, in total and for
 //! each client. [`Limits`] bounds the memory of each connection. A document without edits is not stored. A document
 //! without clients is closed after a minute, or earlier if another document needs its place or its memory. The relay pings each
-//! client every 20 seconds and closes a connection from which it receives nothing for a minute. Browsers answer pings
+//! silent client, and closes a connection from which it receives nothing for a minute. Browsers answer pings
 //! even for pages in the background.
 //!
 //! **Log and metrics.** The relay reports to `tracing` which clients enter, leave and are refused. It never logs a
@@ -264,7 +264,7 @@ impl Relay {
                 config.engine.clone(),
                 voters::by_document(config),
                 config.later_voters.clone(),
-                config.vote_alone,
+                (config.vote_alone, config.copy_documents),
             )
         };
         if bound(&new.config) != bound(&old.config) {
@@ -400,6 +400,9 @@ impl Relay {
     pub async fn ready(&self) -> Result<(), String> {
         if *self.closing.borrow() {
             return Err("the relay is shutting down".to_owned());
+        }
+        if self.peers.cluster.awaits_seat() {
+            return Err("the relay has not taken over the voter's id: it reaches no peer, or one has that id or an earlier release".to_owned());
         }
         if self.shelf.database().is_none() {
             self.probe_folder().await?;

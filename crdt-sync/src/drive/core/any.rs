@@ -25,8 +25,8 @@ macro_rules! any_replica {
 
             fn behind(&self) -> u64 {
                 let own = self.written();
-                let others = self.active().filter(|(other, _)| *other != self.id());
-                others.map(|(_, has)| own.difference(has).len()).max().unwrap_or(0)
+                let others = self.active_among(&own).filter(|(other, _)| *other != self.id());
+                others.map(|(_, has)| own.difference(&has).len()).max().unwrap_or(0)
             }
         }
     };
@@ -67,6 +67,8 @@ any_replica! {
     #[cfg(feature = "tcp")]
     fn set_certificate(self: &mut Self, peer: PeerId, certificate: Vec<u8>);
     fn limit_frames(self: &mut Self, peer: PeerId, bytes_max: usize);
+    #[cfg(feature = "websocket")]
+    fn let_rest(self: &mut Self, peer: PeerId);
     #[cfg(feature = "websocket")]
     fn set_home(self: &mut Self, peer: PeerId);
     #[cfg(feature = "websocket")]

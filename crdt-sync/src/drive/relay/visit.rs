@@ -11,7 +11,7 @@ use futures_util::{SinkExt as _, StreamExt as _, stream};
 use metrics::counter;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_tungstenite::accept_hdr_async_with_config;
 use tokio_tungstenite::tungstenite::{Bytes, Message};
@@ -40,8 +40,6 @@ pub(super) struct Caller {
     pub(super) asked: Asked,
     /// By then it has to name its document.
     pub(super) deadline: Instant,
-    /// The channels of a socket take turns to have their tokens checked.
-    pub(super) checks: Option<Arc<Semaphore>>,
 }
 
 /// A client that may enter a document, and is counted.
@@ -57,6 +55,8 @@ pub(super) struct Visit {
     pub(super) is_forwarded: bool,
     pub(super) pass: Pass,
     pub(super) trusts_writers: bool,
+    /// A page with a socket of its own takes a silence for a dead line. Voters learn of each other by repairs.
+    pub(super) may_rest: bool,
     /// What it uses of the limits of its token.
     pub(super) by_token: Option<Share>,
 }
@@ -113,7 +113,7 @@ impl Relay {
             Ok(()) => self.hear(&mut link, &seat, deadline).await,
             Err(refused) => Err(refused),
         };
-        let caller = Caller { address, asked, deadline, checks: None };
+        let caller = Caller { address, asked, deadline };
         match first {
             // The subprotocol alone does not decide: a proxy or a wrapper of the socket may hide it from the client.
             Ok(first) if caller.asked.has_channels && mux::opens_channel(&first) => {
@@ -156,8 +156,18 @@ impl Relay {
                         farewell = self.over(&visit, settings) => Some(farewell),
                     });
                 }
+                let seats = caller.asked.seats.as_deref().filter(|_| visit.pass.is_relay);
+                if let Some(seats) = seats
+                    && !Box::pin(self.peers.cluster.admits(seats)).await
+                {
+                    return Err(Farewell::REPLACED);
+                }
                 let (place, guest) = self.enter(&visit, &now).await?;
-                Ok(self.stay(&visit, &place, &guest, seat, settings, &mut link).await)
+                Ok(tokio::select! {
+                    biased;
+                    () = self.peers.cluster.replaced(seats) => Some(Farewell::REPLACED),
+                    farewell = self.stay(&visit, &place, &guest, seat, settings, &mut link) => farewell,
+                })
             };
             let farewell = served.await.unwrap_or_else(|refused: Farewell| {
                 info!(reason = %refused, "client refused");
@@ -236,22 +246,25 @@ impl Relay {
             None => Span::current().record("document", display(document)),
         };
 
-        let mut turn = match &caller.checks {
-            Some(checks) => checks.acquire().await.ok(),
-            None => None,
-        };
-        if let Some(wait) = token.as_ref().map(|_| seat.share.doubt()).filter(|wait| !wait.is_zero()) {
-            turn = None;
-            sleep(wait).await;
+        if token.is_some() {
+            let wait = seat.share.doubt();
+            // A page shows the tokens of all its channels at once, so those count only when they have turned out wrong.
+            if asked.is_channel {
+                seat.share.trust();
+            }
+            if !wait.is_zero() {
+                sleep(wait).await;
+            }
         }
         let question =
             Question { scope: document, name: name.clone(), token: token.clone(), address, is_local: asked.is_local };
         let judged =
             if asked.relay.is_some() { rules.admit_relay(token.as_deref()) } else { rules.admit(question).await };
-        if token.is_some() && judged != Err(Farewell::UNAUTHORIZED) {
-            seat.share.trust();
+        match token.as_ref().map(|_| judged == Err(Farewell::UNAUTHORIZED)) {
+            Some(true) if asked.is_channel => _ = seat.share.doubt(),
+            Some(false) if !asked.is_channel => seat.share.trust(),
+            _ => {}
         }
-        drop(turn);
         let pass = judged?;
         if let Some(user) = &pass.user {
             Span::current().record("user", user.as_str());
@@ -264,7 +277,20 @@ impl Relay {
             if pass.is_relay { None } else { self.count(document, is_new, &pass, token.as_ref(), seat, limits)? };
         let (is_local, trusts_writers) = (asked.is_local, settings.config.trust_writers);
         let who = asked.relay.unwrap_or(if pass.is_relay { Who::Relay } else { Who::Client });
-        Ok(Visit { document, name, who, open, token, is_local, is_forwarded: false, pass, trusts_writers, by_token })
+        let may_rest = asked.is_channel && pass.access != Access::Serve;
+        Ok(Visit {
+            document,
+            name,
+            who,
+            open,
+            token,
+            is_local,
+            is_forwarded: false,
+            pass,
+            trusts_writers,
+            may_rest,
+            by_token,
+        })
     }
 
     /// Takes a place in the room, and opens the document.
@@ -328,9 +354,13 @@ impl Relay {
         info!(access = access.name(), "client entered");
         let (place, trusts_writers) = (Arc::clone(place), visit.trusts_writers);
         let quota = self.settings.borrow().config.document_bytes_max;
+        let may_rest = visit.may_rest;
         let prepare: tcp::Prepare = Box::new(move |replica, peer, now| {
             replica.limit_frames(peer, FRAME_BYTES);
             replica.set_quota(quota);
+            if may_rest {
+                replica.let_rest(peer);
+            }
             match access {
                 Access::Read => replica.limit_to_reading(peer, now),
                 Access::Write if !trusts_writers => replica.limit_to_writing(peer),

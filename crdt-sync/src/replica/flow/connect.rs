@@ -4,7 +4,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, DotStore};
 
 use crate::replica::Replica;
-use crate::replica::links::peer::Peer;
+use crate::replica::links::peer::{Peer, Rank};
 use crate::terms::{Applicant, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
@@ -63,6 +63,12 @@ impl<S: DotStore> Replica<S> {
     /// there, and the peer gets them later through a repair. So a slow peer takes a limited amount of memory.
     pub fn set_backlog(&mut self, peer: PeerId, bytes: usize) {
         self.links.set_backlog(peer, bytes);
+    }
+
+    /// Lets periodic repairs on a stream link pause for five minutes at a time, while both ends have the same and nobody
+    /// edits. The link is then silent, so both ends need another way to notice that it has died, such as pings.
+    pub fn let_rest(&mut self, peer: PeerId) {
+        self.links.let_rest(peer);
     }
 
     /// Limits the length of frames on a link, for a proxy or a server that does not accept longer ones.
@@ -137,7 +143,8 @@ impl<S: DotStore> Replica<S> {
         self.meet_guarded(&open, now);
         let Some(peer) = self.links.get(from) else { return };
         if peer.kind == LinkKind::Stream && open.features & Open::TRANSFERS != 0 {
-            self.delivery.repairs.make_paced(from, now.steady);
+            let is_bounded = peer.rank != Rank::Server && self.quota.bytes_max().is_none();
+            self.delivery.repairs.make_paced(from, is_bounded, now.steady);
         }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));

@@ -10,7 +10,9 @@ use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
 use crate::strong::{Claim, Electorate};
-use crate::terms::{Call, DECIDES, EditError, FrameError, Mode, Now, Own, PeerId, SealError, Steady, Voters, group_of};
+use crate::terms::{
+    Call, DECIDES, EditError, Event, FrameError, Mode, Now, Outcome, Own, PeerId, SealError, Steady, Voters, group_of,
+};
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
 /// Why a closure's changes were undone.
@@ -205,7 +207,12 @@ impl<S: DotStore> Replica<S> {
         }
         self.with_order(now, Order::take_early_offer);
         let durable = self.journal.durable_ticket();
+        let was_doubted = !self.order.knows_order(&self.view());
         self.with_order(now, |order, cx| order.count_own_vote(cx, durable, now));
+        if was_doubted && self.order.knows_order(&self.view()) && !self.calls.is_empty() {
+            // Reads that began without this vote count it now.
+            self.ask_present_voters(now);
+        }
         if let Some(record) = self.order.take_chosen(&view!(self)) {
             self.take_chosen(record, now);
             return true;
@@ -227,7 +234,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Proposes the first commit of the group, if others wait for that.
     fn begin_group(&mut self, now: Now) {
-        self.voting.read_claim(self.state.untyped());
+        self.voting.read_claim(self.state.untyped(), &self.config);
         if !self.order.needs_first_commit(&self.view()) {
             return;
         }
@@ -263,6 +270,11 @@ impl<S: DotStore> Replica<S> {
             }
             SlotMessage::Proposed { call, fate } => {
                 self.order.take_fate(&view!(self), from, call, fate, now);
+                if let (Fate::Dropped, Some(over)) = (fate, self.quota.refusal_on(from))
+                    && let Some(call) = self.order.take_refused(call)
+                {
+                    self.events.push_back(Event::Answered { call, outcome: Outcome::OverQuota(over) });
+                }
                 Ok(())
             }
             _ if !DECIDES || self.is_sequenced() => Ok(()),

@@ -34,6 +34,10 @@ pub(crate) struct Alone {
 }
 
 impl Alone {
+    pub(crate) fn is_lone(self) -> bool {
+        self.mandate != Mandate::Claimed
+    }
+
     /// What this store announces now. `claimed_as` is the store under whose id this copy of the scope last made a claim.
     pub(in crate::replica) fn offer(
         self,
@@ -74,5 +78,5 @@ fn usable_group(view: &View<'_>) -> Option<ReplicaId> {
     }
     let claim = view.voting.claim().filter(|claim| claim.voter == view.id())?;
     let all = Own { replica: claim.group, first: 1, last: view.seen.last(claim.group) };
-    (crate::terms::is_group(view.config.scope, claim.group) && all.is_within(view.received)).then_some(claim.group)
+    all.is_within(view.received).then_some(claim.group)
 }

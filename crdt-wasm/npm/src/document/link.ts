@@ -212,6 +212,12 @@ export class Links {
     if (port.frameMax !== undefined) seam.link_frames(machine.doc, number, port.frameMax);
     this.#wires.set(number, wire);
     link.wires.add(wire);
+    if (port.onAlive) seam.link_rests(machine.doc, number);
+    port.onAlive?.(() => {
+      if (!this.#wires.get(number)?.synced || inside.core.closed || inside.status.snapshot().unacked > 0) return;
+      this.lastSyncedMs = Date.now();
+      inside.status.update();
+    });
     const tell = () => {
       const before = inside.source;
       inside.source = link;
@@ -336,6 +342,10 @@ export class Links {
         this.#note(number, { delays: { ...this.#wires.get(number)?.delays, transfer } });
         return true;
       }
+      case Happened.TooLarge:
+        // Any other transfer that is cancelled goes on within seconds.
+        this.#note(from.u32(), { delays: {} });
+        return false;
       case Happened.OverQuota:
         this.#note(from.u32(), { delays: { overQuota: Object.freeze({ bytes: from.float(), bytesMax: from.float() }) } });
         return true;

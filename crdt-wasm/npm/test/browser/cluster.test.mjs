@@ -22,7 +22,7 @@ async function cluster() {
   return { all, voters };
 }
 
-const ready = (relay, query = "") => fetch(`http://${relay.status}/readyz?${query}`).then(async (answer) => `${answer.status} ${await answer.text()}`);
+const ready = (relay, query = "") => fetch(`http://${relay.status}/readyz?${query}`).then(async (answer) => `${answer.status} ${await answer.text()}`, String);
 
 async function says(relay, words, query) {
   let last;
@@ -35,6 +35,10 @@ test("a new document commits with one voter down, and /readyz tells when it can'
   const [a, b, c] = (await cluster()).all;
   await c.kill();
   assert.equal(await draw(client(a, "first")), 1);
+  const quiet = client(a, "first");
+  await quiet.edit(() => quiet.root.notes.add("a")).acked("majority", LONG);
+  assert.equal(quiet.health().voters.reached, 1);
+  await quiet.policy([{ data: "*", read: ["eventual"], cutOff: "refuse" }]).of("notes").read(LONG, () => {});
   await says(a, /^200.*quorum: yes, 2 of 3/s, "quorum");
   leave();
 
@@ -65,7 +69,7 @@ test("all three disks are replaced in turn, and closed documents keep their data
   way.close();
 
   // The first one twice: by then its id has been written under.
-  for (const at of [0, 1, 2, 0]) {
+  for (const at of process.env.SHORT ? [0, 1, 2] : [0, 1, 2, 0]) {
     await all[at].loseDisk();
     all[at].command("voters", "replace", voters[at]);
     await all[at].start();
@@ -91,10 +95,11 @@ test("a relay with a new disk neither serves a missing document as empty, nor de
   const { status } = link(doc, a);
   await until(() => ["offline", "synced"].includes(status.snapshot().state));
   assert.equal(status.snapshot().state, "offline");
-  await says(a, /^503.*complete: no.*waiting for/s, "complete");
+  await says(a, /^503/, "complete");
   leave();
 
   await c.start();
+  await says(a, /^503.*complete: no.*waiting for/s, "complete");
   await assert.rejects(draw(client(c), { within: 500 }), { code: "NOT_YET" });
   leave();
   await b.start();
@@ -109,7 +114,9 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   const { all, voters } = await cluster();
   const [a, b, c] = all;
   for (const name of ["gone", "dropped", "kept"]) await draw(client(c, name)).then(leave);
-  await c.kill();
+  // A peer that still has a document open would bring it back.
+  await Promise.all(all.map((relay) => relay.kill()));
+  await Promise.all([a.start(), b.start()]);
   c.command("documents", "delete", "dropped");
   const deleted = await fetch(`${a.url.replace("ws", "http")}/v1/documents/gone`, { method: "DELETE", headers: { authorization: `Bearer ${ADMIN}` } });
   assert.ok(deleted.ok, await deleted.text());
@@ -122,14 +129,91 @@ test("a relay that was down hears of deletions, and a replaced one stops", async
   assert.throws(() => c.command("voters", "replace", voters[0]), /that of the voter/);
   assert.throws(() => c.command("voters", "replace", "1".repeat(32)), /not among the voters/);
   assert.throws(() => c.command("voters", "replace", "c"), /no id/);
-  await c.kill();
   const heir = await operated();
-  await configure(heir, voters, [a, b]);
+  await configure(heir, voters, all);
   heir.command("voters", "replace", voters[2]);
   await heir.start();
-  await complete(heir);
+  await says(heir, /^503.*has not taken over/);
+  await assert.rejects(draw(client(heir, "kept"), { within: 600 }), { code: "NOT_YET" });
+  assert.equal(await draw(client(c, "kept")), 2, "a mistyped id does not depose a voter that runs");
+
+  await c.kill();
+  await sleep(100);
+  assert.match(await ready(heir), /^503/, "nor one that is restarted");
   await c.start();
+  await drawn(client(c, "kept"));
+  c.pause();
+  await heir.kill();
+  await configure(heir, voters, [a, b]);
+  await heir.start();
+  await complete(heir);
+  c.resume();
   await says(c, /^503/);
   await b.kill();
-  assert.equal(await drawn(client(heir, "kept")), 1);
+  assert.equal(await drawn(client(heir, "kept")), 2);
+});
+
+test("without voters, a relay copies other documents only if it is told to", async () => {
+  const all = await Promise.all([1, 2, 3].map(() => operated()));
+  const [hub, edge, spare] = all;
+  for (const relay of all) relay.set(`${relay === spare ? "copy_documents = true\n" : ""}${peersOf(all)}`);
+  await hub.start();
+  const doc = client(hub, "closed");
+  await doc.edit(() => doc.root.notes.add("a")).acked(1, LONG).then(leave);
+  await hub.kill();
+  await Promise.all([hub.start(), edge.start()]);
+  await synced(client(edge, "other"));
+  await sleep(200);
+  assert.doesNotMatch(edge.command("documents", "list"), /closed/);
+  await spare.start();
+  await until(() => spare.command("documents", "list").includes("closed") || sleep(100));
+});
+
+test("nobody gets a number twice while voters are killed, rebooted and replaced", { skip: Boolean(process.env.SHORT) }, async (context) => {
+  const { all, voters } = await cluster();
+  const [numbers, rounds] = [[], Number(process.env.ROUNDS ?? 3)];
+  let round = 0;
+  async function keepDrawing(relay) {
+    for (let turn = 0; round < rounds; turn++) {
+      const doc = client(relay, turn % 2 ? "old" : `new-${round}`);
+      await draw(doc, { within: 1_000 }).then(
+        (number) => numbers.push(`${doc.documentId} ${number}`),
+        (error) => assert.match(error.code, /NOT_YET|UNKNOWN/),
+      );
+      doc.dispose();
+      await sleep(50);
+    }
+  }
+  const drawing = Promise.all(all.map(keepDrawing));
+  context.after(() => (round = rounds));
+  for (; round < rounds; round++) {
+    const [at, fault] = [round % 3, ["loseDisk", "powerOff", "kill", "loseDisk"][round % 4]];
+    await all[at][fault]();
+    const enough = numbers.length + 6;
+    await Promise.race([drawing, until(() => numbers.length >= enough)]);
+    if (fault === "loseDisk") all[at].command("voters", "replace", voters[at]);
+    await all[at].start();
+    await complete(...all);
+  }
+  await drawing;
+  assert.deepEqual(numbers, [...new Set(numbers)]);
+  for (const relay of all) assert.ok((await drawn(client(relay, "old"))) >= numbers.filter((one) => one.startsWith("old")).length);
+  context.diagnostic(`${numbers.length} commits`);
+});
+
+test("a read at one of two voters counts the vote that this one recovers meanwhile", async () => {
+  const all = await Promise.all([1, 2].map(() => operated()));
+  const [a, b] = all;
+  for (const relay of all) await configure(relay, all.map((one) => one.id()), all);
+  await Promise.all([a.start(), b.start()]);
+  await draw(client(a)).then(leave);
+  await complete(a, b);
+  b.pause();
+  await a.powerOff();
+  await a.start();
+  const read = fetch(`${a.url.replace("ws", "http")}/v1/documents/queue?level=linearizable&within_ms=10000`, { headers: { authorization: `Bearer ${ADMIN}` } });
+  await sleep(1_200);
+  b.resume();
+  const answer = await read;
+  assert.equal(answer.status, 200, await answer.text());
 });

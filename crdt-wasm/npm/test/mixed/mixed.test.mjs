@@ -157,3 +157,50 @@ test(`a client of ${RELEASE} fetches a large document, is held at the quota, and
   writer.root.values.delete("0");
   await until(() => other.root.values.has("more") && writer.status.snapshot().unacked === 0);
 });
+
+test(`a document of a lone relay of ${RELEASE} gets commits, and its old client goes on`, linked, async (context) => {
+  const relay = await startRelay("", old.relay);
+  context.after(relay.stop);
+  const [a, b] = [await open(old), await open(today)];
+  editAll(a, 0);
+  old.link(a, relay);
+  today.link(b, relay);
+  await same(a, b);
+  const commit = (name) => b.commit(() => b.root.red.set(name, 1), LONG);
+  await relay.kill();
+  await relay.start(today.relay);
+  await until(() => b.status.snapshot().server === "synced");
+  await commit("first");
+  editAll(a, 1);
+  await commit("second");
+  const late = await open(old);
+  old.link(late, relay);
+  await until(() => a.root.red.size === 2 && late.root.red.size === 2);
+  await same(a, b);
+  await same(late, b);
+  assert.equal(a.health().violations, 0);
+});
+
+test(`a page of ${RELEASE} reads the grants to many visitors, and waits for the causes of a short first delta`, async () => {
+  const make = ({ createDoc, t }, initial) => {
+    docs.push(createDoc({ schema: { stock: t.boundedCounter() }, documentId, initial }));
+    return docs.at(-1);
+  };
+  const [bank, page] = [make(today), make(old)];
+  bank.root.stock.increment(100);
+  for (let n = 1; n <= 40; n++) for (const to of [String(n).padStart(32, "0"), page.replicaId]) assert.ok(bank.root.stock.grant(to, 1));
+  assert.ok(bank.root.stock.tryDecrement(5));
+  page.merge(bank.encode());
+  assert.deepEqual([page.root.stock.value, page.root.stock.rights, page.encode()], [95, 40, bank.encode()]);
+  if (RELEASE === UNCHECKED) return;
+
+  let [saved, visit, sent] = [undefined, bank, undefined];
+  for (let n = 0; n < 40; n++) {
+    if (saved) page.merge(saved);
+    const next = (visit = make(today, (saved = visit.encode())));
+    sent = new Promise((got) => next.onDelta(got));
+    next.root.stock.increment(1);
+  }
+  assert.ok((await sent).length < 200);
+  assert.deepEqual([page.merge(await sent).waiting, page.merge(saved).waiting, page.root.stock.value], [1, 0, 135]);
+});
