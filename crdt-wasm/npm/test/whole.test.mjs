@@ -92,6 +92,7 @@ const METHODS = {
   toJSON: ({ doc }) => doc.toJSON(),
   presence: ({ doc }) => doc.presence().set("here"),
   inspect: ({ doc }) => doc.inspect(),
+  policy: ({ doc }) => doc.policy([{ data: "*", read: ["eventual"], cutOff: "answer" }]).of("a").read(soon, () => {}),
   encode: ({ doc }) => doc.encode(),
   version: ({ doc }) => doc.version(),
   deltaSince: ({ doc, peer }) => doc.deltaSince(peer.version()),
