@@ -23,7 +23,7 @@ export async function startRelays(context, count, settings) {
 /** A new client that stays until the test ends. */
 export function enter(context, relay, documentId, { token, ca } = {}) {
   const doc = crdt.createDoc({ schema, documentId });
-  crdt.connect(doc, crdt.webSocket(relay.url, { token, open: (url, protocols) => new WebSocket(url, protocols, { ca }) }));
+  crdt.connect(doc, crdt.webSocket(relay.url, { token, share: true, open: (url, protocols) => new WebSocket(url, protocols, { ca }) }));
   context?.after(() => doc.dispose());
   return doc;
 }

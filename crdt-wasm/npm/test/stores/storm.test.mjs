@@ -39,8 +39,10 @@ test("control: a database that forgets in a crash is caught", async (context) =>
   const [{ relays: [relay], database }, history] = await start(context, postgres);
   database.sql("alter table crdt_journal set unlogged; alter table crdt_documents set unlogged");
   await history.visit(relay, "a", "add");
+  await relay.kill("SIGTERM");
   await postgres.crash();
   await postgres.start();
+  await relay.start();
   await history.visit(relay, "a", "read");
   assert.match(judge(history.calls).join(), /loss: .* lacks add/);
 });
