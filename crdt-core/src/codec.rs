@@ -16,6 +16,9 @@
 //! by key. Every container names its kind and every struct names its fields, so a reader without the Rust types sees
 //! the same data. Integers are varints in their shortest form.
 //!
+//! A buffer that holds a kind above 17 begins with 0xC2. Early releases take an unknown kind for damage, but ask for an update
+//! when they meet a higher version.
+//!
 //! A decoder encodes again what it has read and compares the bytes. So it accepts only the canonical encoding of a
 //! value. There is one exception: it also reads more than 256 structs with more than 256 fields as release `b7c24c6`
 //! spells them.
@@ -45,6 +48,9 @@ pub(crate) use dots::ENTRIES_PER_BYTE;
 /// A vector, for code that macros write into crates without `alloc` in scope.
 #[doc(hidden)]
 pub type StoreVec<T> = alloc::vec::Vec<T>;
+
+/// The version of bytes that hold a kind beyond [`Kind::ALL`]. All other bytes have version 1.
+pub const VERSION_MAX: u8 = 2;
 
 /// The deepest nesting of containers and values: 64 levels. Edits and decoders refuse anything deeper.
 pub const DEPTH_MAX: usize = 64;
@@ -102,7 +108,7 @@ pub enum Kind {
 
 impl Kind {
     /// All kinds that this version knows.
-    pub const ALL: [Kind; 17] = [
+    pub const KNOWN: &'static [Kind] = &[
         Kind::GCounter,
         Kind::PnCounter,
         Kind::BoundedCounter,
@@ -122,12 +128,20 @@ impl Kind {
         Kind::List,
     ];
 
+    /// The kinds of version 1 of the format. [`KNOWN`](Self::KNOWN) has the later ones, too.
+    pub const ALL: [Kind; 17] = *Self::KNOWN.first_chunk().unwrap();
+
+    /// The version of bytes that hold this kind. Readers of version 2 call each unknown kind newer, so no kind needs a third.
+    const fn version(self) -> u8 {
+        if self.code() as usize > Self::ALL.len() { VERSION_MAX } else { 1 }
+    }
+
     pub(crate) const fn code(self) -> u8 {
         self as u8
     }
 
     pub(crate) fn from_code(code: u8) -> Option<Self> {
-        Self::ALL.into_iter().find(|kind| kind.code() == code)
+        Self::KNOWN.iter().copied().find(|kind| kind.code() == code)
     }
 
     /// Returns whether containers of this kind can be values of an [`OrMap`](crate::OrMap), where their key may be

@@ -279,7 +279,7 @@ pub(crate) fn observe(
     path.push(step.clone());
     match (place, step) {
         (Place::Map(map), Step::Key(key)) => {
-            for kind in Kind::ALL {
+            for &kind in Kind::KNOWN {
                 if let Some(node) = map.get(key.clone(), kind) {
                     observe_key(node, deep, path, see);
                 }

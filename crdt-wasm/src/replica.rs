@@ -257,7 +257,7 @@ impl Doc {
     fn child(&self, parent: u32, key: &[u8], kind: u32) -> Result<(Name, Kind, bool), Code> {
         let is_whole = [Kind::List, Kind::OrMap].into_iter().any(|known| known as u32 + WHOLE == kind);
         let code = if is_whole { kind - WHOLE } else { kind };
-        let kind = Kind::ALL.into_iter().find(|known| *known as u32 == code).ok_or(Code::Schema)?;
+        let kind = Kind::KNOWN.iter().copied().find(|known| *known as u32 == code).ok_or(Code::Schema)?;
         let name = match self.handles.get(parent)?.kind {
             Kind::Record => Name::Field(String::from_utf8(key.to_vec()).map_err(|_| Code::BadValue)?),
             Kind::OrMap | Kind::GMap => Name::Key(convert::value(key)?),

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, flagged};
+use super::{DecodeError, DecodeErrorKind, DecodeLimits, Decoder, Encoder, Ids, Kind, VERSION_MAX, flagged};
 use crate::causal::Invalid;
 use crate::entries::Entries;
 use crate::{Causal, Delta, DotSet, DotStore, ReplicaId, Summary, VersionVector};
@@ -100,6 +100,7 @@ pub(crate) fn write(
     let table = Ids::ascending(ids);
     let mut to = begin(form, &table);
     body(&mut to);
+    to.out[0] = FORMAT & 0xf0 | to.version();
     to.into_bytes()
 }
 
@@ -130,6 +131,7 @@ pub(crate) fn read<T>(
     if from.remaining() > 0 {
         return Err(from.error(DecodeErrorKind::TooLong));
     }
+    from.check_version(bytes[0] & 0x0f)?;
     Ok(value)
 }
 
@@ -142,7 +144,7 @@ fn open(bytes: &[u8], limits: &DecodeLimits, wanted: &[Form]) -> Result<(Form, I
     if format >> 4 != FORMAT >> 4 || format < FORMAT {
         return Err(DecodeError { at: 0, kind: DecodeErrorKind::NotOurs });
     }
-    if format != FORMAT {
+    if format & 0x0f > VERSION_MAX {
         return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(format & 0x0f) });
     }
     let byte = from.byte()?;
@@ -168,7 +170,7 @@ pub(super) fn write_root<S: DotStore>(store: &S, to: &mut Encoder<'_>) {
     if store.is_bottom() {
         return to.byte(0);
     }
-    to.byte(S::KIND.code());
+    to.kind(S::KIND);
     S::encode_many(&[store], to);
 }
 
@@ -240,11 +242,8 @@ impl<S: DotStore> Causal<S> {
     /// If the bytes do not start like an encoded state.
     pub fn peek_seen(bytes: &[u8]) -> Result<DotSet, DecodeError> {
         let limits = DecodeLimits::of_len(bytes.len());
-        read(bytes, limits, &[Form::State], |_, from| {
-            let seen = from.dot_set()?;
-            from.raw(from.remaining())?;
-            Ok(seen)
-        })
+        let (_, ids, position) = open(bytes, &limits, &[Form::State])?;
+        Decoder::within(bytes, position, &ids, limits).dot_set()
     }
 
     /// Decodes a state.

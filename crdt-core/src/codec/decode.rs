@@ -1,6 +1,7 @@
 //! The decoder. It does not trust the bytes.
 
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 
 use super::error::{DecodeError, DecodeErrorKind};
 use super::ids::{Ids, Origin};
@@ -25,6 +26,7 @@ pub struct Decoder<'b> {
     copies_left: u64,
     /// Whether wide structs are [flagged](super::flagged).
     pub(crate) is_flagged: bool,
+    version: u8,
 }
 
 /// Limits on what a decoder accepts, in addition to those that follow from the number of bytes.
@@ -90,6 +92,7 @@ impl<'b> Decoder<'b> {
             entries_left: limits.entries_max,
             copies_left: limits.copied_bytes_max,
             is_flagged: false,
+            version: 1,
         }
     }
 
@@ -289,7 +292,22 @@ impl<'b> Decoder<'b> {
     pub fn kind(&mut self) -> Result<Kind, DecodeError> {
         let code = self.byte()?;
         let unknown = if code == 0 { DecodeErrorKind::Unknown(code) } else { DecodeErrorKind::NewerKind(code) };
-        Kind::from_code(code).ok_or_else(|| self.error(unknown))
+        let kind = Kind::from_code(code).ok_or_else(|| self.error(unknown))?;
+        self.version = self.version.max(kind.version());
+        Ok(kind)
+    }
+
+    /// Checks the version in front of the bytes against the kinds read so far; see [`Encoder::version`](super::Encoder::version).
+    ///
+    /// # Errors
+    /// If it is lower, the bytes are not canonical. If it is higher, their writer had a reason that this reader does not know.
+    pub fn check_version(&self, version: u8) -> Result<(), DecodeError> {
+        let kind = match version.cmp(&self.version) {
+            Ordering::Equal => return Ok(()),
+            Ordering::Less => DecodeErrorKind::NotCanonical,
+            Ordering::Greater => DecodeErrorKind::NewerVersion(version),
+        };
+        Err(DecodeError { at: 0, kind })
     }
 
     /// The ids of this buffer.

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::ids::{Ids, Origin};
-use crate::{Dot, ReplicaId};
+use crate::{Dot, Kind, ReplicaId};
 
 /// Writes values as bytes. A replica id is written as its index in a table, which the caller provides.
 pub struct Encoder<'t> {
@@ -14,6 +14,7 @@ pub struct Encoder<'t> {
     pub(crate) has_sequence: bool,
     /// Wide structs are [flagged](super::flagged) while their flags fit in so many bytes.
     pub(super) flags_left: usize,
+    version: u8,
 }
 
 impl<'t> Encoder<'t> {
@@ -27,7 +28,7 @@ impl<'t> Encoder<'t> {
     /// Continues after the bytes in `out`.
     #[must_use]
     pub fn append_to(out: Vec<u8>, ids: &'t Ids) -> Self {
-        Self { out, ids, origin: ids.origin(), has_sequence: false, flags_left: 0 }
+        Self { out, ids, origin: ids.origin(), has_sequence: false, flags_left: 0, version: 1 }
     }
 
     /// Takes room for so many flags of wide structs, if there is any.
@@ -51,6 +52,18 @@ impl<'t> Encoder<'t> {
     #[must_use]
     pub fn has_sequence(&self) -> bool {
         self.has_sequence
+    }
+
+    /// Writes the kind of a container.
+    pub fn kind(&mut self, kind: Kind) {
+        self.version = self.version.max(kind.version());
+        self.byte(kind.code());
+    }
+
+    /// Returns the version of the format that the kinds written so far need. Put it in front of the bytes.
+    #[must_use]
+    pub fn version(&self) -> u8 {
+        self.version
     }
 
     /// Writes a replica id, as its index in the table.

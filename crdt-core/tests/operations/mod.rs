@@ -78,7 +78,7 @@ fn check(of: &Type, operation: &Operation, fields: &mut [Field; 2], meter: &mut 
 #[test]
 fn the_table_has_every_type_and_every_public_method() {
     let types = table::types();
-    for kind in Kind::ALL {
+    for &kind in Kind::KNOWN {
         assert!(types.iter().any(|of| of.kind == kind), "add {kind:?} to tests/operations/table.rs");
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/types");

@@ -28,7 +28,7 @@ pub use codec::DeltaCodec;
 pub(crate) use pack::plain_len;
 
 use check::{CHECK_BYTES, checked};
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
 use crdt_core::small::Sort as _;
 use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 use pack::{Packer, Past};
@@ -59,6 +59,13 @@ fn is_known(kind: u8) -> bool {
 const OPEN: u8 = 0;
 const REFUSE: u8 = 1;
 pub(crate) const PUSH: u8 = 2;
+
+/// The bytes of a frame or record, with the version that their data needs in the first one.
+pub(crate) fn with_version(to: Encoder<'_>) -> Vec<u8> {
+    let (version, mut bytes) = (to.version(), to.into_bytes());
+    bytes[0] = version;
+    bytes
+}
 
 fn names_scope(link: LinkKind, kind: u8) -> bool {
     link != LinkKind::Stream || kind == OPEN
@@ -182,7 +189,7 @@ impl FrameWriter {
         if to.has_sequence() && kind == PUSH && self.link == LinkKind::Stream {
             self.packer.get_or_insert_with(Packer::new);
         }
-        to.into_bytes()
+        with_version(to)
     }
 
     /// Encodes a message within the limits that the peer accepts.
@@ -409,7 +416,9 @@ impl FrameReader {
         }
         let mut from = Decoder::new(frame, &self.ids);
         let version = from.byte()?;
-        if version != Open::VERSION {
+        // Only data can need the higher version. Other kinds of frames are refused behind their bodies.
+        let may_hold_data = matches!(frame, [_, kind, _, _, ..] if *kind > REFUSE && is_known(*kind));
+        if version != Open::VERSION && !(version == VERSION_MAX && may_hold_data) {
             return Err(FrameError::Version(version));
         }
         let (kind, flags) = (from.byte()?, from.byte()?);
@@ -487,6 +496,8 @@ impl FrameReader {
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong).into());
         }
+        from.check_version(frame[0])
+            .map_err(|error| if error.is_newer() { FrameError::Version(frame[0]) } else { error.into() })?;
         if !head.new.is_empty() {
             let mut used = Vec::new();
             message.each_id(&mut |id| used.push(id));

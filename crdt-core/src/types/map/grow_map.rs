@@ -258,7 +258,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         to.column(&keys);
         // One stretch of values of one kind; a map without types may have several.
         to.varint(values.len() as u64);
-        to.byte(V::KIND.code());
+        to.kind(V::KIND);
         V::encode_many(&values, to);
     }
 

@@ -65,7 +65,7 @@ impl<'s> Columns<'s> {
             is_sparse(self.columns.len(), self.count) && !to.take_flags(self.columns.len().saturating_mul(self.count));
         for column in self.columns {
             to.bytes(column.name.as_bytes());
-            to.byte(column.kind.code());
+            to.kind(column.kind);
             if is_sparse {
                 to.varint(column.present.len() as u64);
                 let mut next = 0;

@@ -202,7 +202,7 @@ impl<K: Name> Edit<'_, Nodes<K>> {
         let name = name.into();
         let mut dots = Vec::new();
         if let Some(nodes) = self.view() {
-            for kind in Kind::ALL {
+            for &kind in Kind::KNOWN {
                 if let Some(node) = nodes.node(&(name.clone(), kind)).filter(|node| node.is_removable()) {
                     node.visit(&mut |run, _| dots.push(run));
                 }
@@ -482,7 +482,7 @@ impl<K: Name> Nodes<K> {
         to.column(&keys);
         for stretch in nodes.chunk_by(|left, right| left.kind() == right.kind()) {
             to.varint(stretch.len() as u64);
-            to.byte(stretch[0].kind().code());
+            to.kind(stretch[0].kind());
             Node::encode_many(stretch[0].kind(), stretch, to);
         }
     }

@@ -116,7 +116,7 @@ fn row_08_another_format_or_version() {
 
 #[test]
 fn row_09_codes_without_a_meaning() {
-    for kind in Kind::ALL.len() as u8 + 1..=255 {
+    for kind in Kind::KNOWN.len() as u8 + 1..=255 {
         let bytes = frame(STATE, &[1], &[&seen(1), &[kind, 0x80, 7, 1, b'a']]);
         assert_eq!(refused::<Texts>(&bytes), DecodeErrorKind::NewerKind(kind));
         let field = frame(STATE, &[1], &[&seen(1), &[RECORD, 1, 1, b'a', kind, 0x80]]);

@@ -8,8 +8,8 @@ use super::{Links, Transmit};
 use crate::repair::LogIndex as _;
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
-use crate::terms::{Config, Event, LinkKind, Opening, PeerId, Ticket};
-use crate::wire::{Answer, Message, SlotMessage, Stats, Tier, Verdict};
+use crate::terms::{Config, Event, LinkKind, Opening, PeerId, RefuseReason, Ticket};
+use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
 
 /// Room for questions and answers on a link that pushes have filled.
 const QUESTIONS_BYTES_MAX: usize = 1_024;
@@ -140,6 +140,9 @@ impl<S: DotStore> Links<S> {
             }
             return;
         };
+        if link.takes_for_damage(&frame) {
+            return self.ask_for_update(events, peer);
+        }
         let bytes = frame.len() + rest.iter().map(Vec::len).sum::<usize>();
         self.pieces.extend(rest.into_iter().rev().map(|frame| Transmit { peer, frame }));
         stats.sent(&message, bytes);
@@ -151,6 +154,17 @@ impl<S: DotStore> Links<S> {
             return self.pieces.push(Transmit { peer, frame });
         }
         crate::wire::frame::pieces::cut(&frame, limits, |frame| self.pieces.insert(0, Transmit { peer, frame }));
+    }
+
+    /// Ends a link in place of a frame that its peer can't read. To leave the entries out would say that they were removed.
+    fn ask_for_update(&mut self, events: &mut VecDeque<Event>, peer: PeerId) {
+        // Later frames may build on the ids and bytes of that one.
+        self.ready.retain(|(to, _)| *to != peer);
+        self.held.retain(|held| held.peer != peer);
+        self.held_bytes -= self.change(peer, |link| core::mem::take(&mut link.held));
+        let (reason, detail) = (RefuseReason::Version, "the data has a newer type: update this program".to_owned());
+        self.ready.push_front((peer, Message::Refuse(Refuse { reason, kind: 0, detail })));
+        self.close_link(events, peer, reason);
     }
 }
 

@@ -6,6 +6,9 @@
 //! bytes                                         all others
 //! ```
 //! The check is that of the unpacked frame. So a message that meets the wrong past is refused, whatever its number.
+//! It also tells the version of the frame. The first one of version 2 is not packed, so that an older end asks for an update.
+
+use crdt_core::codec::VERSION_MAX;
 
 use super::check::{CHECK_BYTES, checked};
 use super::pack::{Packer, Past, is_packed};
@@ -38,6 +41,7 @@ const FLAGS: u8 = 0x0F;
 pub struct DeltaCodec {
     sent: Option<Packer>,
     received: Past,
+    has_sent_later_version: bool,
 }
 
 impl DeltaCodec {
@@ -50,8 +54,9 @@ impl DeltaCodec {
     /// Returns the message to send for these bytes.
     #[must_use]
     pub fn pack(&mut self, bytes: &[u8]) -> Vec<u8> {
-        if let [Open::VERSION, PUSH, flags @ 1..=FLAGS, _, _, _, _, ..] = *bytes
+        if let [version @ 1..=VERSION_MAX, PUSH, flags @ 1..=FLAGS, _, _, _, _, ..] = *bytes
             && let Some(bare) = checked(bytes, false)
+            && (version == Open::VERSION || core::mem::replace(&mut self.has_sent_later_version, true))
         {
             let packed = self.sent.get_or_insert_with(Packer::new).pack(bare.to_vec(), usize::MAX);
             if is_packed(&packed) {
@@ -79,7 +84,10 @@ impl DeltaCodec {
         let mut past = self.received.clone();
         let mut frame = past.unpack(&[&[Open::VERSION, PUSH, flags], pieces].concat()).ok()?;
         frame.extend(check);
-        checked(&frame, false)?;
+        (1..=VERSION_MAX).find(|version| {
+            frame[0] = *version;
+            checked(&frame, false).is_some()
+        })?;
         self.received = past;
         Some(frame)
     }

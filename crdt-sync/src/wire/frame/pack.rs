@@ -25,7 +25,7 @@ const PLAIN_MAX: usize = 64 << 10;
 const TABLE_BITS: u32 = 10;
 
 pub(super) fn is_packed(frame: &[u8]) -> bool {
-    matches!(frame, [crate::terms::Open::VERSION, super::PUSH, flags, ..] if flags & PACKED != 0)
+    matches!(frame, [1..=crdt_core::codec::VERSION_MAX, super::PUSH, flags, ..] if flags & PACKED != 0)
 }
 
 /// How long a frame with its check is once it is unpacked. Whoever counts what a peer sends has to count this.

@@ -13,14 +13,14 @@
 //!
 //! The dots it creates stand in front, so its delta does not repeat them, and columns of dots start at the first one.
 
-use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids};
+use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
 use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId, Timestamp};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::terms::{FrameError, Limits, Own};
 use crate::wire::{Extension, Payload, Record};
 
-/// The version of the form that stands alone.
+/// The version of the form that stands alone, unless its data needs a higher one.
 const ALONE: u8 = 1;
 
 const RETIRE: u8 = 1;
@@ -56,7 +56,7 @@ impl<S: DotStore> Record<S> {
         to.varint(ids.len() as u64);
         ids.as_slice().iter().for_each(|id| to.raw(&id.to_bytes()));
         self.write(&mut Before::default(), &mut to);
-        to.into_bytes()
+        crate::wire::frame::with_version(to)
     }
 
     /// The record that has these bytes.
@@ -76,7 +76,7 @@ impl<S: DotStore> Record<S> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes, &no_ids);
         let version = from.byte()?;
-        if version != ALONE {
+        if !(ALONE..=VERSION_MAX).contains(&version) {
             return Err(DecodeError { at: 0, kind: DecodeErrorKind::NewerVersion(version) });
         }
         let count = from.count(16)?;
@@ -105,6 +105,7 @@ impl<S: DotStore> Record<S> {
         if from.remaining() > 0 {
             return Err(from.error(DecodeErrorKind::TooLong));
         }
+        from.check_version(version)?;
         let mut used = Vec::new();
         record.each_id(&mut |id| used.push(id));
         if Ids::ascending(used).len() < ids.len() {
