@@ -6,7 +6,7 @@ use core::ops::{Add, AddAssign, Sub, SubAssign};
 
 use crate::small::BTreeSet;
 use crate::sort::Sort as _;
-use crate::{Dot, Value};
+use crate::{Dot, Parent, Value};
 
 /// The path from the root of a state to a place in it: field names, map keys, list items and set elements.
 pub type Path = Vec<Step>;
@@ -21,7 +21,7 @@ pub enum Step {
     Key(Value),
     /// An element of a set.
     Element(Value),
-    /// An item of a list.
+    /// An item of a list, or a node of a tree. The path to a node does not name its ancestors.
     Item {
         /// Its id, which never changes.
         id: Dot,
@@ -55,6 +55,15 @@ pub enum Observed {
     /// concurrent writes. It was not read, because each further write would cost as much as all of them. Every write there is
     /// reported as a change. Read the place if you need its value.
     Crowded,
+    /// The place is a node of a [`Tree`](crate::Tree). To follow a tree, first take all nodes that have such a change from their
+    /// parents. Then put them under their new ones, by the ascending indexes in their paths.
+    #[non_exhaustive]
+    Node {
+        /// What it is a child of.
+        parent: Parent,
+        /// The edit that put it there. This tells two places under one parent apart.
+        placed_by: Dot,
+    },
 }
 
 impl Observed {

@@ -43,6 +43,13 @@ pub enum EditError {
     /// [`Red`](crate::Red) data can be written only in one order, and this edit is not part of it. The same holds for
     /// [`reclaim`](crate::Edit::reclaim).
     Red,
+    /// A node of a [`Tree`](crate::Tree), its new parent, or a place in [`Json`](crate::Json) does not exist. Somebody may have
+    /// removed it.
+    NoSuchNode,
+    /// A node of a [`Tree`](crate::Tree) would be moved below itself.
+    Cycle,
+    /// A value for [`Json`](crate::Json) holds bytes, or the whole would be no object.
+    NotJson,
 }
 
 impl fmt::Display for EditError {
@@ -59,6 +66,9 @@ impl fmt::Display for EditError {
             EditError::NameTwice => f.write_str("record has two fields with the same name"),
             EditError::OutOfBounds { at, len } => write!(f, "position {at} is out of bounds: the length is {len}"),
             EditError::Exhausted => f.write_str("writer has used all of its 2^48 dots: take a fresh replica id"),
+            EditError::NoSuchNode => f.write_str("node or its parent does not exist"),
+            EditError::NotJson => f.write_str("value is no JSON, or the whole would be no object"),
+            EditError::Cycle => f.write_str("node cannot be moved below itself"),
             EditError::Red => f.write_str("red data can be written only by edits in one order"),
         }
     }

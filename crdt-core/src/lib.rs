@@ -102,6 +102,7 @@ mod twins;
 pub mod types;
 mod value;
 mod version;
+mod versions;
 mod writer;
 
 pub use causal::{Causal, Invalid, Moves, Summary};
@@ -154,9 +155,11 @@ pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, D
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
 pub use types::set::{GSet, OrSet, RwSet};
 pub use types::text::Text;
-pub use types::{Anchor, Red, Side};
+pub use types::tree::{DocumentTree, Forest, Parent, Tree};
+pub use types::{Anchor, Json, Red, Side};
 #[cfg(feature = "serde")]
 pub use value::Custom;
 pub use value::{Element, Fields, Float, Value};
 pub use version::{Causality, VersionVector};
+pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
 pub use writer::Writer;

@@ -21,6 +21,8 @@
 //! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; editing an item wins over removing it | yes |
 //! | [`WholeList`](crate::WholeList) | the same | removing an item wins over editing it | yes |
 //! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
+//! | [`Tree`](crate::Tree) | any type with "yes" here, in nodes that can be moved | each node is in one place, and there is no cycle; removing a node wins over editing it | yes |
+//! | [`Json`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
 //! | [`Red`] | any type, written in one order | the type's own rules; there are no concurrent edits | no |
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |
@@ -28,11 +30,10 @@
 //!
 //! The last column says whether the type may be the value of an [`OrMap`](crate::OrMap), whose keys can be removed.
 //! [`Removable`](crate::Removable) explains why some types may not.
-//!
-//! There are no trees yet.
 
 pub mod counter;
 pub mod flag;
+mod json;
 pub mod list;
 pub mod map;
 pub mod record;
@@ -42,6 +43,8 @@ pub(crate) mod sequence;
 pub mod set;
 mod siblings;
 pub mod text;
+pub mod tree;
 
+pub use json::Json;
 pub use red::{Red, RedCursor};
 pub use sequence::{Anchor, Side};

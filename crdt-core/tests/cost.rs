@@ -340,7 +340,7 @@ fn an_element_under_many_dots_is_removed_at_their_cost() {
 fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
     let at = Timestamp::new(1, 0);
     let mut uneven = Vec::new();
-    for kind in Kind::ALL {
+    for &kind in Kind::KNOWN {
         let edit = |document: &mut Edit<'_, Document>| match kind {
             Kind::GCounter => document.g_counter("a").increment(1).unwrap(),
             Kind::PnCounter => document.pn_counter("a").increment(1).unwrap(),
@@ -359,6 +359,7 @@ fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
             Kind::GMap => document.grow_map("a").counter(1).add(1),
             Kind::Text => document.text("a").insert(0, "b"),
             Kind::List => done(document.list("a").push()),
+            Kind::Tree => done(document.tree("a").create(crdt_core::Parent::Root, 0)),
             _ => panic!("{kind:?} needs an edit here"),
         };
         let one_id: fn(u64) -> Writer = |n| Writer::resume(ReplicaId::from_u128(1), 4 * n);

@@ -73,6 +73,7 @@ pub const TARGETS: &[Target] = &[
     state::<GMap<String, BoundedCounter>>("state-g-map"),
     delta::<GMap<String, BoundedCounter>>("delta-g-map"),
     state::<WholeMap<bool, WholeList<Text>>>("state-whole"),
+    state::<crdt_core::Tree<Text>>("state-tree"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.

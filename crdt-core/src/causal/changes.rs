@@ -8,7 +8,17 @@ use crate::edit::history::Task;
 use crate::nested::Nested as _;
 use crate::small::BTreeMap;
 use crate::sort::Sort as _;
-use crate::{Delta, DotRun, DotSet, DotStore, Kind, Merge, Undoing};
+use crate::{Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge, Undoing};
+
+/// Names a place: its path, its kind, and the kinds around it.
+type Key = (Path, Kind, Vec<Kind>);
+
+fn key_of<S: DotStore>(entry: &S::Entry) -> Key {
+    let (mut path, mut kinds) = (Path::new(), Vec::new());
+    S::default().observe(entry, &mut path);
+    S::kinds_of(entry, &mut kinds);
+    (path, kinds.pop().unwrap_or(S::KIND), kinds)
+}
 
 /// A place that a merge may change, as it was before.
 struct Touched<S: DotStore> {
@@ -53,7 +63,7 @@ impl<S: DotStore> Causal<S> {
     /// Where changes and places of several merges stand in a row, this tells where each merge ends.
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
-        let mut places = BTreeMap::<(Path, Kind, Vec<Kind>), Touched<S>>::new();
+        let mut places = BTreeMap::<Key, Touched<S>>::new();
         let mut going_max = None;
         let mut note = |turn: Turn, entry: &S::Entry, path: Path| {
             let touch = |item| {
@@ -75,10 +85,14 @@ impl<S: DotStore> Causal<S> {
             };
             let mut kinds = Vec::new();
             S::kinds_of(entry, &mut kinds);
-            let mut lists = (0..kinds.len()).filter(|store| kinds[*store] == Kind::List);
+            let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
             // An edit in an item may bring the item back, or be the last that was left of it.
             for item in (0..path.len()).filter(|step| matches!(path[*step], Step::Item { .. })) {
-                let around = kinds[..lists.next().unwrap_or(0)].to_vec();
+                let list = lists.next().unwrap_or(0);
+                if kinds.get(list) == Some(&Kind::Tree) {
+                    continue;
+                }
+                let around = kinds[..list].to_vec();
                 places.entry((path[..=item].to_vec(), Kind::List, around)).or_insert_with(|| touch(Some(item)));
             }
             let kind = kinds.pop().unwrap_or(S::KIND);
@@ -110,14 +124,23 @@ impl<S: DotStore> Causal<S> {
             kind
         };
         let mut dependents = DotSet::new();
+        // An edge of each tree whose shape may change.
+        let mut trees = BTreeMap::<Key, S::Entry>::new();
         self.for_each_touched(delta, |turn, entry, path| {
             let is_known = matches!(turn, Turn::Goes(dots) if dependents.contains(dots.first()));
-            if matches!(note(turn, entry, path), Kind::List | Kind::EwFlag) && !is_known {
+            let kind = note(turn, entry, path);
+            if kind == Kind::Tree {
+                let mut tree = key_of::<S>(entry);
+                tree.0.pop();
+                trees.entry(tree).or_insert_with(|| entry.clone());
+            }
+            if kind == Kind::Tree || matches!(kind, Kind::List | Kind::EwFlag) && !is_known {
                 let mut asked = Undoing::new(Task::Reveal);
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 dependents.union_with(&asked.dependents);
             }
         });
+        dependents.extend(trees.values().through(|edge| self.overruled(edge)).map(|(dot, _)| dot));
         dependents.subtract(delta.retired());
         self.held.live.among(&dependents, |dots, place| {
             let (entry, mut path) = (self.held.store.entry(dots.first(), place), Path::new());
@@ -137,6 +160,17 @@ impl<S: DotStore> Causal<S> {
             });
         }
         self.merge(delta);
+        // A new cycle may be broken at a node that the delta does not name.
+        let mut displaced = Vec::new();
+        for (dot, before) in trees.values().through(|edge| self.overruled(edge)) {
+            let Some(edge) = self.held.entry(dot).filter(|edge| !places.contains_key(&key_of::<S>(edge))) else {
+                continue;
+            };
+            let (path, after) = self.look(&edge, None);
+            if after != Observed::Absent {
+                displaced.push(Change { path, before, after, splices: Vec::new() });
+            }
+        }
         let mut unseen = Vec::new();
         let changes = places.into_values().filter_map(
             |Touched { entry, item, is_arranged, before, mut coming, mut gone, sharers, shown, .. }| {
@@ -164,12 +198,20 @@ impl<S: DotStore> Causal<S> {
             },
         );
         let mut changes = changes.into_vec();
+        changes.append(&mut displaced);
         change::leave_out_unchanged(&mut changes);
         let has_index = |change: &&Change| {
             matches!((&change.before, &change.after), (Observed::Index(_), _) | (_, Observed::Index(_)))
         };
         unseen.extend(changes.iter().find(has_index).map(|change| change.path.clone()));
         (changes, unseen)
+    }
+
+    /// The overruled edges of the tree that this edge belongs to.
+    fn overruled(&self, edge: &S::Entry) -> Vec<(Dot, Observed)> {
+        let mut asked = Undoing::new(Task::Overruled);
+        S::undo(&mut edge.clone(), Some(&self.held.store), None, &mut asked);
+        asked.overruled
     }
 
     /// What a reader sees at the place of an entry, or at the list item that a step of the way there leads to.

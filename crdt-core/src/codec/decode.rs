@@ -107,6 +107,11 @@ impl<'b> Decoder<'b> {
         self.at
     }
 
+    /// Fails early if so many more entries would be too many.
+    pub(crate) fn check_entries(&self, entries: u64) -> Result<(), DecodeError> {
+        self.fork().charge(entries)
+    }
+
     /// Accounts for copies of a name.
     pub(crate) fn charge_copies(&mut self, len: usize, copies: usize) -> Result<(), DecodeError> {
         let left = self.copies_left.checked_sub((len as u64).saturating_mul(copies as u64));

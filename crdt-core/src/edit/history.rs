@@ -3,6 +3,7 @@
 //! ```text
 //! record.rs    notes what an edit does
 //! invert.rs    makes the opposite edit
+//! restore.rs   makes the edit that leads to a saved version
 //! copies.rs    which new dots stand for old ones
 //! undoing.rs   what both ask the data types
 //! ```
@@ -18,12 +19,14 @@ use crate::{DotSet, DotStore, Edit};
 mod copies;
 mod invert;
 mod record;
+mod restore;
 #[cfg(test)]
 mod tests;
 mod undoing;
 
 use copies::Copies;
 use record::{Record, Recorder};
+pub(crate) use restore::is_hidden;
 pub use undoing::Undoing;
 pub(crate) use undoing::{Moves, Task};
 

@@ -11,4 +11,5 @@ mod red;
 mod register;
 mod set;
 mod text;
+mod tree;
 mod whole;

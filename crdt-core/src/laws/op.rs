@@ -11,10 +11,12 @@ use std::vec;
 mod document;
 mod list;
 mod text;
+mod tree;
 
 pub use document::{NodeOp, NodesOp};
 pub use list::ListOp;
 pub use text::{LETTERS, TextOp, position};
+pub use tree::TreeOp;
 
 /// Draws one of `choices`.
 pub fn one_of<T: Clone>(g: &mut Gen, choices: &[T]) -> T {

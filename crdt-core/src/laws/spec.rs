@@ -16,6 +16,7 @@ mod map;
 mod register;
 mod set;
 mod text;
+mod tree;
 mod whole;
 
 pub use counter::{Bounded, Counting, Growing};
@@ -27,6 +28,7 @@ pub use map::{AddWinsMap, BothFields, GrowingMap, StampedMap};
 pub use register::{EverySibling, LastWriter, LastWriterAlone};
 pub use set::{AddWins, GrowOnly, RemoveWins};
 pub use text::{Reading, Typed};
+pub use tree::MovableNodes;
 pub use whole::{WholeItems, WholeValues};
 
 use super::execution::View;

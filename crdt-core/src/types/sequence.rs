@@ -417,6 +417,11 @@ impl Sequence {
         turns.into_iter().for_each(|(_, at)| visit(dots(&spans[at]), spans[at].branch));
     }
 
+    /// The dots under which the elements were first written, in order.
+    pub(crate) fn origins(&self) -> impl Iterator<Item = DotRun> {
+        self.live().map(|span| DotRun::known(self.dot(span.first()), span.len.into()))
+    }
+
     /// How many runs the elements form.
     pub(crate) fn runs(&self) -> usize {
         self.live().count() + self.covered.len()

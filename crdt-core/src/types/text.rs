@@ -100,6 +100,12 @@ enum Piece {
 }
 
 impl Text {
+    /// Iterates over the dots under which the characters were first typed, in the order of the text. An undo or a restore does
+    /// not change them. [`Authors`](crate::Authors) leads from them to users.
+    pub fn origins(&self) -> impl Iterator<Item = DotRun> {
+        self.sequence.iter().through(|sequence| sequence.origins())
+    }
+
     /// Returns the number of characters (Unicode scalar values).
     #[must_use]
     pub fn len(&self) -> usize {

@@ -4,7 +4,7 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
-use crdt_core::{Causal, Document, Edit, Kind, Merge, Siblings, Side, Timestamp, Value};
+use crdt_core::{Causal, Document, DocumentTree, Dot, Edit, Kind, Merge, Parent, Siblings, Side, Timestamp, Value};
 
 use super::field::id;
 use super::typed;
@@ -115,6 +115,16 @@ fn any(n: u64, len: usize) -> usize {
 /// How many inserts into the middle a step of the history has. Names grow during the first 300, and must not after that.
 fn inserts(step: u64) -> Range<u32> {
     0..if step == 10 { 300 } else { 2 }
+}
+
+/// Some child of the root.
+fn node(tree: &DocumentTree, n: u64) -> Dot {
+    tree.child(Parent::Root, any(n, tree.child_count(Parent::Root))).unwrap()
+}
+
+/// Creates the last child of the root.
+fn append(tree: &mut Edit<'_, DocumentTree>) -> Dot {
+    tree.create(Parent::Root, tree.view().map_or(0, |tree| tree.child_count(Parent::Root))).unwrap()
 }
 
 fn first(siblings: &Siblings<Value>) -> Value {
@@ -238,7 +248,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(n),
             ReadAll "iter": f.iter().count(),
         }
-        OrMap, map, ["map/or_map"] {
+        OrMap, map, ["map/or_map", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
             Read "get": f.register(n),
@@ -246,6 +256,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "len": f.len(),
             Read "is_empty": f.is_empty(),
             Typed "typed": typed::or_map,
+            Typed "set/insert of JSON": typed::json,
             Edit "entry": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
             ReadAll "iter": f.iter().count(),
@@ -301,6 +312,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
             Edit "splice": f.splice(any(n, f.len())..=any(n, f.len()), "word"),
             ReadAll "chunks": f.chunks().count(),
+            ReadAll "origins": f.origins().count(),
             ReadAll "chars": f.chars().count(),
             EditAll "clear": f.clear(),
         }
@@ -342,6 +354,24 @@ pub(super) fn types() -> Vec<Type> {
             Typed "get/contains_key/len/is_empty/insert/at/remove": typed::whole_map,
             ReadAll "iter/keys": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
             EditAll "clear": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
+        }
+        Tree, tree, ["tree"] {
+            fill: append(&mut f),
+            churn: f.move_to(node(f.view().unwrap(), n), Parent::Root, any(NEW + n, f.view().unwrap().len())).unwrap(),
+            Read "len/is_empty/child_count": (f.len(), f.is_empty(), f.child_count(Parent::Root)),
+            Read "child/contains/data/get": (f.contains(node(f, n)), f.data(node(f, n))),
+            Read "parent/top/observed": (f.parent(node(f, n)), f.top(node(f, n)), f.observed(node(f, n))),
+            Read "position": f.position(node(f, n)),
+            Edit "create": append(&mut f),
+            Edit "at": f.at(node(f.view().unwrap(), n)).unwrap().register(()).write(n),
+            Edit "move_to": f.move_to(node(f.view().unwrap(), n), Parent::Node(node(f.view().unwrap(), n + 1)), 0).unwrap(),
+            Edit "trash": [n, NEW + n].map(|n| f.trash(node(f.view().unwrap(), n))),
+            Edit "restore": f.view().unwrap().child(Parent::Bin, 0).map(|node| f.restore(node).unwrap()),
+            Edit "empty_bin": (f.trash(node(f.view().unwrap(), n)), f.empty_bin()),
+            Edit "remove": assert!(f.remove(node(f.view().unwrap(), n))),
+            ReadAll "children": f.children(Parent::Root).count(),
+            ReadAll "descendants/ids": f.ids().count(),
+            EditAll "clear": f.clear(),
         }
 
         // Each insert goes between the last two, which makes the longest names.

@@ -1,7 +1,7 @@
 //! The containers of a typed struct, which are not those of a document. Each function fills one, and returns a call of
 //! all its small operations.
 
-use crdt_core::{Causal, Counter, GMap, List, OrMap, WholeMap, Writer};
+use crdt_core::{Causal, Counter, GMap, Json, List, OrMap, Timestamp, Value, WholeMap, Writer};
 
 use super::field::id;
 use super::table::Call;
@@ -48,5 +48,15 @@ pub(super) fn list(size: u64) -> Call {
             list.at(index).add(1);
             list.push().add(1);
         });
+    })
+}
+
+pub(super) fn json(size: u64) -> Call {
+    let (mut json, mut writer, now) = (Causal::<Json>::new(), Writer::new(id(0)), Timestamp::new(1, 0));
+    let _ = json.edit(&mut writer, |json| json.set(now, "/all", Value::List((0..size).map(Value::from).collect())));
+    Box::new(move |n| {
+        let at = format!("/all/{}", size / 2 + n);
+        assert!(json.get(&at).is_some());
+        let _ = json.edit(&mut writer, |json| (json.set(now, &at, n), json.insert(now, &at, n), json.remove(&at)));
     })
 }

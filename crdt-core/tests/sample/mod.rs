@@ -4,7 +4,8 @@
 
 use crdt_core::{
     BoundedCounter, Counter, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Value, WholeList, WholeMap,
+    MvRegister, OrMap, OrSet, Parent, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Tree, Value, WholeList,
+    WholeMap,
 };
 use std::fmt::Debug;
 
@@ -242,6 +243,22 @@ impl<V: Sample + Removable> Sample for WholeMap<bool, V> {
             at.remove(key);
         } else if number % 11 == 9 || at.at(key).map(|mut value| V::edit(&mut value, inner)).is_none() {
             V::edit(&mut at.insert(key), inner);
+        }
+    }
+}
+
+impl<V: Sample + Removable> Sample for Tree<V> {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let (nodes, n): (Vec<_>, _) = (at.view().into_iter().flat_map(Self::ids).collect(), usize::from(number));
+        let parent = nodes.get(n / 3 % (nodes.len() + 2)).copied().map_or(Parent::Root, Parent::Node);
+        let index = n / 5 % (at.view().map_or(0, |tree| tree.child_count(parent)) + 1);
+        match (number % 13, nodes.get(n / 13 % nodes.len().max(1)).copied()) {
+            (0..5, Some(node)) => _ = at.move_to(node, parent, index),
+            (5, Some(node)) => _ = at.remove(node),
+            (6, Some(node)) => at.trash(node).unwrap(),
+            (7, Some(node)) => at.restore(node).unwrap(),
+            (8, Some(node)) => V::edit(&mut at.at(node).unwrap(), number / 2),
+            _ => at.create(parent, index).map(|node| V::edit(&mut at.at(node).unwrap(), number / 2)).unwrap(),
         }
     }
 }

@@ -25,6 +25,7 @@ macro_rules! each_kind {
             RwSet<Value> => Node::RwSet;
             Text => Node::Text;
             DocumentList => |store| Node::List(Box::new(store));
+            crdt_core::DocumentTree => |store| Node::Tree(Box::new(store));
             EwFlag => Node::EwFlag;
             DwFlag => Node::DwFlag;
             GCounter => Node::GCounter;
@@ -96,6 +97,12 @@ fn json_of(node: &Node) -> Json {
         Node::RwSet(set) => set.iter().map(plain).collect(),
         Node::Text(text) => Json::String(text.to_string()),
         Node::List(list) => list.data().map(item).collect(),
+        Node::Tree(tree) => {
+            let parent = |node| tree.parent(node).map(|parent| format!("{parent:?}"));
+            let row =
+                |node| json!({ "id": format!("{node}"), "parent": parent(node), "data": tree.data(node).map(item) });
+            tree.ids().map(row).collect()
+        }
         Node::OrMap(map) => keyed(map),
         Node::GMap(map) => keyed(map),
         Node::LwwMap(map) => map_of(map.iter().map(|(key, value)| (key.clone(), Kind::LwwMap, plain(value))).collect()),

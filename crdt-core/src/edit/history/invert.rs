@@ -45,7 +45,7 @@ impl<S: DotStore> Recorder<'_, S> {
         self.retire_set(&added);
     }
 
-    fn put_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
+    pub(super) fn put_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
         let mut done = 0;
         while done < all.len() {
             let first = Dot::known(all.first().replica(), all.first().counter() + done);

@@ -166,6 +166,10 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
         self.root.store()
     }
 
+    fn whole(&self) -> Option<&Indexed<S>> {
+        self.root.whole()
+    }
+
     fn replica(&self) -> ReplicaId {
         self.root.replica()
     }

@@ -1,7 +1,9 @@
 //! What a history or a checkpoint asks the data types.
 
+use alloc::vec::Vec;
+
 use crate::edit::checkpoint::Renaming;
-use crate::{Dot, DotRun, DotSet, DotStore};
+use crate::{Dot, DotRun, DotSet, DotStore, Observed};
 
 /// What a [`History`](crate::History) or a [`Checkpoint`](crate::Checkpoint) wants to know about an entry; see [`DotStore::undo`].
 #[derive(Debug)]
@@ -16,6 +18,8 @@ pub struct Undoing {
     pub(crate) is_hidden: bool,
     /// The answer to [`Task::Remove`] and [`Task::Reveal`].
     pub(crate) dependents: DotSet,
+    /// The answer to [`Task::Overruled`].
+    pub(crate) overruled: Vec<(Dot, Observed)>,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
     /// The dot of an entry that is issued again, and the new names.
@@ -49,6 +53,8 @@ pub(crate) enum Task {
     Remove,
     /// Name the entries that may come into view, or go out of it, when this one comes or goes.
     Reveal,
+    /// The entry is an edge of a tree. Name the greatest overruled edge of each node, with what a reader would see by it.
+    Overruled,
     /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits.
     Reissue,
 }
@@ -62,6 +68,7 @@ impl Undoing {
             items_gone: 0,
             is_hidden: false,
             dependents: DotSet::new(),
+            overruled: Vec::new(),
             moves: Moves::Whole,
             reissue: None,
         }

@@ -14,6 +14,7 @@ use crate::types::map::LwwMap;
 use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
+use crate::types::tree::DocumentTree;
 use crate::{Edit, Value};
 
 macro_rules! readers {
@@ -68,17 +69,17 @@ macro_rules! removable_kinds {
     ($($kinds:tt)+) => {
         impl<K: Name> Nodes<K> {
             readers! { K; $($kinds)+ }
-            container_readers! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; record, Record, Document, record; }
+            container_readers! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; record, Record, Document, record; }
         }
 
         impl<K: Name> Edit<'_, Nodes<K>> {
             cursors! { K; $($kinds)+ }
-            container_cursors! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; }
+            container_cursors! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; }
         }
 
         impl Edit<'_, DocumentGrowMap> {
             cursors! { Value; $($kinds)+ }
-            container_cursors! { Value; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; }
+            container_cursors! { Value; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; }
         }
     };
 }

@@ -17,6 +17,7 @@ use crate::types::map::LwwMap;
 use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
+use crate::types::tree::DocumentTree;
 use crate::{Dot, DotRun, DotStore, Place, Undoing, Value};
 use alloc::string::String;
 
@@ -268,6 +269,7 @@ nodes! {
     GMap: Box<DocumentGrowMap>, g_map;
     Text: Text, text;
     List: Box<DocumentList>, list;
+    Tree: Box<DocumentTree>, tree;
 }
 
 /// A store behind a pointer: a node that holds nodes.

@@ -1,0 +1,201 @@
+//! The cursor of a tree: everything but what is inside the nodes.
+
+use alloc::vec::Vec;
+
+use super::entry::{Edge, Parent, TreeEntry, What};
+use super::forest::Forest;
+use super::position::{DIGITS_MAX, Position};
+use super::shape::slot_of;
+use crate::nested::Nested as _;
+use crate::types::list::Remains;
+use crate::{Dot, Edit, EditError, Removable};
+
+/// Others may have removed or moved a node since the caller looked. So these return errors, and then have written nothing.
+impl<M: Removable> Edit<'_, Forest<M>> {
+    /// Creates an empty node before the child at `index`, or as the last one if `index` is their number. Returns its id.
+    ///
+    /// # Errors
+    /// [`EditError::NoSuchNode`] or [`EditError::OutOfBounds`].
+    pub fn create(&mut self, parent: Parent, index: usize) -> Result<Dot, EditError> {
+        self.check_place(parent, index, 0)?;
+        self.sweep(Forest::add_remains);
+        let position = self.make_room(parent, index)?;
+        let node = position.origin();
+        self.put(TreeEntry { node, what: What::Edge(Edge { parent, position, rank: 0 }) });
+        Ok(node)
+    }
+
+    /// Moves a node with all below it. Afterwards it is the child at `index`.
+    ///
+    /// # Errors
+    /// [`EditError::NoSuchNode`], [`EditError::OutOfBounds`] or [`EditError::Cycle`].
+    pub fn move_to(&mut self, node: Dot, parent: Parent, index: usize) -> Result<(), EditError> {
+        let (tree, slot) = self.find(node)?;
+        let from = if tree.parent(node) == Some(parent) { tree.position(node) } else { None };
+        self.check_place(parent, index, usize::from(from.is_some()))?;
+        let rank = tree.rank_of_move(slot, parent)?;
+        if from == Some(index) {
+            return Ok(());
+        }
+        self.sweep(Forest::add_remains);
+        let position = self.make_room(parent, index + usize::from(from.is_some_and(|from| from < index)))?;
+        // The edge in force stays. The node goes back there if this move is overruled, or its new parent is removed.
+        let in_force = self.view().and_then(|tree| tree.shape().edge_of(slot));
+        self.put_move(node, Edge { parent, position, rank }, &|edge| Some(edge) == in_force)
+    }
+
+    /// Moves a node with all below it to the end of the bin, unless it is a child of the bin already.
+    ///
+    /// # Errors
+    /// [`EditError::NoSuchNode`].
+    pub fn trash(&mut self, node: Dot) -> Result<(), EditError> {
+        let (tree, _) = self.find(node)?;
+        if tree.parent(node) == Some(Parent::Bin) {
+            return Ok(());
+        }
+        self.move_to(node, Parent::Bin, tree.child_count(Parent::Bin))
+    }
+
+    /// Brings a node back from the bin or the strays. It goes where it was trashed, if that is below the root. Otherwise it
+    /// becomes the last child of the root. A node that is below the root stays where it is.
+    ///
+    /// # Errors
+    /// [`EditError::NoSuchNode`].
+    pub fn restore(&mut self, node: Dot) -> Result<(), EditError> {
+        let (tree, slot) = self.find(node)?;
+        if tree.top(node) == Some(Parent::Root) {
+            return Ok(());
+        }
+        let (parent, index) = tree.place_before_bin(slot).unwrap_or((Parent::Root, tree.child_count(Parent::Root)));
+        self.move_to(node, parent, index)
+    }
+
+    /// Removes a node and all that this replica sees below it. Returns whether it was there.
+    pub fn remove(&mut self, node: Dot) -> bool {
+        let Ok((tree, _)) = self.find(node) else { return false };
+        let mut nodes = Vec::from([node]);
+        nodes.extend(tree.descendants(Parent::Node(node)).map(|(node, _)| node));
+        self.remove_nodes(nodes);
+        true
+    }
+
+    /// Removes all nodes that this replica sees in the bin.
+    pub fn empty_bin(&mut self) {
+        let nodes = self.view().map(|tree| tree.descendants(Parent::Bin).map(|(node, _)| node).into_vec());
+        self.remove_nodes(nodes.unwrap_or_default());
+    }
+
+    /// Removes all nodes that this replica sees, also those in the bin.
+    pub fn clear(&mut self) {
+        self.remove_nodes(self.view().map(|tree| tree.ids().into_vec()).unwrap_or_default());
+    }
+
+    fn remove_nodes(&mut self, outline: Vec<Dot>) {
+        self.sweep(Forest::add_remains);
+        // Children go first, so that none of them looks for another parent.
+        for node in outline.into_iter().rev() {
+            let mut dots = Vec::new();
+            if let Ok((tree, slot)) = self.find(node) {
+                tree.visit_node(slot, &mut |run, _| dots.push(run));
+            }
+            self.retire_runs(&dots);
+        }
+    }
+
+    fn find(&self, node: Dot) -> Result<(&Forest<M>, u32), EditError> {
+        self.view().and_then(|tree| Some((tree, tree.graph.find(node)?))).ok_or(EditError::NoSuchNode)
+    }
+
+    fn check_place(&self, parent: Parent, at: usize, leaving: usize) -> Result<(), EditError> {
+        match parent {
+            Parent::Strays => return Err(EditError::NoSuchNode),
+            Parent::Node(parent) => _ = self.find(parent)?,
+            Parent::Root | Parent::Bin => {}
+        }
+        let len = self.view().map_or(0, |tree| tree.child_count(parent)) - leaving;
+        if at > len { Err(EditError::OutOfBounds { at, len }) } else { Ok(()) }
+    }
+
+    /// Writes a move, and retires the node's other moves. Those that `stays` names are kept, if their rank is lower.
+    fn put_move(&mut self, node: Dot, new: Edge, stays: &dyn Fn(u32) -> bool) -> Result<(), EditError> {
+        let (Forest { graph, .. }, slot) = self.find(node)?;
+        let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
+        let old = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).into_vec();
+        self.put(TreeEntry { node, what: What::Edge(new) });
+        old.into_iter().for_each(|dot| self.retire(dot));
+        Ok(())
+    }
+
+    /// A position for the next dot, behind the children before `start` and before those from `end` on.
+    fn position(&mut self, parent: Parent, [start, end]: [usize; 2], digits_max: usize) -> Option<Position> {
+        let (dot, tree) = (self.next_dot(1)?, self.view());
+        let at = |index| Some(&tree?.edge_of(tree?.child_slot(parent, index)?)?.position);
+        Position::between(start.checked_sub(1).and_then(at), at(end), dot, digits_max)
+    }
+
+    /// A position for the next dot, before the child at `index`. Where no room is left, the children around get new ones.
+    fn make_room(&mut self, parent: Parent, index: usize) -> Result<Position, EditError> {
+        if let Some(position) = self.position(parent, [index, index], DIGITS_MAX) {
+            return Ok(position);
+        }
+        let len = self.view().map_or(0, |tree| tree.child_count(parent));
+        let around = |bit: u32| [index.saturating_sub(1usize << bit), len.min(index + (1usize << bit))];
+        // There is always room in place of all children.
+        let room = (0..31).map(around).find_map(|it| Some((it, self.position(parent, it, DIGITS_MAX / 4)?)));
+        let (([start, end], stem), tree) = room.zip(self.view()).ok_or(EditError::Exhausted)?;
+        // Each keeps its rank, so that any concurrent move of it wins.
+        let rank = |node| tree.edge_of(node).map_or(0, |edge| edge.rank).max(RANK_OF_SHIFT);
+        let children = (start..end).filter_map(|index| tree.child_slot(parent, index));
+        for (nth, (node, rank)) in children.map(|it| (tree.graph.id(it), rank(it))).into_vec().into_iter().enumerate() {
+            let position = stem.extended(nth, self.next_dot(1).ok_or(EditError::Exhausted)?);
+            self.put_move(node, Edge { parent, position, rank }, &|_| true)?;
+        }
+        self.position(parent, [index, index], DIGITS_MAX).ok_or(EditError::Exhausted)
+    }
+}
+
+impl<M: Removable> Forest<M> {
+    /// A move outranks the node's edges, and those above its new parent. So a cycle is broken at one of the concurrent moves
+    /// that closed it, and not at an older one.
+    fn rank_of_move(&self, node: u32, parent: Parent) -> Result<u64, EditError> {
+        let mut rank = self.graph.edges_of(node).next_back().map_or(0, |edge| self.graph.edge(edge).rank);
+        for above in self.shape().way_up(slot_of(&self.graph, parent).ok_or(EditError::NoSuchNode)?) {
+            if above == node {
+                return Err(EditError::Cycle);
+            }
+            rank = rank.max(self.edge_of(above).map_or(0, |edge| edge.rank));
+        }
+        Ok(rank.max(RANK_OF_SHIFT).saturating_add(1))
+    }
+
+    /// Where a child of the bin was before, if that is below the root.
+    fn place_before_bin(&self, node: u32) -> Option<(Parent, usize)> {
+        self.edge_of(node).filter(|edge| edge.parent == Parent::Bin)?;
+        let mut earlier = self.graph.edges_below(node, self.shape().edge_of(node)).map(|edge| self.graph.edge(edge));
+        let Edge { parent, position, .. } = earlier.find(|edge| edge.parent != Parent::Bin)?;
+        if matches!(parent, Parent::Node(parent) if self.top(*parent) != Some(Parent::Root)) {
+            return None;
+        }
+        let is_before = |other: &u32| self.edge_of(*other).is_some_and(|edge| edge.position < *position);
+        Some((*parent, self.row(*parent)?.chunks().map(|chunk| chunk.partition_point(is_before)).sum()))
+    }
+
+    /// What is left of removed nodes, and the moves that are passed over. Those would come into force when the shape changes,
+    /// and make a node jump that the writer has not touched.
+    fn add_remains(&self, remains: &mut Remains) {
+        let (graph, shape) = (&self.graph, self.shape());
+        for node in self.lone.iter() {
+            self.visit_node(*node, &mut |dots, _| remains.push((graph.id(*node), dots)));
+        }
+        for node in shape.unswept.iter() {
+            for edge in graph.edges_of(*node).rev().take_while(|edge| Some(*edge) != shape.edge_of(*node)) {
+                if let Edge { parent: Parent::Node(parent), rank: 1.., .. } = graph.edge(edge) {
+                    remains.push((*parent, graph.dot(edge).into()));
+                }
+            }
+        }
+    }
+}
+
+/// The rank of a move that only makes room beside a node which was never moved.
+const RANK_OF_SHIFT: u64 = 1;

@@ -1,0 +1,86 @@
+//! What is written of a node.
+
+use super::position::Position;
+use crate::{Dot, Place};
+
+/// What a node of a [`Tree`](crate::Tree) is a child of.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
+#[non_exhaustive]
+pub enum Parent {
+    /// The top of the tree.
+    Root,
+    /// The nodes that were trashed. They can be read, edited and moved like all others.
+    Bin,
+    /// The nodes whose parents were removed by somebody who did not know of them, or have not arrived yet. They are ordered by
+    /// their ids. Nodes can be moved out of here, but not in.
+    Strays,
+    /// The node with this id.
+    Node(Dot),
+}
+
+/// An entry of a tree: the birth of a node, a move, or an entry of its data.
+#[derive(Clone, PartialEq, Debug)]
+pub struct TreeEntry<E> {
+    /// The dot of the node's first birth.
+    pub(super) node: Dot,
+    pub(super) what: What<E>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) enum What<E> {
+    Edge(Edge),
+    Data(E),
+}
+
+impl<E> TreeEntry<E> {
+    pub(super) fn inside(node: &Dot, data: E) -> Self {
+        Self { node: *node, what: What::Data(data) }
+    }
+}
+
+/// A birth or a move. A node exists while it has a birth. Undos can give it several.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct Edge {
+    /// Never the strays.
+    pub(super) parent: Parent,
+    pub(super) position: Position,
+    /// 0 for a birth.
+    pub(super) rank: u64,
+}
+
+impl Edge {
+    pub(super) fn is_birth(&self) -> bool {
+        self.rank == 0
+    }
+}
+
+/// The place of an entry in a node of a tree.
+#[derive(Clone, PartialEq)]
+#[non_exhaustive]
+pub enum TreePlace<P> {
+    /// The slot of a birth.
+    Birth(u32),
+    /// The slot of a move.
+    Move(u32),
+    /// A place in the node's data.
+    Data(P),
+}
+
+impl<P: Place> Place for TreePlace<P> {
+    const AXES: u8 = P::AXES;
+
+    fn along(&self, axis: u8, steps: u32) -> Self {
+        match self {
+            Self::Data(place) => Self::Data(place.along(axis, steps)),
+            place => place.clone(),
+        }
+    }
+
+    fn is_move(&self) -> bool {
+        match self {
+            Self::Data(place) => place.is_move(),
+            place => matches!(place, Self::Move(_)),
+        }
+    }
+}

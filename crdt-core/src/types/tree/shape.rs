@@ -1,0 +1,261 @@
+//! Which edge of each node is in force. These rules are part of the format:
+//!
+//! 1. A node takes its greatest edge whose parent exists. Without one, it is a stray.
+//! 2. In a cycle, the greatest edge is *overruled*, and its node takes the next one. This is repeated until no cycle is left.
+//!
+//! Cycles share no nodes, so the order in which they are broken does not matter.
+
+use core::panic::AssertUnwindSafe;
+use core::sync::atomic::AtomicUsize;
+use core::sync::atomic::Ordering::Relaxed;
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use spin::Once;
+
+use super::entry::Parent;
+use super::graph::Graph;
+use crate::Dot;
+use crate::nested::Nested as _;
+use crate::ordered::Ordered;
+use crate::small::BTreeSet;
+
+/// A shape that is worked out when it is first read. Deltas and relays never pay for it, whatever cycles a peer sends.
+#[derive(Default)]
+pub(super) struct LazyShape {
+    /// Working it out calls no code of the user, so no panic leaves it half done.
+    shape: AssertUnwindSafe<Once<Box<Shape>>>,
+    /// The steps spent on keeping it since it was last read.
+    upkeep: AtomicUsize,
+}
+
+impl LazyShape {
+    pub(super) fn get(&self, graph: &Graph) -> &Shape {
+        if self.upkeep.load(Relaxed) > 0 {
+            self.upkeep.store(0, Relaxed);
+        }
+        self.shape.0.call_once(|| {
+            let mut shape = Box::<Shape>::default();
+            shape.seat_all(graph, graph.nodes.slots().map(|(node, _)| node).into_vec());
+            shape.steps = 0;
+            shape
+        })
+    }
+
+    /// Follows a change that adds or removes one edge of a node, of this rank.
+    pub(super) fn follow(&mut self, graph: &mut Graph, node: u32, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
+        let Some(shape) = self.shape.0.get_mut() else { return change(graph) };
+        if rank > 0 && shape.edge_of(node).is_some_and(|edge| graph.edge(edge).rank > rank) {
+            return change(graph);
+        }
+        let mut loose = Vec::from([node]);
+        loose.extend(shape.overruled.iter());
+        if rank == 0 {
+            loose.extend(shape.dependents(graph, graph.id(node)));
+        }
+        loose.iter().for_each(|node| shape.lift(graph, *node));
+        change(graph);
+        shape.seat_all(graph, loose);
+        *self.upkeep.get_mut() += core::mem::take(&mut shape.steps);
+        // By now it is cheaper to begin anew. So a merge never costs its edges times the depth of the tree.
+        if *self.upkeep.get_mut() > 16 * graph.nodes.len() {
+            *self = Self::default();
+        }
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.shape.0.get().map_or(0, |shape| {
+            let children: usize = shape.seats.iter().map(|seat| seat.children.heap_bytes()).sum();
+            size_of::<Shape>() + shape.seats.capacity() * size_of::<Seat>() + children
+        })
+    }
+}
+
+impl Clone for LazyShape {
+    fn clone(&self) -> Self {
+        let shape = self.shape.0.get().cloned().map_or_else(Once::new, Once::initialized);
+        Self { shape: AssertUnwindSafe(shape), upkeep: AtomicUsize::new(0) }
+    }
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Shape {
+    /// By [`row`].
+    seats: Vec<Seat>,
+    /// Nodes with an overruled edge. Any change may break the cycle, so each one seats them anew.
+    pub(super) overruled: BTreeSet<u32>,
+    /// Nodes whose greatest move is not in force.
+    pub(super) unswept: BTreeSet<u32>,
+    /// Parents that do not exist, each with a node that would be its child.
+    waiting: BTreeSet<(Dot, u32)>,
+    /// Counts the walks towards the root.
+    walks: u64,
+    steps: usize,
+}
+
+#[derive(Clone, Default)]
+struct Seat {
+    /// The edge in force. None for a stray.
+    edge: Option<u32>,
+    parent: u32,
+    /// Whether it is among the children of that parent.
+    is_listed: bool,
+    /// The last walk that came by.
+    walk: u64,
+    children: Ordered<u32>,
+}
+
+// The slots of the parents that are no nodes.
+const STRAYS: u32 = u32::MAX - 2;
+const BIN: u32 = u32::MAX - 1;
+const ROOT: u32 = u32::MAX;
+
+/// Those three come first.
+fn row(slot: u32) -> usize {
+    slot.wrapping_sub(STRAYS) as usize
+}
+
+/// The slot of a parent, if it exists.
+pub(super) fn slot_of(graph: &Graph, parent: Parent) -> Option<u32> {
+    match parent {
+        Parent::Root => Some(ROOT),
+        Parent::Bin => Some(BIN),
+        Parent::Strays => Some(STRAYS),
+        Parent::Node(id) => graph.find(id),
+    }
+}
+
+impl Shape {
+    pub(super) fn edge_of(&self, node: u32) -> Option<u32> {
+        self.seats.get(row(node))?.edge
+    }
+
+    pub(super) fn children(&self, parent: u32) -> Option<&Ordered<u32>> {
+        self.seats.get(row(parent)).map(|seat| &seat.children)
+    }
+
+    /// A parent and its ancestors, as far as they are nodes.
+    pub(super) fn way_up(&self, parent: u32) -> impl Iterator<Item = u32> {
+        let node = |slot: u32| (slot < STRAYS).then_some(slot);
+        core::iter::successors(node(parent), move |below| node(self.seats[row(*below)].parent))
+    }
+
+    pub(super) fn index_of(&self, graph: &Graph, node: u32) -> usize {
+        let is_before = self.is_before(graph, node);
+        let count = |chunk: &[u32]| {
+            if chunk.last().is_some_and(&is_before) { chunk.len() } else { chunk.partition_point(&is_before) }
+        };
+        self.seats[row(self.seats[row(node)].parent)].children.chunks().map(count).take_while(|count| *count > 0).sum()
+    }
+
+    /// The nodes that may take another edge when the one with this id comes or goes.
+    pub(super) fn dependents(&self, graph: &Graph, id: Dot) -> Vec<u32> {
+        let mut nodes = self.waiting.range((id, 0)..=(id, u32::MAX)).map(|(_, node)| *node).into_vec();
+        if let Some(children) = graph.find(id).and_then(|node| self.children(node)) {
+            nodes.extend(children.iter());
+        }
+        nodes
+    }
+
+    /// Tells whether a sibling stands before this node.
+    fn is_before(&self, graph: &Graph, node: u32) -> impl Fn(&u32) -> bool {
+        let position = move |node| self.edge_of(node).map(|edge| &graph.edge(edge).position);
+        let own = position(node);
+        move |other| position(*other).cmp(&own).then_with(|| graph.id(*other).cmp(&graph.id(node))).is_lt()
+    }
+
+    /// Puts a node among the children of its parent, or takes it out.
+    fn set_listed(&mut self, graph: &Graph, node: u32, is_listed: bool) {
+        let seat = &mut self.seats[row(node)];
+        if core::mem::replace(&mut seat.is_listed, is_listed) == is_listed {
+            return;
+        }
+        let parent = row(seat.parent);
+        let at = self.seats[parent].children.find(self.is_before(graph, node));
+        if is_listed {
+            self.seats[parent].children.insert(at, node);
+        } else {
+            self.seats[parent].children.remove(at);
+        }
+    }
+
+    /// Forgets where a node stands. Its children stay with it.
+    fn lift(&mut self, graph: &Graph, node: u32) {
+        if !self.seats.get(row(node)).is_some_and(|seat| seat.is_listed) {
+            return;
+        }
+        self.set_listed(graph, node, false);
+        let in_force = self.seats[row(node)].edge.take();
+        for edge in graph.edges_of(node).rev().take_while(|edge| Some(*edge) != in_force) {
+            if let Parent::Node(parent) = graph.edge(edge).parent {
+                self.waiting.remove(&(parent, node));
+            }
+        }
+        self.overruled.remove(&node);
+        self.unswept.remove(&node);
+    }
+
+    /// Finds out where these nodes stand. All others have their seats, and none of those has an overruled edge.
+    fn seat_all(&mut self, graph: &Graph, mut loose: Vec<u32>) {
+        loose.retain(|node| graph.exists(*node));
+        let rows = loose.iter().fold(self.seats.len(), |rows, node| rows.max(row(*node) + 1));
+        self.seats.resize_with(rows, Seat::default);
+        loose.iter().for_each(|node| self.choose(graph, *node, None));
+        let is_leaf = |node: u32| self.seats[row(node)].children.is_empty() && self.seats[row(node)].parent != node;
+        if !matches!(loose[..], [only] if is_leaf(only)) {
+            let first_walk = self.walks + 1;
+            for at in 0..loose.len() {
+                self.break_cycles(graph, loose[at], first_walk, &mut loose);
+            }
+        }
+        loose.into_iter().for_each(|node| self.set_listed(graph, node, true));
+    }
+
+    /// Rule 1, for the edges below an overruled one, or for all.
+    fn choose(&mut self, graph: &Graph, node: u32, overruled: Option<u32>) {
+        let seat = &mut self.seats[row(node)];
+        (seat.edge, seat.parent) = (None, STRAYS);
+        for edge in graph.edges_below(node, overruled) {
+            self.steps += 1;
+            let parent = graph.edge(edge).parent;
+            if let Some(parent) = slot_of(graph, parent) {
+                (seat.edge, seat.parent) = (Some(edge), parent);
+                break;
+            } else if let Parent::Node(parent) = parent {
+                self.waiting.insert((parent, node));
+            }
+        }
+        if graph.edges_of(node).next_back().is_some_and(|top| Some(top) != seat.edge && !graph.edge(top).is_birth()) {
+            self.unswept.insert(node);
+        }
+    }
+
+    /// Rule 2, on the way up from a node. The walks from `first_walk` on have left no cycle above the nodes that they passed.
+    fn break_cycles(&mut self, graph: &Graph, mut node: u32, first_walk: u64, loose: &mut Vec<u32>) {
+        self.walks += 1;
+        let mut way = Vec::new();
+        while node < STRAYS {
+            self.steps += 1;
+            let seat = &mut self.seats[row(node)];
+            if seat.walk < first_walk {
+                seat.walk = self.walks;
+                way.push(core::mem::replace(&mut node, seat.parent));
+                continue;
+            }
+            if seat.walk < self.walks {
+                return;
+            }
+            let cycle = way.iter().rposition(|passed| *passed == node).expect("this walk came by")..way.len();
+            self.steps += cycle.len();
+            let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
+            let loser = cycle.max_by_key(weight).expect("a cycle has a node");
+            node = way[loser];
+            way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = 0);
+            self.set_listed(graph, node, false);
+            self.choose(graph, node, self.edge_of(node));
+            self.overruled.insert(node);
+            loose.push(node);
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! Adds and removes entries of nodes.
+
+use alloc::vec::Vec;
+
+use super::entry::{Edge, Parent, TreeEntry, TreePlace, What};
+use super::forest::Forest;
+use super::graph::Graph;
+use super::shape::{LazyShape, slot_of};
+use crate::change::{Extent, Observed, Path, Step};
+use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::edit::history::Task;
+use crate::ordered::Ordered;
+use crate::small::BTreeSet;
+use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
+
+/// What a dot takes in the bytes if its replica is not in the table, about.
+const DOT_WEIGHT: usize = 24;
+
+impl<M: Removable> Forest<M> {
+    /// Visits the entries of one node, its births first.
+    pub(super) fn visit_node(&self, node: u32, visit: &mut dyn FnMut(DotRun, <Self as DotStore>::Place)) {
+        self.graph.edges_of(node).for_each(|edge| visit(self.graph.dot(edge).into(), (node, self.place_of(edge))));
+        self.data[node as usize].visit(&mut |dots, place| visit(dots, (node, TreePlace::Data(place))));
+    }
+
+    fn place_of(&self, edge: u32) -> TreePlace<M::Place> {
+        if self.graph.edge(edge).is_birth() { TreePlace::Birth(edge) } else { TreePlace::Move(edge) }
+    }
+
+    /// The data of a node, also if it does not exist.
+    fn stored(&self, id: Dot) -> Option<&M> {
+        self.graph.nodes.slot(&id).map(|node| &self.data[node as usize])
+    }
+
+    /// The slot of a node, which is made if it is new. It has to be [settled](Self::settle) once it has an entry.
+    pub(super) fn enter(&mut self, id: Dot) -> u32 {
+        let (node, seed) = (self.graph.nodes.slot_or_insert_with(id, Ordered::default), self.graph.nodes.seed());
+        self.data.resize_with(self.data.len().max(node as usize + 1), || M::with_seed(seed));
+        node
+    }
+
+    /// Notes whether a node exists. If no entry is left of it, it is forgotten.
+    pub(super) fn settle(&mut self, node: u32) {
+        let is_empty = self.graph.edges_of(node).next().is_none() && self.data[node as usize].is_bottom();
+        if is_empty || self.graph.exists(node) {
+            self.lone.remove(&node);
+        } else {
+            self.lone.insert(node);
+        }
+        if is_empty {
+            self.data[node as usize] = M::with_seed(self.graph.nodes.seed());
+            self.graph.nodes.remove_slot(node);
+        }
+    }
+
+    fn change_edges(&mut self, node: u32, rank: u64, change: &mut dyn FnMut(&mut Graph)) {
+        self.len -= usize::from(self.graph.exists(node));
+        self.shape.follow(&mut self.graph, node, rank, change);
+        self.len += usize::from(self.graph.exists(node));
+    }
+
+    pub(super) fn add_edge(&mut self, node: u32, dot: Dot, edge: Edge) -> u32 {
+        let (rank, mut edge, mut slot) = (edge.rank, Some(edge), 0);
+        self.change_edges(node, rank, &mut |graph| slot = graph.insert(node, dot, edge.take().expect("called once")));
+        slot
+    }
+
+    fn take_out(&mut self, dots: DotRun, (node, place): &<Self as DotStore>::Place, remember: bool) {
+        match place {
+            TreePlace::Data(place) if remember => self.data[*node as usize].prune_run(dots, place),
+            TreePlace::Data(place) => self.data[*node as usize].take_back(dots, place),
+            TreePlace::Birth(edge) | TreePlace::Move(edge) => {
+                self.change_edges(*node, self.graph.edge(*edge).rank, &mut |graph| graph.remove(*node, *edge));
+            }
+        }
+        self.settle(*node);
+    }
+
+    /// Does a task for an edge of a node.
+    fn answer(&self, id: Dot, is_birth: bool, undoing: &mut Undoing) {
+        let graph = &self.graph;
+        match undoing.task {
+            Task::Remove | Task::Reveal if is_birth => {
+                if let Some(node) = graph.nodes.slot(&id) {
+                    self.visit_node(node, &mut |dots, _| _ = undoing.dependents.insert_dots(dots));
+                }
+                if matches!(undoing.task, Task::Reveal) {
+                    for node in self.shape().dependents(graph, id) {
+                        undoing.dependents.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
+                    }
+                }
+            }
+            Task::Overruled => {
+                for node in self.shape().overruled.iter() {
+                    let first = graph.edges_of(*node).rfind(|edge| slot_of(graph, graph.edge(*edge).parent).is_some());
+                    undoing.overruled.extend(first.map(|edge| (graph.dot(edge), graph.edge(edge).observed())));
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+impl<M: Removable> DotStore for Forest<M> {
+    type Entry = TreeEntry<M::Entry>;
+    /// The slot of the node, and a place in it.
+    type Place = (u32, TreePlace<M::Place>);
+    type Cursor<'a> = Edit<'a, Self>;
+
+    const KIND: Kind = Kind::Tree;
+
+    fn with_seed(seed: u64) -> Self {
+        let (graph, shape) = (Graph::with_seed(seed), LazyShape::default());
+        Self { graph, shape, data: Vec::new(), len: 0, lone: BTreeSet::new() }
+    }
+
+    fn is_bottom(&self) -> bool {
+        self.graph.nodes.is_empty()
+    }
+
+    fn graft(&mut self, dot: Dot, TreeEntry { node, what }: Self::Entry) -> Self::Place {
+        let node = self.enter(node);
+        let place = match what {
+            What::Data(entry) => TreePlace::Data(self.data[node as usize].graft(dot, entry)),
+            What::Edge(edge) => {
+                let edge = self.add_edge(node, dot, edge);
+                self.place_of(edge)
+            }
+        };
+        self.settle(node);
+        (node, place)
+    }
+
+    fn graft_from(&mut self, dots: DotRun, from: &Self, place: &Self::Place) -> Self::Place {
+        // No two edges share a place.
+        let (there, TreePlace::Data(data)) = place else {
+            return self.graft(dots.first(), from.entry(dots.first(), place));
+        };
+        let node = self.enter(from.graph.id(*there));
+        let data = self.data[node as usize].graft_from(dots, &from.data[*there as usize], data);
+        self.settle(node);
+        (node, TreePlace::Data(data))
+    }
+
+    fn kinds_of(entry: &Self::Entry, kinds: &mut Vec<Kind>) {
+        kinds.push(Self::KIND);
+        if let What::Data(data) = &entry.what {
+            M::kinds_of(data, kinds);
+        }
+    }
+
+    fn weigh(entry: &Self::Entry, levels: usize) -> Option<usize> {
+        let below = levels.checked_sub(1)?;
+        let inside = match &entry.what {
+            What::Edge(edge) => DOT_WEIGHT * edge.position.0.len(),
+            What::Data(data) => M::weigh(data, below)?,
+        };
+        Some(Self::STORE_WEIGHT + DOT_WEIGHT + inside)
+    }
+
+    fn span(entry: &Self::Entry) -> u64 {
+        if let What::Data(data) = &entry.what { M::span(data) } else { 1 }
+    }
+
+    fn prune(&mut self, dot: Dot, place: &Self::Place) {
+        self.take_out(dot.into(), place, true);
+    }
+
+    fn prune_run(&mut self, dots: DotRun, place: &Self::Place) {
+        self.take_out(dots, place, true);
+    }
+
+    fn take_back(&mut self, dots: DotRun, place: &Self::Place) {
+        self.take_out(dots, place, false);
+    }
+
+    fn forget_removed(&mut self) {
+        self.data.iter_mut().for_each(M::forget_removed);
+    }
+
+    fn entry(&self, dot: Dot, (node, place): &Self::Place) -> Self::Entry {
+        let what = match place {
+            TreePlace::Birth(edge) | TreePlace::Move(edge) => What::Edge(self.graph.edge(*edge).clone()),
+            TreePlace::Data(place) => What::Data(self.data[*node as usize].entry(dot, place)),
+        };
+        TreeEntry { node: self.graph.id(*node), what }
+    }
+
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
+        self.graph.nodes.slots().for_each(|(node, _)| self.visit_node(node, visit));
+    }
+
+    fn locate(&self, dots: DotRun, (node, place): &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
+        if let TreePlace::Data(place) = place
+            && self.graph.exists(*node)
+        {
+            self.data[*node as usize].locate(dots, place, visit);
+        }
+    }
+
+    fn observe(&self, TreeEntry { node, what }: &Self::Entry, path: &mut Path) -> Observed {
+        path.push(Step::Item { id: *node, index: self.position(*node) });
+        let What::Data(entry) = what else { return self.observed(*node) };
+        let at = path.len();
+        let observed = match self.data(*node) {
+            Some(data) => data.observe(entry, path),
+            None => M::default().observe(entry, path),
+        };
+        // The only key of the node's data says nothing.
+        path.remove(at);
+        observed
+    }
+
+    fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        let TreeEntry { node, what } = entry;
+        if let Some((_, renaming)) = undoing.reissue() {
+            *node = renaming.of(*node).unwrap_or(*node);
+            // A position keeps its dots, and so its order.
+            return match what {
+                What::Edge(Edge { parent: Parent::Node(id), .. }) => *id = renaming.of(*id).unwrap_or(*id),
+                What::Edge(_) => {}
+                What::Data(data) => M::undo(data, None, None, undoing),
+            };
+        }
+        if now.is_some_and(|tree| tree.contains(*node)) {
+            undoing.items_there += 1;
+        } else {
+            undoing.items_gone += 1;
+            if matches!(undoing.task, Task::Look | Task::Remove) {
+                undoing.is_hidden = true;
+                // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
+                return undoing.rivals(|rivals| _ = rivals.insert(Dot::known(node.replica(), COUNTER_MAX)));
+            }
+        }
+        match what {
+            What::Data(data) => {
+                let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));
+                M::undo(data, now, removed, undoing);
+            }
+            What::Edge(edge) => now.into_iter().for_each(|tree| tree.answer(*node, edge.is_birth(), undoing)),
+        }
+    }
+
+    fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
+        Self::write(stores, to);
+    }
+
+    fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+        Self::read(count, from)
+    }
+
+    fn heap_bytes(&self) -> usize {
+        let data: usize = self.data.iter().map(M::heap_bytes).sum();
+        self.graph.heap_bytes() + self.shape.heap_bytes() + self.data.capacity() * size_of::<M>() + data
+    }
+}
+
+impl<M: Removable> Removable for Forest<M> {}

@@ -1,0 +1,40 @@
+//! Past versions of a state.
+//!
+//! ```text
+//! archive.rs   keeps them
+//! bytes.rs     the bytes of an archive
+//! authors.rs   who wrote under which dots
+//! ```
+//! A restore is written as an undo is, in `edit/history/restore.rs`.
+
+mod archive;
+mod authors;
+mod bytes;
+
+pub use archive::{Archive, ArchiveFull, Retention, Version};
+pub use authors::Authors;
+
+use alloc::vec::Vec;
+
+use crate::{Causal, Change, Delta, DotSet, DotStore};
+
+impl<S: DotStore> Causal<S> {
+    /// Returns what a reader sees differently in another version of this state, which may be earlier, later or concurrent. Text
+    /// that was removed and restored counts as unchanged. Takes time in the size of both.
+    #[must_use]
+    pub fn changes_to(&self, other: &Self) -> Vec<Change> {
+        // Having seen only what it holds, it takes any entry back.
+        let mut state = Self { held: self.held.clone(), seen: self.live() };
+        let clashes = self.clashes_with(other);
+        let mut changes = state.merge_changes(&Delta::retiring(DotSet::new(), clashes.clone()));
+        state.seen.subtract(&clashes);
+        let retired = state.seen.difference(&other.live());
+        changes.extend(state.merge_changes(&Delta { retired, ..other.restrict(&other.live_outside(&state.seen)) }));
+        changes
+    }
+
+    /// The dots under which both hold different entries. There are some if edits were [reissued](crate::Checkpoint) in between.
+    pub(crate) fn clashes_with(&self, other: &Self) -> DotSet {
+        self.equivocations(&other.restrict(&self.live())).into_iter().collect()
+    }
+}

@@ -1,0 +1,81 @@
+//! Who wrote under which dots.
+
+use alloc::vec::Vec;
+
+use crate::nested::Nested as _;
+use crate::sort::Sort as _;
+use crate::{Dot, DotSet, DotStore as _, Edit, Element, GSet};
+
+/// Leads from dots to users. A replica id alone does not, as several users may write under it, one after the other.
+///
+/// Each writer [signs in](Edit::sign_in) to a [`GSet`] of the state. The npm package uses the field `$authors`. Anybody can
+/// claim any name, and the edits of a user who does not sign in count for the one who had the id before.
+///
+/// ```
+/// use crdt_core::{Authors, Causal, GSet, ReplicaId, Text, Writer};
+///
+/// crdt_core::fields! { pub struct Page { body: Text, authors: GSet<String> } }
+///
+/// let (mut page, mut device) = (Causal::<Page>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// for (user, words) in [("ada", "Hello"), ("bob", "!")] {
+///     let _ = page.edit(&mut device, |page| {
+///         page.authors().sign_in(user);
+///         page.body().push(words);
+///     });
+/// }
+/// let authors = Authors::new(page.authors());
+/// let passages: Vec<_> = page.body().origins().map(|run| (authors.of(run.first()).unwrap().as_str(), run.len())).collect();
+/// assert_eq!(passages, [("ada", 5), ("bob", 1)]);
+/// ```
+#[derive(Clone, Debug)]
+pub struct Authors<T> {
+    /// Ascending. Each holds from its own dot on, so it follows edits that are reissued with it.
+    claims: Vec<(Dot, T)>,
+}
+
+impl<T: Element> Authors<T> {
+    /// Reads who has signed in.
+    #[must_use]
+    pub fn new(users: &GSet<T>) -> Self {
+        let mut claims = Vec::new();
+        users.visit(&mut |dots, place| dots.iter().for_each(|dot| claims.push((dot, users.entry(dot, &place)))));
+        claims.order_by_key(|(dot, _)| *dot);
+        Self { claims }
+    }
+
+    /// Returns who wrote a dot, such as the id of an item or node.
+    #[must_use]
+    pub fn of(&self, dot: Dot) -> Option<&T> {
+        let (since, user) = self.claims[..self.up_to(dot)].last()?;
+        (since.replica() == dot.replica()).then_some(user)
+    }
+
+    /// Returns who wrote any of these dots, ascending. For those who edited between two versions, pass the difference of what
+    /// these have seen.
+    #[must_use]
+    pub fn among(&self, dots: &DotSet) -> Vec<&T> {
+        let of_run = |(replica, first, last)| {
+            let [first, last] = [first, last].map(|counter| Dot::known(replica, counter));
+            self.claims[self.up_to(first)..self.up_to(last)].iter().map(|(_, user)| user).chain(self.of(first))
+        };
+        let mut users = dots.runs().through(of_run).into_vec();
+        users.order();
+        users.dedup();
+        users
+    }
+
+    fn up_to(&self, dot: Dot) -> usize {
+        self.claims.partition_point(|(since, _)| *since <= dot)
+    }
+}
+
+impl<T: Element> Edit<'_, GSet<T>> {
+    /// Says that the writer's edits from here on are this user's, unless that is known; see [`Authors`]. It reads the whole set,
+    /// so call it only when the user or the replica id is new.
+    pub fn sign_in(&mut self, user: impl Into<T>) {
+        let (user, next) = (user.into(), self.next_dot(1));
+        if self.view().zip(next).is_none_or(|(users, next)| Authors::new(users).of(next) != Some(&user)) {
+            self.put(user);
+        }
+    }
+}

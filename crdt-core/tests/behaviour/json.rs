@@ -1,0 +1,77 @@
+//! JSON of any shape.
+
+use crdt_core::laws::op::below;
+use crdt_core::{Causal, Edit, EditError, Fields, Json, Timestamp, Value};
+use quickcheck::Gen;
+
+use crate::replica::{Replica, concurrently};
+
+fn now() -> Timestamp {
+    Timestamp::new(0, 0)
+}
+
+fn object<const N: usize>(fields: [(&str, Value); N]) -> Value {
+    Value::Record(Fields::new(fields.map(|(key, value)| (key.to_owned(), value)).to_vec()).unwrap())
+}
+
+fn any(g: &mut Gen, depth: usize) -> Value {
+    match below(g, if depth == 0 { 2 } else { 6 }) {
+        0 => Value::Null,
+        1 => Value::from(below(g, 2) as u64),
+        2 | 3 => Value::List((0..below(g, 4)).map(|_| any(g, depth - 1)).collect()),
+        _ => object([("", any(g, depth - 1)), (["a", "b"][below(g, 2)], any(g, depth - 1))]),
+    }
+}
+
+#[test]
+fn what_is_set_is_read_and_setting_it_again_writes_nothing() {
+    let (g, mut replica) = (&mut Gen::from_size_and_seed(8, 1), Replica::<Json>::new(1));
+    for _ in 0..300 {
+        let value = any(g, 3);
+        let [_, again] = [(); 2].map(|()| replica.edit(|json| json.set(now(), "/a~1~0", value.clone()).unwrap()));
+        assert!(again.is_empty());
+        assert_eq!(replica.state.get(""), Some(object([("a/~", value)])));
+    }
+    let _ = replica.edit(|json| json.set(now(), "", object([])).unwrap());
+    assert_eq!(replica.state.live_len(), 0);
+}
+
+fn start(json: &mut Edit<'_, Json>) {
+    json.set(now(), "/list", Value::List(vec![object([("n", 1.into())]), "two".into()])).unwrap();
+}
+
+#[test]
+fn removal_wins_and_new_objects_are_shared() {
+    let end = concurrently::<Json>(
+        start,
+        |json| _ = (json.remove("/list/0"), json.set(now(), "/new", object([("a", 1.into())]))),
+        |json| _ = ["/list/0/n", "/new"].map(|at| json.set(now(), at, object([("b", 2.into())])).unwrap()),
+    );
+    let new = object([("a", 1.into()), ("b", 2.into())]);
+    assert_eq!(end.get(""), Some(object([("list", Value::List(vec!["two".into()])), ("new", new)])));
+}
+
+#[test]
+fn a_refused_edit_writes_nothing() {
+    let mut replica = Replica::<Json>::new(1);
+    let _ = replica.edit(start);
+    let delta = replica.edit(|json| {
+        for pointer in ["list", "/none/a", "/list/3", "/list/x", "/list/-/a", "/list/1/a"] {
+            assert_eq!((json.set(now(), pointer, 1), json.remove(pointer)), (Err(EditError::NoSuchNode), false));
+        }
+        let bytes = Value::List(vec![1.into(), Value::Bytes(vec![])]);
+        assert_eq!([json.set(now(), "", 1), json.insert(now(), "/a", bytes)], [Err(EditError::NotJson); 2]);
+    });
+    assert!(delta.is_empty());
+}
+
+/// The bytes are a seed of `{ json: { list: [{ n: 1 }, "two"] } }` from the npm package.
+#[test]
+fn it_reads_what_the_npm_package_writes() {
+    // Behind the seen dots, `14 · 1 · "json"` says that the root is a record with this one field.
+    let bytes = include_bytes!("../golden/json-of-npm.bin");
+    let at = bytes.windows(7).position(|record| record == b"\x0e\x01\x04json").unwrap();
+    let state = Causal::<Json>::decode(&[&bytes[..at], &bytes[at + 7..]].concat()).unwrap();
+    assert_eq!(state.get("/list/0/n"), Some(1.into()));
+    assert!(Replica { state, ..Replica::new(1) }.edit(start).is_empty());
+}
