@@ -7,6 +7,7 @@ use crate::code::Code;
 use crate::convert::Out;
 use crate::handle::{Handles, Index, Name};
 use crate::read::{Place, observe};
+use crate::tree::TreeOp;
 
 /// A place: its path, and what kind of thing is seen there, as two fields may have one name.
 type At = (Path, u8);
@@ -86,6 +87,21 @@ impl Touched {
     pub(crate) fn note_keys(&mut self, root: &Document, handles: &mut Handles, handle: u32) -> Result<(), Code> {
         for (place, key) in keys_above(handles, handle)? {
             self.note_part(root, handles, Part { handle: place, step: Some(key), deep: false })?;
+        }
+        Ok(())
+    }
+
+    /// Notes what is seen before the shape of a tree is edited. A move does not look into its node.
+    pub(crate) fn note_nodes(
+        &mut self,
+        root: &Document,
+        handles: &mut Handles,
+        handle: u32,
+        op: TreeOp,
+    ) -> Result<(), Code> {
+        self.note_keys(root, handles, handle)?;
+        for node in op.nodes(Place::at(root, &handles.way(handle)?)) {
+            self.note_part(root, handles, Part { handle, step: Some(node), deep: op.removes() })?;
         }
         Ok(())
     }
@@ -202,6 +218,7 @@ const PART: u8 = 5;
 
 fn class(observed: &Observed) -> Option<u8> {
     match observed {
+        Observed::Node { .. } => Some(PRESENCE),
         Observed::Flag(_) => Some(FLAG),
         Observed::Number(_) => Some(NUMBER),
         Observed::Values(_) | Observed::Crowded => Some(VALUES),
@@ -271,7 +288,7 @@ fn write_step(step: &Step, out: &mut Out) {
 
 fn write_observed(observed: &Observed, out: &mut Out) {
     match observed {
-        Observed::Present => out.u8(1),
+        Observed::Present | Observed::Node { .. } => out.u8(1),
         Observed::Index(index) => {
             out.u8(8);
             out.u32(*index);

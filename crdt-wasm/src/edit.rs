@@ -3,8 +3,9 @@
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::types::record::{Name as Named, NodeEntry, Nodes};
 use crdt_sync::crdt_core::{
-    BoundedCounter, Counter, Document, DocumentList, DocumentMap, DwFlag, Edit, EditError, EwFlag, GCounter, GSet,
-    Kind, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, ReplicaId, RwSet, Splice, Text, Timestamp, Value,
+    BoundedCounter, Counter, Document, DocumentList, DocumentMap, DocumentTree, DwFlag, Edit, EditError, EwFlag,
+    GCounter, GSet, Kind, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, ReplicaId, RwSet, Splice, Text,
+    Timestamp, Value,
 };
 
 use crate::code::Code;
@@ -30,6 +31,7 @@ pub(crate) enum Op<'v> {
         to: Option<usize>,
     },
     Clear(Timestamp),
+    Tree(crate::tree::TreeOp),
 }
 
 /// Nothing, or why not.
@@ -59,6 +61,12 @@ fn apply_in_list(list: &mut Edit<'_, DocumentList>, way: &[&Handle], op: &Op<'_>
     inside(&mut list.at(index), ().into(), first, rest, op)
 }
 
+fn apply_in_tree(tree: &mut Edit<'_, DocumentTree>, way: &[&Handle], op: &Op<'_>) -> Done {
+    let Some((first, rest)) = way.split_first() else { return crate::tree::edit(tree, op) };
+    let Name::Item(id) = first.name else { return Err(Code::Schema) };
+    inside(&mut tree.at(id).ok_or(Code::OutOfRange)?, ().into(), first, rest, op)
+}
+
 /// What is under a name or a key. The cursor of a map does not offer all of it, as what cannot be removed may not stand below a key
 /// that can be: handles see to that.
 fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, at: &Handle, rest: &[&Handle], op: &Op<'_>) -> Done {
@@ -80,6 +88,7 @@ fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, at: &Handle, rest: 
         Kind::Record => apply(&mut at!(Record: Document, Box::new), rest, op),
         Kind::OrMap => apply_below(&mut nodes.map(name), rest, op),
         Kind::List => apply_in_list(&mut nodes.list(name), rest, op),
+        Kind::Tree => apply_in_tree(&mut nodes.tree(name), rest, op),
         // Nothing is done to the map itself: its keys stay.
         Kind::GMap if !rest.is_empty() => apply_below(&mut at!(GMap: DocumentMap, Box::new), rest, op),
         Kind::GCounter => g_counter(&mut at!(GCounter: GCounter), op),

@@ -60,6 +60,8 @@ impl Doc {
             }
             self.items.bytes(&transmit.frame);
         }
+        // A frame that its peer could not read ends the link.
+        self.write_events();
         if self.deltas.is_some_and(|link| self.replica.take_left_out(link)) {
             self.items.u8(DELTA);
             self.items.bytes(&[]);

@@ -129,7 +129,7 @@ impl Handles {
 
     fn child(&self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<Handle, Code> {
         let above = self.get(parent)?;
-        let below_map = above.below_map || matches!(above.kind, Kind::OrMap | Kind::List);
+        let below_map = above.below_map || matches!(above.kind, Kind::OrMap | Kind::List | Kind::Tree);
         let depth = above.depth + 1;
         if below_map && !kind.is_removable() && kind != Kind::Record || depth > DEPTH_MAX {
             return Err(Code::Schema);
@@ -196,7 +196,7 @@ impl Handles {
                 Some(Step::Field(_)) => *kind == Kind::Record,
                 Some(Step::Key(_)) => matches!(kind, Kind::OrMap | Kind::GMap | Kind::LwwMap),
                 Some(Step::Element(_)) => matches!(kind, Kind::GSet | Kind::OrSet | Kind::RwSet),
-                Some(Step::Item { .. }) => *kind == Kind::List,
+                Some(Step::Item { .. }) => matches!(kind, Kind::List | Kind::Tree),
             });
             let Some((_, child)) = child else { break };
             (at, taken) = (*child, taken + 1);

@@ -23,10 +23,14 @@ mod replica;
 mod rows;
 mod seam;
 mod table;
+mod tree;
 mod unchecked;
 mod unsent;
+mod versions;
 mod whole;
 mod window;
 
 pub use codec::*;
 pub use seam::*;
+pub use tree::*;
+pub use versions::*;

@@ -1,6 +1,6 @@
 //! Items of lists by index and by id, and the indexes at which local edits put them in and take them out.
 
-use crdt_sync::crdt_core::small::BTreeSet;
+use crdt_sync::crdt_core::small::{BTreeSet, Nested as _};
 use crdt_sync::crdt_core::{Change, Dot, Observed, Path, Step};
 
 use crate::code::Code;
@@ -16,12 +16,16 @@ impl Doc {
         Ok(if let Some(Place::List(list)) = self.place(handle)? { list.position(id).unwrap_or(list.len()) } else { 0 })
     }
 
-    /// Reads the place of a handle in each item of the innermost list above it.
+    /// Reads the place of a handle in each item of the innermost list or tree above it.
     pub(crate) fn column(&self, handle: u32, out: &mut Out) -> Result<(), Code> {
         let (way, kind) = (self.handles.way(handle)?, self.handles.get(handle)?.kind);
         let item = way.iter().rposition(|step| matches!(step.name, Name::Item(_))).ok_or(Code::Schema)?;
-        let Some(Place::List(list)) = Place::at(self.data(), &way[..item]) else { return Ok(()) };
-        for data in list.data() {
+        let items = match Place::at(self.data(), &way[..item]) {
+            Some(Place::List(list)) => list.data().into_vec(),
+            Some(Place::Tree(tree)) => tree.ids().filter_map(|node| tree.data(node)).into_vec(),
+            _ => Vec::new(),
+        };
+        for data in items {
             let place = data.get((), way[item].kind).and_then(|node| Place::of(node).below(&way[item + 1..]));
             let len = out.later();
             read(place, kind, self.replica.id(), out)?;
@@ -37,9 +41,18 @@ impl Doc {
             (Op::Remove(key, _), _) => Some(Step::Key((*key).clone())),
             (Op::Insert(key), _) if self.handles.get(handle)?.is_whole => Some(Step::Key((*key).clone())),
             (Op::Arrange { to: None, .. }, Some(id)) => Some(Step::Item { id, index: None }),
+            (Op::Tree(op), _) if op.removes() => {
+                let mut nodes = op.nodes(self.place(handle)?).into_iter();
+                return nodes.try_fold(Vec::new(), |items, node| self.add_items(items, handle, Some(node)));
+            }
             _ => return Ok(Vec::new()),
         };
-        let (mut path, mut items) = (self.handles.path(handle)?, Vec::new());
+        self.add_items(Vec::new(), handle, step)
+    }
+
+    /// Adds the items of all lists at a place, or one step below it.
+    fn add_items(&self, mut items: Vec<Path>, handle: u32, step: Option<Step>) -> Result<Vec<Path>, Code> {
+        let mut path = self.handles.path(handle)?;
         let above = path.len() + usize::from(step.is_some());
         observe(self.place(handle)?, step.as_ref(), true, &mut path, &mut |path, observed| {
             if path.len() > above && list_of(path, &observed).is_some() {

@@ -3,7 +3,7 @@
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::types::record::{Name as Named, Nodes};
 use crdt_sync::crdt_core::{
-    Document, DocumentItem, DocumentList, DocumentMap, Kind, Node, Observed, Path, ReplicaId, Step, Value,
+    Document, DocumentItem, DocumentList, DocumentMap, DocumentTree, Kind, Node, Observed, Path, ReplicaId, Step, Value,
 };
 
 use crate::code::Code;
@@ -16,6 +16,7 @@ pub(crate) enum Place<'s> {
     Record(&'s Document),
     Map(&'s DocumentMap),
     List(&'s DocumentList),
+    Tree(&'s DocumentTree),
     Leaf(&'s Node),
 }
 
@@ -26,6 +27,7 @@ impl<'s> Place<'s> {
             Node::OrMap(map) => Self::Map(map),
             Node::GMap(map) => Self::Map(map),
             Node::List(list) => Self::List(list),
+            Node::Tree(tree) => Self::Tree(tree),
             leaf => Self::Leaf(leaf),
         }
     }
@@ -43,6 +45,7 @@ impl<'s> Place<'s> {
                 (Self::Record(record), Name::Field(name)) => record.get(name.as_str(), handle.kind),
                 (Self::Map(map), Name::Key(key)) if handle.in_whole => map.whole(key.clone())?.get((), handle.kind),
                 (Self::Map(map), Name::Key(key)) => map.get(key.clone(), handle.kind),
+                (Self::Tree(tree), Name::Item(id)) => tree.data(*id)?.get((), handle.kind),
                 (Self::List(list), Name::Item(id)) => {
                     list.position(*id).and_then(|index| list.data_at(index)?.get((), handle.kind))
                 }
@@ -59,6 +62,7 @@ impl<'s> Place<'s> {
             Self::Record(record) => record.len(),
             Self::Map(map) => map.len(),
             Self::List(list) => list.len(),
+            Self::Tree(tree) => tree.len(),
             Self::Leaf(Node::GSet(set)) => set.len(),
             Self::Leaf(Node::OrSet(set)) => set.len(),
             Self::Leaf(Node::RwSet(set)) => set.len(),
@@ -75,7 +79,7 @@ impl<'s> Place<'s> {
             Self::Leaf(Node::OrSet(set)) => set.contains(item),
             Self::Leaf(Node::RwSet(set)) => set.contains(item),
             Self::Leaf(Node::LwwMap(map)) => map.contains_key(item),
-            Self::Record(_) | Self::Map(_) | Self::List(_) | Self::Leaf(_) => false,
+            Self::Record(_) | Self::Map(_) | Self::List(_) | Self::Tree(_) | Self::Leaf(_) => false,
         }
     }
 
@@ -115,6 +119,7 @@ impl<'s> Place<'s> {
                     out.value(key);
                 }
             }
+            Self::Tree(tree) => tree.ids().for_each(|id| out.dot(id)),
             Self::List(list) => list.ids().for_each(|id| out.dot(id)),
             Self::Leaf(Node::BoundedCounter(counter)) => {
                 out.i128(counter.value());
@@ -158,6 +163,9 @@ impl<'s> Place<'s> {
         match self {
             Self::Record(record) => observe_each(record, path, see, false),
             Self::Map(map) => observe_each(map, path, see, true),
+            Self::Tree(tree) => {
+                tree.ids().for_each(|id| observe(Some(self), Some(&Step::Item { id, index: None }), true, path, see));
+            }
             Self::List(list) => {
                 for (id, item) in list.ids().zip(list.data()) {
                     path.push(Step::Item { id, index: None });
@@ -257,7 +265,7 @@ pub(crate) fn read(place: Option<Place<'_>>, kind: Kind, me: ReplicaId, out: &mu
             Kind::EwFlag | Kind::DwFlag => out.u8(0),
             Kind::GSet | Kind::OrSet | Kind::RwSet => items(core::iter::empty(), out),
             Kind::MvRegister | Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => out.u32(0),
-            Kind::Text | Kind::List => {}
+            Kind::Text | Kind::List | Kind::Tree => {}
             _ => return Err(Code::Schema),
         }
         return Ok(());
@@ -292,6 +300,10 @@ pub(crate) fn observe(
                     observe_item(data, path, see);
                 }
             }
+        }
+        (Place::Tree(tree), Step::Item { id, .. }) => {
+            see(path, tree.observed(*id));
+            tree.data(*id).filter(|_| deep).into_iter().for_each(|data| observe_item(data, path, see));
         }
         (Place::Leaf(Node::LwwMap(map)), Step::Key(key)) => {
             if let Some(value) = map.get(key) {

@@ -261,7 +261,7 @@ impl Doc {
         let name = match self.handles.get(parent)?.kind {
             Kind::Record => Name::Field(String::from_utf8(key.to_vec()).map_err(|_| Code::BadValue)?),
             Kind::OrMap | Kind::GMap => Name::Key(convert::value(key)?),
-            Kind::List => Name::Item(convert::dot(key)?),
+            Kind::List | Kind::Tree => Name::Item(convert::dot(key)?),
             _ => return Err(Code::Schema),
         };
         Ok((name, kind, is_whole))
@@ -319,6 +319,8 @@ impl Doc {
             if let Op::Arrange { from: None, .. } = op {
                 // Nothing that is there becomes different by a new item.
                 touched.note_keys(self.replica.state(), &mut self.handles, handle)?;
+            } else if let Op::Tree(op) = op {
+                touched.note_nodes(self.replica.state(), &mut self.handles, handle, *op)?;
             } else {
                 touched.note(self.replica.state(), &mut self.handles, handle, step)?;
             }
@@ -343,7 +345,11 @@ impl Doc {
             noted.join();
         }
         let changed = self.own_last() > before;
-        let placed = if let Op::Arrange { to: Some(to), .. } = op { self.item_at(handle, *to)? } else { None };
+        let placed = if let Op::Arrange { to: Some(to), .. } = op {
+            self.item_at(handle, *to)?
+        } else {
+            self.created(handle, op)?
+        };
         let steps = at_stake.map(|at_stake| self.list_steps(handle, op, item.or(placed), at_stake)).transpose()?;
         if let Some(touched) = &mut self.touched {
             touched.steps.extend(steps.unwrap_or_default());

@@ -23,12 +23,12 @@ thread_local! {
 }
 
 /// For calls that may be part of a draft: they do not need the replica to have its state.
-fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     DOCS.with_borrow_mut(|docs| f(docs.get_mut(doc).ok_or(Code::Disposed)?))
 }
 
 /// For all other calls.
-fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+pub(crate) fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     with_draft(doc, |doc| {
         doc.spoil_draft();
         f(doc)

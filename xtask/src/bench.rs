@@ -38,6 +38,11 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         return relay(rest);
     }
     if let [first, rest @ ..] = arguments
+        && first == "tree"
+    {
+        return run::run(&mut web("tree.mjs", rest)?);
+    }
+    if let [first, rest @ ..] = arguments
         && first == "journeys"
     {
         return journeys(rest);

@@ -56,6 +56,7 @@ usage: cargo xtask COMMAND
   bench parallel                 what threads gain in merge_all
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures
   bench web [filter]             the browser package, as it was built last, beside its peers in Node
+  bench tree [nodes]             creating, moving and loading the nodes of a tree in Node, beside Loro
   bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs
   bench traces FOLDER            replay recorded editing with Text, and check the texts
   bench --readme                 write the newest stored figures into the README

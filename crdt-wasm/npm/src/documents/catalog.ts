@@ -2,6 +2,7 @@
 import { CrdtError } from "../base/errors.js";
 import { newDocumentId, openDoc, type StoredDoc } from "../document/doc.js";
 import { t } from "../fields/schema.js";
+import { archiveIdOf, inTurn } from "../store/archive.js";
 import type { Store } from "../store/store.js";
 
 export const CATALOG_ID = "$documents";
@@ -61,6 +62,7 @@ export async function deleteAll(store: Store): Promise<void> {
 export async function deleteOne(store: Store, documentId: string): Promise<void> {
   try {
     await store.delete?.(documentId);
+    await inTurn(store, async () => store.delete?.(archiveIdOf(documentId)));
   } catch (cause) {
     throw CrdtError.is(cause) ? cause : new CrdtError("STORAGE", `"${documentId}" can't be deleted: ${String(cause)}`, { cause });
   }

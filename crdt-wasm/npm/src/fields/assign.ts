@@ -9,6 +9,7 @@ import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
 import type { MapField } from "./map.js";
 import { keyOf, match, resembles, rising } from "./match.js";
+import { planTree } from "./movable/plan.js";
 import { idsOfSnapshots } from "./order.js";
 import type { LwwRegister } from "./register.js";
 import type { AnyType, AssignOptions, Kind, Schema } from "./schema.js";
@@ -23,10 +24,10 @@ import { mergeTexts, splicesBetween } from "./words.js";
 const TEXT_MAX = 40 << 20;
 
 /** The edits of a field; nothing if it needs none. It is a method's type, so that the plan for one kind counts as a plan for a field. */
-type Plan<F = unknown> = { write(field: F): unknown }["write"] | undefined;
+export type Plan<F = unknown> = { write(field: F): unknown }["write"] | undefined;
 
 /** What the data was made from, what the field holds now, and the data. `undefined` stands for an empty field. */
-type Versions<V = unknown> = readonly [base: V, now: V, next: V];
+export type Versions<V = unknown> = readonly [base: V, now: V, next: V];
 
 export function assign(field: Base<unknown>, data: unknown, options: AssignOptions<unknown>): void {
   field.core.step(() => {
@@ -236,4 +237,5 @@ const PLANNERS: Record<Kind, (at: Spot, versions: Versions) => Plan> = {
   struct,
   text,
   list,
+  tree: (at, versions) => planTree(at, versions, plan),
 };

@@ -272,6 +272,7 @@ export abstract class Base<V> implements Field<V> {
   whyGone(): string | undefined {
     const { up } = this;
     if (!up?.lacks(this.name)) return up?.whyGone();
+    if (up.type.kind === "tree") return "the node was removed from its tree";
     return up.type.kind === "list" ? "the item was removed from its list" : "the key is not in its map: add it with set";
   }
 

@@ -39,6 +39,13 @@ export type Change = { readonly path: Path } & (
       readonly steps?: readonly { readonly action: "insert" | "remove"; readonly index: number; readonly id: string }[];
     }
   | {
+      readonly kind: "tree";
+      /** The ids of nodes. Trashing is a move, and the nodes below a moved one are not named. Ask the tree where they are now. */
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+      readonly moved: readonly string[];
+    }
+  | {
       /** Elements of a set, or keys of a map. A change under a key that stays is reported separately, with its own path. */
       readonly kind: "set" | "map";
       readonly added: readonly Value[];

@@ -9,6 +9,7 @@ import { isHidden, JsonValue } from "./json.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
+import { TreeField } from "./movable/field.js";
 import type { GrowSet } from "./set.js";
 import { StructField } from "./struct.js";
 import { type AnyType, hasKind, type Kind } from "./schema.js";
@@ -137,7 +138,7 @@ export class Telling {
       this.#known.set(idOf(at), new Set(keys));
       if (hasMap(at.type.item)) for (const key of keys) this.#learn(at.entry(key) as Base<unknown>);
     }
-    if (at instanceof ListField) for (const id of at.readIds()) this.#learn(at.entry(id));
+    if (hasItems(at)) for (const id of at.readIds()) this.#learn(at.entry(id));
   }
 
   /** @param isStepwise whether each index holds after the change before it. If not, they hold before and after a whole merge. */
@@ -152,7 +153,7 @@ export class Telling {
     const note = (at: Base<unknown>, item: Value, { before, after }: RawChange) => {
       let group = groups.get(idOf(at));
       if (!group) {
-        const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [], steps: [] } : { kind: "set" }) };
+        const change = { path: at.path, added: [], removed: [], ...(at instanceof ListField ? { kind: "list", moved: [], steps: [] } : hasItems(at) ? { kind: "tree", moved: [] } : { kind: "set" }) };
         groups.set(idOf(at), (group = { change, items: new Map() }));
         changes.push(change as Change);
       }
@@ -171,7 +172,7 @@ export class Telling {
       // A tombstone: only the keys above it may be different.
       if (was === Seen.Absent && is === Seen.Absent) continue;
       if (is !== Seen.Absent && isHidden(at)) continue;
-      if (at.up instanceof ListField && element === undefined && was <= Seen.Present && is <= Seen.Present) {
+      if (hasItems(at.up) && element === undefined && was <= Seen.Present && is <= Seen.Present) {
         note(at.up, at.name, raw);
         continue;
       }
@@ -217,7 +218,7 @@ export class Telling {
         touch(at, value);
         at = at.entry(value) as Base<unknown>;
       }
-      else if (tag === Step.Item && at instanceof ListField) at = at.entry(value as string) as Base<unknown>;
+      else if (tag === Step.Item && hasItems(at)) at = at.entry(value as string) as Base<unknown>;
       // What the schema does not name is kept and passed on, and not told.
       else return undefined;
     }
@@ -255,6 +256,10 @@ function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values
 /** Of one merge, removals come first, from the back. Insertions follow, from the front. */
 function turnOf({ action, index }: ListStep): number {
   return action === "remove" ? -1 - index : index;
+}
+
+function hasItems(at: unknown): at is ListField<unknown, unknown> | TreeField<unknown, unknown> {
+  return at instanceof ListField || at instanceof TreeField;
 }
 
 function idOf(at: Base<unknown>): string {

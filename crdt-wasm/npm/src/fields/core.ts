@@ -10,6 +10,7 @@ import { WholeMap } from "./wholemap.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap, MapField } from "./map.js";
+import { TreeField } from "./movable/field.js";
 import { LwwRegister, MvRegister } from "./register.js";
 import { GrowSet, ValueSet } from "./set.js";
 import { TextField } from "./text.js";
@@ -42,6 +43,7 @@ const CLASSES = {
   growMap: GrowMap,
   text: TextField,
   list: ListField,
+  tree: TreeField,
 } satisfies Record<Kind, unknown>;
 
 function classOf({ kind, json, item, whole }: AnyType): unknown {
@@ -97,6 +99,8 @@ export class Core {
    * gets into the snapshots that others hold.
    */
   shadow: Base<unknown> | undefined;
+  /** Called before each write that is no part of a commit. */
+  beforeWrite: (() => void) | undefined;
   /** What records edits for undo, the newest first. */
   histories: UndoHistory[] = [];
   /** The moves of unsent edits so far. Objects for list items follow them. */
@@ -266,6 +270,7 @@ export class Core {
     for (let up: Base<unknown> | undefined = at; up; up = up.up) {
       if (up.type.red) throw new CrdtError("SCHEMA", `"${up.path.join(".")}" is red: edit it inside doc.commit`);
     }
+    this.beforeWrite?.();
     if (this.histories.length > 0 && !this.histories.some((history) => history.takes(at, this.#origin))) seam.history_record(this.doc, -1, 0);
   }
 

@@ -6,6 +6,8 @@ import type { JsonField, JsonObject } from "./json.js";
 import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
 import type { GrowMap, MapField } from "./map.js";
+import type { TreeField } from "./movable/field.js";
+import type { TreeSnapshot } from "./movable/outline.js";
 import type { LwwRegister, MvRegister } from "./register.js";
 import type { GrowSet, ValueSet } from "./set.js";
 import type { MapSnapshot } from "./snapshot.js";
@@ -32,6 +34,7 @@ export const KINDS = {
   growMap: 15,
   text: 16,
   list: 17,
+  tree: 18,
 } as const;
 
 /** The name of a kind of field: that of the Rust type. */
@@ -214,13 +217,14 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   if (field.red && hasKind(field, ["boundedCounter"])) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
   if (!["text", "number", undefined].includes(field.keys)) throw new CrdtError("SCHEMA", `"${name}": keys are "text" or "number"`);
   if (field.fields) checkSchema(field.fields, inMap, depth + 1);
-  if (field.kind === "list" && field.item?.fields && "id" in field.item.fields) {
-    throw new CrdtError("SCHEMA", `"${name}": "id" is reserved in items of lists: rename the field, with { key: "id" }`);
+  const hasItems = field.kind === "list" || field.kind === "tree";
+  if (hasItems && field.item?.fields && "id" in field.item.fields) {
+    throw new CrdtError("SCHEMA", `"${name}": "id" is reserved in items of ${field.kind}s: rename the field, with { key: "id" }`);
   }
   if (field.idKey !== undefined && field.item?.fields && !Object.hasOwn(field.item.fields, field.idKey)) {
     throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" is no field of the items`);
   }
-  if (field.item) checkType(name, field.item, inMap || field.kind === "map" || field.kind === "list", depth + 1);
+  if (field.item) checkType(name, field.item, inMap || field.kind === "map" || hasItems, depth + 1);
 }
 
 /** @internal Whether a type, or one inside it, is of one of these kinds. */
@@ -229,7 +233,7 @@ export function hasKind(type: AnyType | undefined, kinds: readonly Kind[]): bool
   return kinds.includes(type.kind) || [type.item, ...Object.values(type.fields ?? {})].some((inner) => hasKind(inner, kinds));
 }
 
-const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list"] satisfies Kind[];
+const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list", "tree"] satisfies Kind[];
 
 /**
  * The field types. Each has the name of its Rust type, whose documentation lists costs and papers.
@@ -335,6 +339,13 @@ export const t = {
       options,
       { item, whole: true },
     ),
+
+  /**
+   * A tree of fields whose nodes can be moved, with a bin. Releases without this type ask for an update when they meet it, so update
+   * servers and pages before you write to one.
+   */
+  tree: <T extends FieldType<any, any, Removable>>(item: T, options?: FieldOptions) =>
+    type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
 
   /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and nothing checks that it is a `T`. */
   json: <T extends object = JsonObject>(options?: ListOptions) =>

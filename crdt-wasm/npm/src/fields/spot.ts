@@ -83,7 +83,7 @@ export class Spot {
   }
 }
 
-const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" ? 2 : whole ? 3 : 1);
+const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" || kind === "tree" ? 2 : whole ? 3 : 1);
 
 function depthOf(value: Value): number {
   if (!containerOf(value) || value instanceof Uint8Array) return 0;

@@ -80,14 +80,14 @@ export function answerOf(answer: Bytes): Reader {
 const BYTES_MAX = 256 << 20;
 
 /** These calls take or make bytes of any length and depth. All others take what was measured before: a link checks its own frames. */
-const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve"];
+const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve", "restore", "successive"];
 
 /**
  * Every function of the seam, guarded: before the bytes are there it is `NOT_READY`, and a trap, which is a bug of ours,
  * gives up the instance, whose memory nobody can trust any more, and begins a new one.
  */
 export const seam: Omit<typeof raw, "default" | "initSync" | "__wbg_reset_state"> = Object.fromEntries(
-  Object.entries(raw).map(([name, f]) => [name, guard(f as Call, TAKES_ANY.includes(name))]),
+  Object.entries(raw).map(([name, f]) => [name, guard(f as Call, TAKES_ANY.includes(name) || name.startsWith("archive_"))]),
 ) as never;
 
 /** As many arguments as any of them takes: one list of all would be made anew for each call. */

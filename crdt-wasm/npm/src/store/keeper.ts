@@ -311,6 +311,15 @@ export class Keeper {
     }
   }
 
+  /** Folds in one step, and for certain: no row is left with data that was removed. */
+  async purge(): Promise<void> {
+    try {
+      await this.#alone(() => this.kept.compact((rows) => rewrite([{ rows }])));
+    } catch (cause) {
+      throw this.#failure ?? (cause === GIVEN_UP ? new CrdtError("DISPOSED", "the document was disposed") : cause);
+    }
+  }
+
   /** Lets the fold of a small store start from the document's state. The poll queues unsaved edits, so they are stored before the fold's result. */
   #copyInto(load: number): void {
     if (this.#folded + this.#fresh.bytes > COPIED_BYTES_MAX) return;

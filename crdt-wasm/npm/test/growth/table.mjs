@@ -77,6 +77,17 @@ const list = (type) =>
     clear,
   });
 const append = (f, n) => (f.has("items") ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
+/** The root has many children, and the bin few. A snapshot copies the siblings of what has changed. */
+const binned = (f, n) => f.create("bin", { title: n }).id;
+const onNode = (run) => ({ before: (f, n) => [binned(f, n), binned(f, n)], run: (f, n, [id, other]) => run(f, id, other, n) });
+const tree = row(t.tree(t.struct({ title: t.lwwRegister() })), { grow: (f, n) => f.create("root", { title: n }), churn: (f, n) => f.remove(binned(f, n)) }, {
+  ...getters("size"),
+  ...Object.fromEntries(["has", "children", "parentOf", "indexOf", "topOf", "canMove", "move", "restore", "remove", "emptyBin"].map((name) => [name, onNode((f, id, other) => f[name](id, other))])),
+  get: onNode((f, id, _, n) => f.get(id).title.set(-n)),
+  create: (f, n) => f.create("root", { title: n }, 5),
+  trash: { before: (f) => f.create("root").id, run: (f, _, id) => f.trash(id) },
+  clear,
+});
 
 export const TABLE = {
   gCounter: counter(t.gCounter(), { "increment many times in one turn": (f) => Array.from({ length: 8 }, () => f.increment()) }),
@@ -116,6 +127,7 @@ export const TABLE = {
     clear: { ...clear, growsWith: ["size", "history"] },
   }),
   list: list(t.list),
+  tree,
   wholeList: list(t.wholeList),
   wholeMap: map(t.wholeMap(t.lwwRegister(), { large: true }), putValue, toggle(putValue), { get: { before: putValue, run: (f, n) => f.get(key(n)).set(0) }, set: putValue, ...removable(putValue) }),
   // At run time its root is a map, whose members the declarations do not offer.

@@ -140,3 +140,64 @@ test("three voters are upgraded one by one while commits run, and each commit ha
   }
   context.diagnostic(`${answered.size} commits answered, ${refused.length} refused`);
 });
+
+// One type stands for all that a release does not know.
+const unknown = { skip: linked.skip || ("tree" in old.t && "it knows trees") };
+const withTree = { schema: { ...schemaOf(today.t, Object.keys(old.t)), pages: today.t.tree(today.t.text()) } };
+const NEWER = { code: "UNSUPPORTED_FORMAT" };
+
+async function isToldToUpdate({ status }, context) {
+  let refusal;
+  status.subscribe(() => (refusal ??= status.snapshot().state === "refused" ? status.snapshot() : undefined));
+  await until(() => refusal, "the link is refused");
+  context.diagnostic(refusal.cause.message);
+  assert.match(refusal.cause.message, /version/);
+}
+
+test(`a client of ${RELEASE} that meets a new type is refused, and its edits arrive after its update`, unknown, async (context) => {
+  const relay = await startRelay("", today.relay);
+  context.after(relay.stop);
+  const [doc, writer] = [await open(old, { store: old.fileStore(join(folder, "linked")) }), await open(today, withTree)];
+  const link = old.link(doc, relay);
+  today.link(writer, relay);
+  writer.root.orSet.add("before");
+  await until(() => doc.root.orSet.has("before"));
+  writer.root.pages.create("root", "new");
+  await isToldToUpdate(link, context);
+  await isToldToUpdate(old.link(await open(old), relay), context);
+  await doc.edit(() => doc.root.orSet.add("unsent")).stored;
+  await doc.dispose();
+  const updated = await open(today, { ...withTree, store: today.fileStore(join(folder, "linked")) });
+  today.link(updated, relay);
+  await until(() => writer.root.orSet.has("unsent") && updated.root.pages.size === 1);
+});
+
+test(`a new type waits in its client until the relay of ${RELEASE} is updated`, unknown, async (context) => {
+  const relay = await startRelay("", old.relay);
+  context.after(relay.stop);
+  const [writer, reader] = [await open(today, withTree), await open(today, withTree)];
+  writer.root.pages.create("root", "new");
+  await isToldToUpdate(today.link(writer, relay), context);
+  await relay.kill();
+  await relay.start(today.relay);
+  writer.reconnect();
+  today.link(reader, relay);
+  await until(() => reader.root.pages.size === 1);
+});
+
+test(`${RELEASE} calls bytes and stores with a new type newer, and leaves them`, unknown, async () => {
+  const [store, deltas] = [old.memoryStore(), []];
+  const [doc, writer] = [await open(old, { store }), await open(today, { ...withTree, store })];
+  writer.onDelta((bytes) => deltas.push(bytes));
+  writer.root.pages.create("root", "new");
+  await until(() => deltas.length > 0);
+  for (const bytes of [...deltas, await writer.encode(), await writer.deltaSince(await doc.version())]) assert.throws(() => doc.merge(bytes), NEWER);
+  await doc.edit(() => doc.root.orSet.add("unsent")).stored;
+  await assert.rejects(open(old, { store }), NEWER);
+  await doc.inside.keeper.settled();
+  await doc.inside.keeper.fold();
+  await writer.inside.keeper.purge();
+  await assert.rejects(open(old, { store }), NEWER);
+  const { root } = await open(today, { ...withTree, store });
+  assert.deepEqual([root.orSet.has("unsent"), root.pages.size], [true, 1]);
+});

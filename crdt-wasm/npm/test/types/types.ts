@@ -211,6 +211,12 @@ root.title.core;
 
 export { age, by, bytes, field, later, n, now, stop, tags };
 
+const { outline } = createDoc({ schema: { outline: t.tree(t.struct({ title: t.text(), done: t.ewFlag() })) } }).root;
+outline.create(outline.create("root", { title: "a" }).id, (node) => node.done.enable(), 0);
+outline.assign({ root: [...outline.snapshot().bin, { data: { done: true }, children: [{}] }] });
+// @ts-expect-error: no such field
+outline.assign({ root: [{ data: { titel: "a" } }] });
+
 // Plain data is checked like snapshots, but a struct may leave fields out.
 const plainCard = t.struct({ title: t.lwwRegister<string>(), size: t.lwwRegister<{ x: number; y: number }>(), tags: t.orSet<string>() });
 const plainDoc = createDoc({ schema: { cards: t.wholeList(plainCard), named: t.wholeMap(plainCard, { large: true }), any: t.json(), look: t.json<{ dark?: boolean }>() } });

@@ -1,0 +1,276 @@
+import type { Reader } from "../../base/bytes.js";
+import { attempt } from "../../base/host.js";
+import type { Value } from "../../base/values.js";
+import { type Move, movedId } from "../../seam/moves.js";
+import { answerOf, seam } from "../../seam/wasm.js";
+import { planItem } from "../assign.js";
+import type { Base } from "../base.js";
+import { hasColumns, readColumn } from "../columns.js";
+import { Entries } from "../entries.js";
+import { bytesOfId, counterOf, readId } from "../ids.js";
+import type { Item } from "../list.js";
+import type { AssignOptions, Plain } from "../schema.js";
+import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
+import type { TreeData } from "./plan.js";
+
+/** The id of a node, or one of the parents that are none. */
+export type TreeParent = TreeTop | (string & {});
+
+const enum Action {
+  Create,
+  Move,
+  Trash,
+  Restore,
+  Remove,
+  EmptyBin,
+}
+
+const enum Question {
+  Count,
+  Children,
+  Descendants,
+  Place,
+  Top,
+}
+
+const isId = (id: string) => /^[0-9a-f]{32}:[1-9]\d*$/.test(id) && counterOf(id) <= 2 ** 48;
+const readParent = (from: Reader) => TOPS[from.byte()] ?? readId(from);
+
+/**
+ * Nodes that hold a field each, and have children in order. `F` is the object that edits a node, `S` its snapshot.
+ *
+ * A node keeps its id and its data when it is moved. Whatever replicas do at the same time, each node is in one place, and never
+ * below itself. For a delete button, use {@link trash}: it loses nothing that others do meanwhile.
+ */
+export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
+  #outline: Outline<S> | undefined;
+
+  /** The number of nodes, with those in the bin and the strays. */
+  get size(): number {
+    return this.ask(seam.size);
+  }
+
+  /** Whether a node exists. It may be in the bin. */
+  has(id: string): boolean {
+    return this.#placeOf(id) !== undefined;
+  }
+
+  /** The field of a node. If that was removed, it is empty, and edits of it throw `OUT_OF_RANGE`. */
+  get(id: string): Item<F> {
+    return this.entry(id).face as Item<F>;
+  }
+
+  /** The ids of the children, in order. */
+  children(parent: TreeParent = "root"): readonly string[] {
+    const [from, ids] = [this.#read(Question.Children, parent), [] as string[]];
+    while (!from.done) ids.push(readId(from));
+    return ids;
+  }
+
+  /** What a node is a child of, if it exists. */
+  parentOf(id: string): TreeParent | undefined {
+    return this.#placeOf(id)?.parent;
+  }
+
+  /** The index of a node among its siblings, or −1 if it does not exist. */
+  indexOf(id: string): number {
+    return this.#placeOf(id)?.index ?? -1;
+  }
+
+  /** Where the ancestors of a node end, if it exists. */
+  topOf(id: string): TreeTop | undefined {
+    return this.has(id) ? (readParent(this.#read(Question.Top, id)) as TreeTop) : undefined;
+  }
+
+  /**
+   * Creates a node before the child at `index`, or as the last one. Plain data or a function fills it, in the same edit. If the
+   * function throws, the node is removed again.
+   *
+   * ```ts
+   * const { id } = pages.create("root", { title: "Plans" });
+   * pages.create(id, { title: "Monday" }, 0);
+   * ```
+   * @throws `OUT_OF_RANGE` if the parent or the index is not there, and what {@link assign} throws.
+   */
+  create(parent: TreeParent, fill?: (node: Item<F>) => void, index?: number): Item<F>;
+  create(parent: TreeParent, data: NonNullable<Plain<F>>, index?: number): Item<F>;
+  create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
+    const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
+    return this.core.step(() => {
+      const id = this.#change(Action.Create, "root", parent, index) as string;
+      const node = this.get(id);
+      try {
+        if (typeof fill === "function") fill(node);
+        else write?.(this.child(id));
+      } catch (error) {
+        attempt(() => this.remove(id));
+        throw error;
+      }
+      return node;
+    });
+  }
+
+  /** Whether {@link move} takes these: both exist, and the parent is not the node or below it. */
+  canMove(id: string, parent: TreeParent): boolean {
+    let above: string | undefined = parent;
+    while (above !== undefined && above !== id && !TOPS.includes(above as TreeTop)) above = this.parentOf(above);
+    return above !== undefined && above !== id && parent !== "strays" && this.has(id);
+  }
+
+  /**
+   * Moves a node with all below it. Afterwards it is the child at `index`, or the last one. @returns whether anything changed.
+   * @throws `OUT_OF_RANGE` unless {@link canMove}, and for an index beyond the end.
+   */
+  move(id: string, parent: TreeParent, index = this.#count(parent) - Number(this.parentOf(id) === parent)): boolean {
+    this.bytesOf(id);
+    return this.#change(Action.Move, id, parent, index) !== undefined;
+  }
+
+  /** Moves a node with all below it into the bin. @returns whether anything changed. */
+  trash(id: string): boolean {
+    return this.has(id) && this.#change(Action.Trash, id) !== undefined;
+  }
+
+  /**
+   * Brings a node back from the bin or the strays: to where it was trashed if that is below the root, and else to the end of the root.
+   * @returns whether anything changed.
+   */
+  restore(id: string): boolean {
+    return this.has(id) && this.#change(Action.Restore, id) !== undefined;
+  }
+
+  /** Removes a node and all that this replica sees below it. That wins over concurrent edits and moves. @returns whether it was there. */
+  remove(id: string): boolean {
+    return this.has(id) && this.#change(Action.Remove, id) !== undefined;
+  }
+
+  /** Removes all nodes that this replica sees in the bin. */
+  emptyBin(): void {
+    this.#change(Action.EmptyBin, "bin");
+  }
+
+  /** Removes all nodes that this replica sees, also those in the bin. */
+  clear(): void {
+    this.edit((doc, handle) => {
+      const removed = seam.clear(doc, handle);
+      if (removed > 0) this.known()?.drop();
+      return removed;
+    });
+  }
+
+  /**
+   * Creates, moves, edits and removes nodes until the tree holds this data. Nodes go by their `id`; without a known one, they are
+   * new. If `root`, `bin` or `strays` is left out, it stays. Refused data changes nothing.
+   */
+  override assign(data: TreeData<Plain<F>> | TreeSnapshot<S>, options?: AssignOptions<TreeSnapshot<S>>): void {
+    super.assign(data as TreeSnapshot<S>, options);
+  }
+
+  /** @returns the node, if anything changed. */
+  #change(action: Action, node: string, parent = "root", index = 0): string | undefined {
+    const why = () => {
+      if (action === Action.Move && !this.has(node)) return `the node ${node} is not in the tree`;
+      if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `${parent} is no parent that takes nodes: it may have been removed`;
+      if (action === Action.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
+      return `${index} is no index there: the parent has ${this.#count(parent)} children`;
+    };
+    if (index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
+    return this.core.step(() => {
+      this.core.admit(this);
+      const [gone] = action >= Action.Remove && this.core.remembers ? this.#descendants([node]) : [[] as string[]];
+      const answer = this.ask((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);
+      if (answer === 0) return undefined;
+      const [id, known] = [action === Action.Create ? `${this.core.writer}:${answer}` : node, this.known()];
+      this.touch();
+      for (const changed of action === Action.EmptyBin ? gone : [id, ...gone]) {
+        known?.note(changed);
+        if (action >= Action.Remove) known?.below(changed)?.drop();
+      }
+      return id;
+    });
+  }
+
+  #bytes(parent: string): Uint8Array {
+    const top = TOPS.indexOf(parent as TreeTop);
+    return top < 0 ? this.bytesOf(parent) : Uint8Array.of(top);
+  }
+
+  #read(question: Question, about: string): Reader {
+    return this.reach((handle) => answerOf(seam.tree_read(this.core.doc, handle, question, this.#bytes(about))));
+  }
+
+  #count(parent: string): number {
+    const from = this.#read(Question.Count, parent);
+    return from.done ? 0 : from.u32();
+  }
+
+  #placeOf(id: string): { parent: string; index: number } | undefined {
+    const from = isId(id) ? this.#read(Question.Place, id) : undefined;
+    return from && !from.done ? { parent: readParent(from), index: from.u32() } : undefined;
+  }
+
+  #descendants(tops: readonly string[]): [ids: string[], parents: string[]] {
+    const [ids, parents]: [string[], string[]] = [[], []];
+    for (const top of tops) {
+      for (const from = this.#read(Question.Descendants, top), way = [top]; !from.done; ) {
+        const [id, depth] = [readId(from), from.u32()];
+        parents.push(way[depth] as string);
+        ids.push((way[depth + 1] = id));
+      }
+    }
+    return [ids, parents];
+  }
+
+  /** @internal */
+  readIds(): string[] {
+    return this.#descendants(TOPS)[0];
+  }
+
+  /** @internal */
+  override note(id: Value): void {
+    // Under the same name, a peer with another schema may have a map.
+    if (typeof id === "string" && isId(id)) this.#outline?.note(id);
+  }
+
+  /** @internal */
+  override drop(): void {
+    super.drop();
+    this.#outline?.forget();
+  }
+
+  /** @internal */
+  override rename(node: Base<unknown>, move: Move): void {
+    node.key = this.bytesOf((node.name = movedId(node.name as string, move)));
+  }
+
+  /** @internal */
+  override lacks(id: string | number): boolean {
+    return !this.has(id as string);
+  }
+
+  /** @internal */
+  override bytesOf(id: string): Uint8Array {
+    if (!isId(id)) throw this.refusal("BAD_VALUE", `"${id}" is no id of a node`);
+    return bytesOfId(id);
+  }
+
+  /** @internal */
+  override make(last: TreeSnapshot<S> | undefined): TreeSnapshot<S> {
+    this.#outline ??= new Outline({
+      readAll: () => {
+        this.core.wasRead(this.size);
+        const [ids, parents] = this.#descendants(TOPS);
+        const inColumns = () => readColumn(this.child(ids[0] as string), ids.length) as S[];
+        return [ids, parents, this.keepOnly(ids, hasColumns(this.item) ? inColumns : undefined)];
+      },
+      placeOf: (id) => {
+        const place = this.#placeOf(id);
+        if (!place) this.kept.delete(id);
+        return place;
+      },
+      look: (id) => this.keep(id),
+    });
+    if (!this.core.isTold) this.#outline.forget();
+    return this.#outline.snapshot(last);
+  }
+}

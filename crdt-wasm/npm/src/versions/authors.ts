@@ -1,0 +1,42 @@
+import { CrdtError } from "../base/errors.js";
+import { encodeValue, readValue } from "../base/values.js";
+import type { Doc } from "../document/doc.js";
+import type { Schema } from "../fields/schema.js";
+import type { TextField } from "../fields/text.js";
+import { answerOf, ok, seam } from "../seam/wasm.js";
+
+/**
+ * Says whose the edits are that are made here from now on. Call it after each opening, in every client: ids are used again, so an
+ * edit without it counts for the user who had the id before.
+ *
+ * The next edit writes the name into the document, for good. So pass the id of an account. Nothing checks that it is true.
+ */
+export function signIn<S extends Schema>(doc: Doc<S>, user: string): void {
+  if (typeof user !== "string" || user === "" || user.length > 1_024) throw new CrdtError("BAD_VALUE", "a user is a string of 1 to 1,024 characters");
+  const [{ core }, name] = [doc.inside, encodeValue(user).slice()];
+  let signed: string | undefined;
+  core.beforeWrite = () => {
+    if (signed !== core.writer) ok(seam.sign_in(core.doc, name));
+    signed = core.writer;
+  };
+}
+
+/** A part of a text, in UTF-16 code units. */
+export interface Passage {
+  readonly start: number;
+  readonly end: number;
+  /** Who first typed it, if they had signed in. An undo or a restore does not change that. */
+  readonly author: string | undefined;
+}
+
+/** The whole text, cut wherever its author changes. */
+export function authorsOf(text: TextField): Passage[] {
+  const [from, passages] = [text.reach((handle) => answerOf(seam.authors(text.core.doc, handle))), [] as Passage[]];
+  while (!from.done) {
+    const [end, user] = [from.u32(), readValue(from)];
+    const author = typeof user === "string" ? user : undefined;
+    if (passages.at(-1)?.author === author) passages.pop();
+    passages.push({ start: passages.at(-1)?.end ?? 0, end, author });
+  }
+  return passages;
+}

@@ -1,0 +1,135 @@
+//! Trees, with their functions of the seam.
+
+use crdt_sync::crdt_core::small::Nested as _;
+use crdt_sync::crdt_core::{DocumentTree, Dot, Edit, Kind, Parent, Step};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::code::Code;
+use crate::convert::{self, Out};
+use crate::edit::Op;
+use crate::read::Place;
+use crate::replica::Doc;
+use crate::seam::{bytes, number, with_draft};
+
+/// The parents that are no nodes, by their numbers.
+const TOPS: [Parent; 3] = [Parent::Root, Parent::Bin, Parent::Strays];
+
+#[derive(Clone, Copy)]
+pub(crate) enum TreeOp {
+    Create(Parent, usize),
+    Move(Dot, Parent, usize),
+    Trash(Dot),
+    Restore(Dot),
+    Remove(Dot),
+    EmptyBin,
+}
+
+/// Changes the shape of a tree.
+#[wasm_bindgen]
+pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8], index: u32) -> f64 {
+    number(with_draft(doc, |doc| {
+        let (node, parent, index) = (convert::dot(node), parent_of(parent), index as usize);
+        let op = match action {
+            0 => TreeOp::Create(parent?, index),
+            1 => TreeOp::Move(node?, parent?, index),
+            2 => TreeOp::Trash(node?),
+            3 => TreeOp::Restore(node?),
+            4 => TreeOp::Remove(node?),
+            5 => TreeOp::EmptyBin,
+            _ => return Err(Code::Schema),
+        };
+        let changed = doc.edit(handle, &Op::Tree(op))?;
+        Ok(doc.created(handle, &Op::Tree(op))?.map_or(changed.into(), Dot::counter) as f64)
+    }))
+}
+
+/// Answers a question about a node, or about a parent that is none.
+#[wasm_bindgen]
+pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            let Some(tree) = doc.tree(handle)? else { return Ok(()) };
+            match (question, parent_of(about)?) {
+                (0, parent) => out.u32(tree.child_count(parent)),
+                (1, parent) => tree.children(parent).for_each(|node| out.dot(node)),
+                (2, parent) => {
+                    for (node, depth) in tree.descendants(parent) {
+                        out.dot(node);
+                        out.u32(depth);
+                    }
+                }
+                (3, Parent::Node(node)) => {
+                    write_parent(tree.parent(node), out);
+                    tree.position(node).into_iter().for_each(|index| out.u32(index));
+                }
+                (4, Parent::Node(node)) => write_parent(tree.top(node), out),
+                _ => {}
+            }
+            Ok(())
+        })
+    })
+}
+
+fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
+    match bytes {
+        [top] => TOPS.get(usize::from(*top)).copied().ok_or(Code::BadBytes),
+        node => convert::dot(node).map(Parent::Node),
+    }
+}
+
+fn write_parent(parent: Option<Parent>, out: &mut Out) {
+    let Some(parent) = parent else { return };
+    out.u8(TOPS.iter().take_while(|top| **top != parent).count() as u8);
+    if let Parent::Node(node) = parent {
+        out.dot(node);
+    }
+}
+
+pub(crate) fn edit(tree: &mut Edit<'_, DocumentTree>, op: &Op<'_>) -> Result<(), Code> {
+    match *op {
+        Op::Tree(TreeOp::Create(parent, index)) => _ = tree.create(parent, index)?,
+        Op::Tree(TreeOp::Move(node, parent, index)) => tree.move_to(node, parent, index)?,
+        Op::Tree(TreeOp::Trash(node)) => tree.trash(node)?,
+        Op::Tree(TreeOp::Restore(node)) => tree.restore(node)?,
+        Op::Tree(TreeOp::Remove(node)) => _ = tree.remove(node),
+        Op::Tree(TreeOp::EmptyBin) => tree.empty_bin(),
+        Op::Clear(_) => tree.clear(),
+        _ => return Err(Code::Schema),
+    }
+    Ok(())
+}
+
+impl TreeOp {
+    pub(crate) fn removes(self) -> bool {
+        matches!(self, Self::Remove(_) | Self::EmptyBin)
+    }
+
+    /// The steps to the nodes that it would move or remove in the tree at this place.
+    pub(crate) fn nodes(self, place: Option<Place<'_>>) -> Vec<Step> {
+        let Some(Place::Tree(tree)) = place else { return Vec::new() };
+        let (node, emptied) = match self {
+            Self::Create(..) => (None, None),
+            Self::Move(node, ..) | Self::Trash(node) | Self::Restore(node) => (Some(node), None),
+            Self::Remove(node) => (Some(node), Some(Parent::Node(node))),
+            Self::EmptyBin => (None, Some(Parent::Bin)),
+        };
+        let below = emptied.into_iter().through(|parent| tree.descendants(parent)).map(|(node, _)| node);
+        node.into_iter().chain(below).map(|id| Step::Item { id, index: None }).into_vec()
+    }
+}
+
+impl Doc {
+    fn tree(&self, handle: u32) -> Result<Option<&DocumentTree>, Code> {
+        Ok(if let Some(Place::Tree(tree)) = self.place_of(handle, |kind| kind == Kind::Tree)? {
+            Some(tree)
+        } else {
+            None
+        })
+    }
+
+    /// The node that an edit has just created.
+    pub(crate) fn created(&self, handle: u32, op: &Op<'_>) -> Result<Option<Dot>, Code> {
+        let Op::Tree(TreeOp::Create(parent, index)) = *op else { return Ok(None) };
+        Ok(self.tree(handle)?.and_then(|tree| tree.child(parent, index)))
+    }
+}
