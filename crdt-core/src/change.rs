@@ -55,6 +55,9 @@ pub enum Observed {
     /// concurrent writes. It was not read, because each further write would cost as much as all of them. Every write there is
     /// reported as a change. Read the place if you need its value.
     Crowded,
+    /// The place is a flow of a [`RichText`](crate::RichText), and this is the [revision](crate::RichText::revision) of that.
+    /// Every write there is reported as a change, also one that loses.
+    Revision(u64),
 }
 
 impl Observed {

@@ -104,6 +104,8 @@ pub enum Kind {
     Text = 16,
     /// [`List`](crate::List)
     List = 17,
+    /// [`RichText`](crate::RichText)
+    RichText = 19,
 }
 
 impl Kind {
@@ -126,6 +128,7 @@ impl Kind {
         Kind::GMap,
         Kind::Text,
         Kind::List,
+        Kind::RichText,
     ];
 
     /// The kinds of version 1 of the format. [`KNOWN`](Self::KNOWN) has the later ones, too.

@@ -152,6 +152,7 @@ pub use types::list::{Items, List, WholeList};
 pub use types::map::{GMap, LwwMap, OrMap, SlotMap, WholeMap};
 pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
+pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};
 pub use types::text::Text;
 pub use types::{Anchor, Red, Side};

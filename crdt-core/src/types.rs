@@ -18,6 +18,7 @@
 //! | [`LwwMap`](crate::LwwMap) | plain values under keys | one write or removal wins, key by key | yes |
 //! | [`SlotMap`](crate::SlotMap) | an `LwwMap` with one result for each worker | all results stay, in one order | yes |
 //! | [`Text`](crate::Text) | text | what each replica typed stays together; a removal takes only what it has seen | yes |
+//! | [`RichText`](crate::RichText) | text with marks, blocks, embeds and tables | as in a `Text`; one value wins for each key of a mark or attribute | yes |
 //! | [`List`](crate::List) | any type with "yes" here, in order | what each replica inserted stays together; editing an item wins over removing it | yes |
 //! | [`WholeList`](crate::WholeList) | the same | removing an item wins over editing it | yes |
 //! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
@@ -38,6 +39,7 @@ pub mod map;
 pub mod record;
 mod red;
 pub mod register;
+pub mod rich_text;
 pub(crate) mod sequence;
 pub mod set;
 mod siblings;

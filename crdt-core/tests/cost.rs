@@ -357,6 +357,7 @@ fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
             Kind::LwwMap => document.lww_map("a").insert(at, 1, 1),
             Kind::Record => document.record("a").counter("b").add(1),
             Kind::GMap => document.grow_map("a").counter(1).add(1),
+            Kind::RichText => document.rich_text("a").main().set_block(0, "b", 1),
             Kind::Text => document.text("a").insert(0, "b"),
             Kind::List => done(document.list("a").push()),
             _ => panic!("{kind:?} needs an edit here"),

@@ -73,6 +73,8 @@ pub const TARGETS: &[Target] = &[
     state::<GMap<String, BoundedCounter>>("state-g-map"),
     delta::<GMap<String, BoundedCounter>>("delta-g-map"),
     state::<WholeMap<bool, WholeList<Text>>>("state-whole"),
+    state::<crdt_core::RichText>("state-rich-text"),
+    delta::<crdt_core::RichText>("delta-rich-text"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.

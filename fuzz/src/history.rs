@@ -18,6 +18,7 @@ pub const FIRST_ID: u128 = 1;
 pub fn check(script: &[u8]) {
     World::<Record>::play(script, FIRST_ID).check_all_ends();
     World::<Text>::play(script, FIRST_ID).check_all_ends();
+    World::<crdt_core::RichText>::play(script, FIRST_ID).check_all_ends();
     World::<List<Text>>::play(script, FIRST_ID).check_all_ends();
     World::<WholeMap<bool, WholeList<Text>>>::play(script, FIRST_ID).check_all_ends();
 }

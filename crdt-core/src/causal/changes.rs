@@ -91,7 +91,7 @@ impl<S: DotStore> Causal<S> {
                 return kind;
             }
             let touched = places.entry((path, kind, kinds)).or_insert_with(|| touch(None));
-            if kind == Kind::Text {
+            if matches!(kind, Kind::Text | Kind::RichText) {
                 let (all, dots) = match turn {
                     Turn::Comes(dots) => (&mut touched.coming, dots),
                     Turn::Goes(dots) => (&mut touched.going, dots),

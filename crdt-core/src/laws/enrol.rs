@@ -9,6 +9,7 @@ mod list;
 mod map;
 mod red;
 mod register;
+mod rich_text;
 mod set;
 mod text;
 mod whole;

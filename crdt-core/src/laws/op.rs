@@ -10,10 +10,12 @@ use std::vec;
 
 mod document;
 mod list;
+mod rich_text;
 mod text;
 
 pub use document::{NodeOp, NodesOp};
 pub use list::ListOp;
+pub use rich_text::RichTextOp;
 pub use text::{LETTERS, TextOp, position};
 
 /// Draws one of `choices`.

@@ -334,7 +334,7 @@ fn but_for_places<S: DotStore>(delta: &Delta<S>) -> (&DotSet, &DotSet, Vec<(Dot,
     let is_outside = |(_, entry): &(Dot, S::Entry)| {
         let mut kinds = Vec::new();
         S::kinds_of(entry, &mut kinds);
-        !kinds.contains(&Kind::Text) && !kinds.contains(&Kind::List)
+        !kinds.contains(&Kind::Text) && !kinds.contains(&Kind::RichText) && !kinds.contains(&Kind::List)
     };
     (delta.own(), delta.retired(), delta.entries().filter(is_outside).collect())
 }

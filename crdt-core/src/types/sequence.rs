@@ -9,6 +9,7 @@
 //! order.rs    compares them
 //! rope.rs     holds the elements, and finds the one at an index
 //! place.rs    chooses a name for what a writer inserts
+//! late.rs     chooses a name for the start of a block
 //! reserved.rs names that only one writer chooses
 //! copy.rs     chooses a name for a move that an undo puts back
 //! restored.rs text that an undo puts back
@@ -31,6 +32,7 @@ mod branch;
 pub(crate) mod columns;
 mod copy;
 mod grouped;
+mod late;
 mod load;
 mod order;
 mod place;

@@ -1,5 +1,7 @@
 //! Text that several replicas type at the same time.
 
+mod inner;
+
 use core::fmt;
 use core::ops::{Bound, Range, RangeBounds};
 

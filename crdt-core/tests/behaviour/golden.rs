@@ -227,6 +227,10 @@ fn build() -> Vec<Case> {
     cases.sample::<LwwMap<String, i64>>("lww-map");
     cases.sample::<GMap<String, BoundedCounter>>("g-map-of-bounded-counters");
     cases.sample::<GMap<u8, GMap<String, OrMap<u8, Counter>>>>("g-map-of-maps");
+    cases.sample::<crdt_core::RichText>("rich-text");
+    cases.store::<Document>("document-with-rich-texts", |at, number| {
+        crdt_core::RichText::edit(&mut at.map("pages").rich_text(number % 2), number);
+    });
     cases.sample::<Text>("text");
     cases.sample::<OrMap<u8, Text>>("or-map-of-texts");
     cases.sample::<List<MvRegister<u64>>>("list");

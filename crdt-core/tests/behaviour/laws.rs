@@ -54,6 +54,7 @@ crdt_core::law_suite! {
     rw_set: Store<RwSet<String>>;
     lww_map: Store<LwwMap<String, u64>>;
     text: Store<Text>;
+    rich_text: Store<crdt_core::RichText>;
 
     // Nested.
     map_of_counters: Store<OrMap<String, Counter>>;

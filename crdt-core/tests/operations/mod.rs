@@ -5,6 +5,7 @@
 //! runs one type, `GROWTH_N` sets N, and `--nocapture` shows all counts.
 
 mod field;
+mod rich;
 mod table;
 mod typed;
 

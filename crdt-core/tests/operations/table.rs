@@ -4,10 +4,11 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
+use crdt_core::types::rich_text::{Axis, Expand, FlowId};
 use crdt_core::{Causal, Document, Edit, Kind, Merge, Siblings, Side, Timestamp, Value};
 
 use super::field::id;
-use super::typed;
+use super::{rich, typed};
 
 pub(super) type Change = fn(&mut Edit<'_, Document>, u64);
 pub(super) type Call = Box<dyn FnMut(u64)>;
@@ -108,7 +109,7 @@ fn time(n: u64) -> Timestamp {
 }
 
 /// Some index below a length.
-fn any(n: u64, len: usize) -> usize {
+pub(super) fn any(n: u64, len: usize) -> usize {
     (n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33) as usize % len.max(1)
 }
 
@@ -284,6 +285,32 @@ pub(super) fn types() -> Vec<Type> {
             Edit "at": f.pn_counter(NEW + n).increment(1).unwrap(),
             ReadAll "iter": f.iter().count(),
             ReadAll "keys": f.iter().last(),
+        }
+        RichText, rich_text, ["rich_text"] {
+            fill: rich::add_block(&mut f, n),
+            churn: rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "x")),
+            Read "main/text/attributes": (f.main().text().len(), f.main().attributes()),
+            Read "flow/as_str": f.flow(&FlowId::default()),
+            Read "passage": f.main().passage(any(n, f.main().text().len())..0),
+            Read "origins": f.main().origins(any(n, f.main().text().len())..).next(),
+            Read "revision/changed_since": f.changed_since(f.revision() + 1),
+            Edit "insert/view": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "y")),
+            Edit "insert a block": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "\n")),
+            Edit "remove": rich::somewhere(&mut f, n, |flow, at| flow.remove(at..at + 2)),
+            Edit "splice": rich::somewhere(&mut f, n, |flow, at| flow.splice(at..=at, "word")),
+            Edit "mark": rich::somewhere(&mut f, n, |flow, at| flow.mark(at..at + 9, "link", n, Expand::None)),
+            Edit "unmark": rich::somewhere(&mut f, n, |flow, at| flow.unmark(at..at + 9, "bold")),
+            Edit "set_block": rich::somewhere(&mut f, n, |flow, at| flow.set_block(at, "level", n)),
+            Edit "insert_embed/set_embed": rich::somewhere(&mut f, n, |flow, at| flow.insert_embed(at, "image")),
+            Edit "set_attribute": f.main().set_attribute("language", n),
+            Edit "insert_table/insert_tracks/remove_tracks/table/id/tracks/track/cell/span": {
+                let table = f.main().insert_table(0, 2, 1);
+                f.flow(table.cell(0, 0).unwrap()).insert(0, "cell");
+                f.remove_tracks(table.id(), Axis::Rows, 1..);
+                (table.span(0, 0), table.track(Axis::Rows, 0))
+            },
+            ReadAll "to_value/filled_tables": f.to_value(usize::MAX),
+            EditAll "clear": f.clear(),
         }
         Text, text, ["text"] {
             fill: f.insert(any(n, f.len()), "a🙂c"),

@@ -195,6 +195,34 @@ impl<T: crdt_core::Element + Few> Sample for RwSet<T> {
     }
 }
 
+impl Sample for crdt_core::RichText {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        use crdt_core::types::rich_text::{Axis, Expand};
+        let (len, inner) = (at.main().view().text().len(), number / 9);
+        let start = usize::from(inner) % (len + 1);
+        let range = start..len.min(start + 4);
+        match number % 9 {
+            0 => at.main().mark(range, "link", String::few(inner), Expand::None),
+            1 => at.main().mark(start.., "bold", true, Expand::After),
+            2 => at.main().unmark(range, "bold"),
+            3 => at.main().set_block(start * usize::from(inner % 2), "level", inner),
+            4 | 5 => at.main().insert(start, ["a longer one\n", "é😀", "\n", "b"][usize::from(inner % 4)]),
+            6 => at.main().remove(range),
+            7 => {
+                let table = at.main().insert_table(start, 1, 1);
+                table.cell(0, 0).into_iter().for_each(|cell| at.flow(cell).insert(0, "c"));
+            }
+            _ => {
+                // Reads all of it, whatever bytes it came from.
+                let text = at.view().filter(|text| text.to_value(1 << 16).is_some());
+                if let Some(table) = text.and_then(|text| Some(text.table(text.filled_tables().first()?))) {
+                    at.remove_tracks(table.id(), Axis::Rows, ..1);
+                }
+            }
+        }
+    }
+}
+
 impl Sample for Text {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), usize::from(number / 4));

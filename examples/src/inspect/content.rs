@@ -94,6 +94,7 @@ fn json_of(node: &Node) -> Json {
         Node::GSet(set) => set.iter().map(plain).collect(),
         Node::OrSet(set) => set.iter().map(plain).collect(),
         Node::RwSet(set) => set.iter().map(plain).collect(),
+        Node::RichText(text) => text.to_value(1 << 30).as_ref().map_or(json!({ "too large": "RichText" }), plain),
         Node::Text(text) => Json::String(text.to_string()),
         Node::List(list) => list.data().map(item).collect(),
         Node::OrMap(map) => keyed(map),

@@ -170,6 +170,7 @@ fn shown<K: Name, N: Ord>(nodes: &Nodes<K>, name: impl Fn(&K) -> N) -> BTreeMap<
                 ("LwwMap", text(pairs.collect::<BTreeMap<u8, u8>>()))
             }
             Node::List(list) => ("List", text(list)),
+            Node::RichText(rich) => ("RichText", text(rich)),
             Node::Text(typed) => ("Text", text(typed.read().letters)),
             Node::OrMap(map) => ("OrMap", text(shown(map, small))),
             Node::Record(document) => ("Record", text(document.read())),
@@ -196,6 +197,7 @@ fn listened<K: Name>(nodes: &Nodes<K>) -> BTreeMap<(K, String), String> {
         Node::LwwRegister(register) => Some(text(register.get())),
         Node::LwwMap(map) => (!map.is_empty()).then(|| text(map)),
         Node::List(list) => Some(text(list)),
+        Node::RichText(rich) => Some(text(rich)),
         Node::Text(typed) => Some(text(dots(typed))),
         Node::OrMap(map) => Some(listened(map)).filter(|inside| !inside.is_empty()).map(text),
         Node::Record(document) => Some(listened(document)).filter(|inside| !inside.is_empty()).map(text),

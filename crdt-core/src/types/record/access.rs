@@ -14,7 +14,7 @@ use crate::types::map::LwwMap;
 use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
-use crate::{Edit, Value};
+use crate::{Edit, RichText, Value};
 
 macro_rules! readers {
     ($name:ty; $($method:ident, $kind:ident, $store:ty, $get:ident;)+) => { $(
@@ -125,4 +125,16 @@ other_kinds! {
     dw_flag, DwFlag, DwFlag, dw_flag;
     g_set, GSet, GSet<Value>, g_set;
     rw_set, RwSet, RwSet<Value>, rw_set;
+}
+
+impl<K: Name> Nodes<K> {
+    container_readers! { K; rich_text, RichText, RichText, rich_text; }
+}
+
+impl<K: Name> Edit<'_, Nodes<K>> {
+    container_cursors! { K; rich_text, RichText, RichText, rich_text; }
+}
+
+impl Edit<'_, DocumentGrowMap> {
+    container_cursors! { Value; rich_text, RichText, RichText, rich_text; }
 }

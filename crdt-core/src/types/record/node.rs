@@ -268,6 +268,7 @@ nodes! {
     GMap: Box<DocumentGrowMap>, g_map;
     Text: Text, text;
     List: Box<DocumentList>, list;
+    RichText: Box<crate::RichText>, rich_text;
 }
 
 /// A store behind a pointer: a node that holds nodes.

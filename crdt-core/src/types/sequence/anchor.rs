@@ -88,8 +88,13 @@ impl Sequence {
 
 impl Anchor {
     /// An anchor that stays behind an element.
-    pub(super) fn behind(element: &Name) -> Self {
+    pub(crate) fn behind(element: &Name) -> Self {
         Self { beside: Some(element.clone()), side: Side::Before }
+    }
+
+    /// An anchor that stays before an element.
+    pub(crate) fn before(element: &Name) -> Self {
+        Self { beside: Some(element.clone()), side: Side::After }
     }
 
     /// An anchor in a sequence without elements.

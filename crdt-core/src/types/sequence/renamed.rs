@@ -31,11 +31,12 @@ impl Name {
 /// The branch with a new head, on the new name of the element that it hangs at.
 fn rehung(branch: &Branch, head: Dot, renaming: &Renaming) -> Branch {
     let hook = *branch.hook();
+    // Ids order the branches with equal hooks. This one stood nearest to its element, and must do so under any id.
+    let nearer = i64::from(hook.side == Side::Left) * renaming.turn_of(head.replica());
+    let hook = Hook { rank: hook.rank.saturating_add(nearer), ..hook };
     let Some(above) = branch.above() else { return Branch::new(None, hook, head) };
     let renamed = |index| Name { branch: above.clone(), index }.renamed(renaming);
     // The end is no element, and stays with the start of its branch.
     let at = if hook.index == END { Name { index: END, ..renamed(0) } } else { renamed(hook.index) };
-    // Ids order the branches with equal hooks. This one stood nearest to its element, and must do so under any id.
-    let nearer = i64::from(hook.side == Side::Left) * renaming.turn_of(head.replica());
-    Branch::new(Some(&at.branch), Hook { index: at.index, rank: hook.rank.saturating_add(nearer), ..hook }, head)
+    Branch::new(Some(&at.branch), Hook { index: at.index, ..hook }, head)
 }

@@ -1,0 +1,181 @@
+//! How rich texts are written.
+//!
+//! ```text
+//! rich texts := per rich text: count of flows · per flow, by id: id · parts
+//!               · [the texts, as a column of `Text`] · [the places, as sequences] · [the dots of the styles · styles]
+//! id         := how many bytes it shares with the id before · the others, with their length
+//! parts      := 1 if it has text | 2 if it has styles | 4 if these name places
+//! styles     := per flow and dot: shape · rank · key · value · per place: its index − that of the one before (zigzag)
+//! ```
+//!
+//! The places that the styles of a flow name form a sequence of their own, as the characters may be gone or in another delta.
+//! What no flow has is left out.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::style::{Held, Shape, Style};
+use super::{Flow, FlowId, RichText};
+use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, VALUE_BYTES_MAX};
+use crate::nested::Nested as _;
+use crate::sort::Sort as _;
+use crate::types::sequence::{Name, Point, Sequence, columns};
+use crate::{DotStore, Text};
+
+const TEXT: u8 = 1;
+const STYLES: u8 = 2;
+const PLACES: u8 = 4;
+
+/// The fewest bytes that a style takes, and a flow with its only entry.
+const STYLE_BYTES_MIN: usize = 4;
+const FLOW_BYTES_MIN: usize = 7;
+
+/// The styles of one flow by dot, and the places that they name, in that order.
+struct Listed<'s> {
+    styles: Vec<&'s Held>,
+    places: Sequence,
+    named: Vec<Point>,
+}
+
+impl<'s> Listed<'s> {
+    fn of(flow: &'s Flow, seed: u64) -> Self {
+        let mut styles = flow.styles.iter().map(|(_, held)| held).into_vec();
+        styles.order_by_key(|held| held.dot);
+        let mut places = Sequence::with_seed(seed);
+        let names = styles.iter().through(|held| flow.names(held));
+        let named = names.map(|name| Point { branch: places.enter(&name.branch), index: name.index }).into_vec();
+        let mut each = named.clone();
+        each.order();
+        each.dedup();
+        each.into_iter().for_each(|place| places.show(place));
+        Self { styles, places, named }
+    }
+
+    fn write(&self, to: &mut Encoder<'_>) {
+        let (mut named, mut before) = (self.named.iter(), 0);
+        for Style { key, rank, value, shape } in self.styles.iter().map(|held| &*held.style) {
+            to.byte(*shape as u8);
+            to.varint(*rank);
+            to.bytes(key.as_bytes());
+            to.value(value);
+            for index in named.by_ref().take(shape.places()).map(|place| self.places.index_of(*place) as i64) {
+                to.zigzag(index - before);
+                before = index;
+            }
+        }
+    }
+}
+
+pub(super) fn write(stores: &[&RichText], to: &mut Encoder<'_>) {
+    let (mut texts, mut styled) = (Vec::new(), Vec::new());
+    for store in stores {
+        to.varint(store.flows().count() as u64);
+        let mut before = "";
+        for (_, flow) in store.flows() {
+            let id = flow.id.as_str();
+            let shared = id.bytes().zip(before.bytes()).take_while(|(one, other)| one == other).count();
+            to.varint(shared as u64);
+            to.bytes(&id.as_bytes()[shared..]);
+            before = id;
+            let text = Some(&flow.text).filter(|text| !text.is_empty());
+            let listed = (!flow.styles.is_empty()).then(|| Listed::of(flow, store.seed));
+            let styles =
+                listed.as_ref().map_or(0, |listed| if listed.named.is_empty() { STYLES } else { STYLES | PLACES });
+            to.byte(text.map_or(0, |_| TEXT) | styles);
+            texts.extend(text);
+            styled.extend(listed);
+        }
+    }
+    if !texts.is_empty() {
+        Text::encode_many(&texts, to);
+    }
+    let places = styled.iter().filter(|listed| !listed.named.is_empty()).map(|listed| &listed.places).into_vec();
+    if !places.is_empty() {
+        columns::write(&places, to);
+    }
+    to.dots(styled.iter().map(|listed| listed.styles.iter().map(|held| held.dot)), ENTRIES_PER_BYTE);
+    styled.iter().for_each(|listed| listed.write(to));
+}
+
+pub(super) fn read(count: usize, from: &mut Decoder<'_>) -> Result<Vec<RichText>, DecodeError> {
+    let flows = read_flows(count, from)?;
+    let with = |part: u8| Some(flows.iter().filter(|(.., parts)| parts & part != 0).count()).filter(|count| *count > 0);
+    let mut texts = with(TEXT).map_or(Ok(Vec::new()), |count| Text::decode_many(count, from))?.into_iter();
+    let mut places = with(PLACES).map_or(Ok(Vec::new()), |count| columns::read(count, from))?.into_iter();
+    let mut dots =
+        with(STYLES).map_or(Ok(Vec::new()), |count| from.dots(count, ENTRIES_PER_BYTE, STYLE_BYTES_MIN))?.into_iter();
+
+    let mut stores = Vec::new();
+    stores.resize_with(count, || RichText::with_seed(from.seed()));
+    for (store, id, parts) in flows {
+        let store = &mut stores[store];
+        let slot = store.enter(&id);
+        if let Some(text) = (parts & TEXT != 0).then(|| texts.next()).flatten() {
+            text.visit(&mut |dots, _| store.journal.count(dots));
+            store.at_mut(slot).text = text;
+        }
+        let (places, mut before) = ((parts & PLACES != 0).then(|| places.next()).flatten(), 0);
+        for dot in (parts & STYLES != 0).then(|| dots.next()).flatten().unwrap_or_default() {
+            let (style, names) = read_style(places.as_ref(), &mut before, from)?;
+            store.journal.count(dot.into());
+            store.put_style(slot, dot, Arc::new(style), &names);
+        }
+        if store.at(slot).is_bottom() {
+            return Err(from.error(DecodeErrorKind::NotCanonical));
+        }
+    }
+    Ok(stores)
+}
+
+/// For each flow: the number of its rich text, its id and its parts.
+fn read_flows(count: usize, from: &mut Decoder<'_>) -> Result<Vec<(usize, FlowId, u8)>, DecodeError> {
+    let mut flows = Vec::new();
+    for store in 0..count {
+        let mut before = None::<FlowId>;
+        for _ in 0..from.count(FLOW_BYTES_MIN)? {
+            let (shared, rest) = (usize::try_from(from.varint()?).unwrap_or(usize::MAX), read_text(from)?);
+            let id = before
+                .as_ref()
+                .map_or("", FlowId::as_str)
+                .get(..shared)
+                .and_then(|start| FlowId::new(&[start, rest].concat()));
+            let id =
+                id.filter(|id| before.as_ref() < Some(id)).ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+            from.charge_copies(shared, 1)?;
+            let parts = from.byte()?;
+            if !matches!(parts, 1..=3 | 6 | 7) {
+                return Err(from.error(DecodeErrorKind::Unknown(parts)));
+            }
+            flows.push((store, id.clone(), parts));
+            before = Some(id);
+        }
+        before.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?;
+    }
+    Ok(flows)
+}
+
+fn read_style(
+    places: Option<&Sequence>,
+    before: &mut i64,
+    from: &mut Decoder<'_>,
+) -> Result<(Style, Vec<Name>), DecodeError> {
+    let code = from.byte()?;
+    let shape = *Shape::ALL.get(usize::from(code)).ok_or_else(|| from.error(DecodeErrorKind::Unknown(code)))?;
+    let style = Style { shape, rank: from.varint()?, key: String::from(read_text(from)?), value: from.value()? };
+    let mut names = Vec::new();
+    for _ in 0..shape.places() {
+        *before = before.saturating_add(from.zigzag()?);
+        let name = places.and_then(|places| Some(places.name(places.point_at(usize::try_from(*before).ok()?)?)));
+        names.push(name.ok_or_else(|| from.error(DecodeErrorKind::NotCanonical))?);
+    }
+    Ok((style, names))
+}
+
+fn read_text<'b>(from: &mut Decoder<'b>) -> Result<&'b str, DecodeError> {
+    let bytes = from.bytes()?;
+    if bytes.len() > VALUE_BYTES_MAX {
+        return Err(from.error(DecodeErrorKind::TooLarge));
+    }
+    core::str::from_utf8(bytes).map_err(|_| from.error(DecodeErrorKind::NotText))
+}

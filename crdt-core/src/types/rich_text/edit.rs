@@ -1,0 +1,289 @@
+//! The edits of a flow.
+
+use core::ops::{Range, RangeBounds};
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::paint::{Stroke, fields, style_at};
+use super::store::{Part, RichTextEntry};
+use super::style::{Held, Shape, Style};
+use super::window::Window;
+use super::{EMBED, Expand, Flow, FlowId, RichText};
+use crate::nested::Nested as _;
+use crate::sort::Sort as _;
+use crate::types::text::bounds;
+use crate::{Dot, DotSet, Edit, EditError, Text, Value};
+
+impl<'a> Edit<'a, RichText> {
+    /// Returns a cursor to edit the main text.
+    pub fn main(&mut self) -> FlowEdit<'_, 'a> {
+        self.flow(FlowId::default())
+    }
+
+    /// Returns a cursor to edit a flow, such as the [cell](super::Table::cell) of a table.
+    pub fn flow(&mut self, id: FlowId) -> FlowEdit<'_, 'a> {
+        FlowEdit { edit: self, id, empty: Flow::default() }
+    }
+
+    /// Removes all that this replica has seen.
+    pub fn clear(&mut self) {
+        self.retire_all();
+    }
+}
+
+/// A cursor into one [`Flow`]. Positions count characters, and a wrong one refuses the edit as in a [`Text`].
+///
+/// To write a null value removes a mark or attribute. To write what is there already changes nothing.
+pub struct FlowEdit<'e, 'a> {
+    pub(super) edit: &'e mut Edit<'a, RichText>,
+    id: FlowId,
+    empty: Flow,
+}
+
+impl FlowEdit<'_, '_> {
+    /// Returns the flow as it is now.
+    #[must_use]
+    pub fn view(&self) -> &Flow {
+        self.edit.view().and_then(|all| all.flow(&self.id)).unwrap_or(&self.empty)
+    }
+
+    /// Inserts text; see [`splice`](Self::splice).
+    pub fn insert(&mut self, index: usize, text: &str) {
+        self.splice(index..index, text);
+    }
+
+    /// Removes a range, with its embeds and tables. To remove a `\n` joins two blocks, under the attributes of the first.
+    pub fn remove(&mut self, range: impl RangeBounds<usize>) {
+        self.splice(range, "");
+    }
+
+    /// Replaces a range by other text. Each `\n` in that starts a block without attributes.
+    ///
+    /// The first line of the text gets the marks that typing gets: those of the first replaced character, or else those
+    /// that surround the position or expand to it. All other characters keep theirs.
+    pub fn splice(&mut self, range: impl RangeBounds<usize>, text: &str) {
+        if let Some(range) = self.checked(&range).filter(|range| !range.is_empty() || !text.is_empty()) {
+            self.replace(range, text);
+        }
+    }
+
+    /// Gives the characters of a range a value under a key. Marks that may overlap need a key each, such as `comment:7`.
+    pub fn mark(&mut self, range: impl RangeBounds<usize>, key: &str, value: impl Into<Value>, expand: Expand) {
+        if let Some(range) = self.checked(&range) {
+            self.paint(range, key, value.into(), expand);
+        }
+    }
+
+    /// Removes a mark from the characters of a range.
+    pub fn unmark(&mut self, range: impl RangeBounds<usize>, key: &str) {
+        self.mark(range, key, (), Expand::After);
+    }
+
+    /// Sets an attribute of the block in which a position lies.
+    pub fn set_block(&mut self, index: usize, key: &str, value: impl Into<Value>) {
+        let Some(range) = self.checked(&(index..index)) else { return };
+        let start = Window::new(self.view(), range).range.start;
+        self.set(Some(start), key, value.into());
+    }
+
+    /// Inserts an embed whose attribute `type` has this value.
+    pub fn insert_embed(&mut self, index: usize, kind: &str) {
+        self.insert(index, EMBED.encode_utf8(&mut [0; 4]));
+        self.set_embed(index, "type", kind);
+    }
+
+    /// Sets an attribute of the embed at a position. If there is none, that position is out of bounds.
+    pub fn set_embed(&mut self, index: usize, key: &str, value: impl Into<Value>) {
+        let text = &self.view().text;
+        if !text.slice(index..=index).starts_with(EMBED) {
+            let len = text.len();
+            return self.edit.refuse(EditError::OutOfBounds { at: index, len });
+        }
+        self.set(Some(index + 1), key, value.into());
+    }
+
+    /// Sets an attribute of the whole flow.
+    pub fn set_attribute(&mut self, key: &str, value: impl Into<Value>) {
+        self.set(None, key, value.into());
+    }
+
+    fn checked(&mut self, range: &impl RangeBounds<usize>) -> Option<Range<usize>> {
+        let len = self.view().text.len();
+        let (start, end) = bounds(range, len);
+        if start > end || end > len {
+            self.edit.refuse(EditError::OutOfBounds { at: start.max(end), len });
+            return None;
+        }
+        Some(start..end)
+    }
+
+    fn text(&mut self) -> Edit<'_, Text> {
+        self.edit.inside(
+            self.id.clone(),
+            |all, id| all.flow(id).map(Flow::text),
+            |id, entry| RichTextEntry { flow: id.clone(), part: Part::Text(entry) },
+        )
+    }
+
+    /// New text can fall on either side of a mark's end whose character is gone. A `\n` stops a mark that expands. And very deep
+    /// text is replaced by a copy. So this notes how the blocks should look, edits the text, and then corrects what differs.
+    fn replace(&mut self, old: Range<usize>, text: &str) {
+        if self.view().styles.is_empty() {
+            return self.replace_text(old, text);
+        }
+        let len = text.chars().count();
+        let moved = |at: usize| at + len - old.len();
+        let copied = self.text().copied_by(old.start, len);
+        let before = Window::new(self.view(), copied.start..copied.end.max(old.end));
+        let wanted = wanted(&before, &old, text);
+        let (mut tables, mut carried) = (Vec::<String>::new(), Vec::new());
+        for &(behind, held) in &before.attributes {
+            if old.start < behind && behind <= old.end {
+                tables.extend(held.style.table().cloned());
+            } else if copied.start < behind && behind <= copied.end {
+                carried.push((if behind > old.start { moved(behind) } else { behind } - 1, held.style.clone()));
+            }
+        }
+        let blocks = before.range.start..moved(before.range.end);
+        let is_plain =
+            before.marks.is_empty() && before.loose.is_empty() && before.breaks.is_empty() && before.embeds.is_empty();
+
+        self.replace_text(old, text);
+        if is_plain || self.edit.next_dot(1).is_none() {
+            return;
+        }
+        carried.into_iter().for_each(|(at, style)| self.put(style, &[at]));
+        for ((range, style), is_wanted) in Window::new(self.view(), blocks.clone()).corrections(&wanted) {
+            let (value, expand) =
+                if is_wanted { (style.value.clone(), style.shape.expand()) } else { (Value::Null, Expand::After) };
+            self.put_mark(range, &style.key, value, expand);
+        }
+        self.sweep(blocks);
+        self.edit.remove_tables(tables);
+    }
+
+    fn replace_text(&mut self, old: Range<usize>, text: &str) {
+        let mut cursor = self.text();
+        let is_in = text.starts_with('\n') && cursor.insert_late(old.end, text);
+        cursor.splice(old, if is_in { "" } else { text });
+    }
+
+    fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
+        let window = Window::new(self.view(), range.clone());
+        let (range, marks) = (window.trimmed(range), window.shown_marks());
+        let is_there = match marks
+            .iter()
+            .find(|mark| mark.key == key && mark.range.start < range.end && range.start < mark.range.end)
+        {
+            Some(mark) => *mark.value == value && mark.range.start <= range.start && range.end <= mark.range.end,
+            None => value == Value::Null,
+        };
+        if !is_there && !range.is_empty() {
+            self.put_mark(range.clone(), key, value, expand);
+            self.sweep(range);
+        }
+    }
+
+    fn put_mark(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
+        let window = Window::new(self.view(), range.clone());
+        let rivals = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).into_vec();
+        let rank = rank_above(&rivals);
+        // A peer may claim the highest rank. That must not freeze the text.
+        let unbeaten = rivals.iter().filter(|held| held.style.rank == rank).map(|held| held.dot).into_vec();
+        let shape = match expand {
+            Expand::None => Shape::Fixed,
+            Expand::After if range.end < self.view().text.len() => Shape::Bounded,
+            Expand::After => Shape::Open,
+        };
+        self.put(Arc::new(Style { key: key.into(), rank, value, shape }), &[range.start, range.end - 1, range.end]);
+        self.retire(unbeaten);
+    }
+
+    /// Sets an attribute of what ends at a position, or of the flow.
+    fn set(&mut self, behind: Option<usize>, key: &str, value: Value) {
+        let flow = self.view();
+        let mut rivals =
+            behind.map_or_else(|| flow.own_styles(), |at| Window::new(flow, at..at).attributes_at(at).into_vec());
+        rivals.retain(|held| held.style.key == key);
+        if *fields(rivals.iter().map(|held| &*held.style).into_vec()).get(key).unwrap_or(&Value::Null) == value {
+            return;
+        }
+        let (rank, old) = (rank_above(&rivals), rivals.iter().map(|held| held.dot).into_vec());
+        let (shape, at) = match behind {
+            None => (Shape::Flow, 0),
+            Some(0) => (Shape::FirstBlock, 0),
+            Some(behind) => (Shape::Element, behind - 1),
+        };
+        if value != Value::Null {
+            self.put(Arc::new(Style { key: key.into(), rank, value, shape }), &[at]);
+        }
+        self.retire(old);
+    }
+
+    /// Writes a style for the characters at as many of these positions as its shape needs.
+    fn put(&mut self, style: Arc<Style>, positions: &[usize]) {
+        let flow = self.view();
+        let name = |at: &usize| flow.order().name(flow.order().point_at(*at).expect("the position was checked"));
+        let names = positions[..style.shape.places()].iter().map(name).into_vec();
+        self.edit.put(RichTextEntry { flow: self.id.clone(), part: Part::Style(style, names) });
+    }
+
+    fn retire(&mut self, mut dots: Vec<Dot>) {
+        dots.order();
+        dots.into_iter().for_each(|dot| self.edit.retire(dot));
+    }
+
+    /// Removes the styles in some blocks that no reader sees. An undo puts them back.
+    fn sweep(&mut self, range: Range<usize>) {
+        let flow = self.view();
+        let window = Window::new(flow, range.clone());
+        let mut unseen = window.unseen(&|_| false);
+        if unseen.is_empty() {
+            return;
+        }
+        let all = window.marks.iter().map(|mark| mark.held).chain(window.loose.iter().copied());
+        let ends = all
+            .through(|held| held.places[..2].iter().flatten().map(|end| (held.dot, flow.order().dot(*end))))
+            .into_vec();
+        let mut waiting = DotSet::new();
+        for (style, end) in ends {
+            if end.replica() != self.edit.replica() && !self.edit.has_seen(end) {
+                waiting.insert(style);
+            }
+        }
+        if !waiting.is_empty() {
+            unseen = Window::new(self.view(), range).unseen(&|held| waiting.contains(held.dot));
+        }
+        self.retire(unseen);
+    }
+}
+
+fn rank_above(rivals: &[&Held]) -> u64 {
+    rivals.iter().map(|held| held.style.rank.saturating_add(1)).max().unwrap_or(0)
+}
+
+/// The strokes that some blocks should have once a range in them is replaced.
+fn wanted(window: &Window<'_>, old: &Range<usize>, text: &str) -> Vec<Stroke> {
+    let (strokes, at) = (window.strokes(), old.start);
+    let (len, first_line) = (text.chars().count(), text.chars().take_while(|character| *character != '\n').count());
+    let is_letter = |at: &usize| window.range.contains(at) && window.breaks.binary_search(at).is_err();
+    let (before, after) = (at.checked_sub(1).filter(is_letter), Some(at).filter(is_letter));
+    let mut wanted = Vec::new();
+    for strokes in strokes.chunk_by(|one, other| one.1.key == other.1.key) {
+        let [left, right] = [before, after].map(|at| style_at(strokes, &strokes[0].1.key, at?));
+        let expands = |style: &&Arc<Style>| style.shape.expand() == Expand::After;
+        let typed = match (before, after) {
+            (_, Some(_)) if !old.is_empty() => right,
+            (Some(_), _) => left.filter(|left| expands(left) || right.is_some_and(|right| right.value == left.value)),
+            (None, _) => right.filter(expands),
+        };
+        let moved = |from: usize| from.max(old.end) - old.len() + len;
+        wanted.extend(strokes.iter().map(|(range, style)| (range.start..range.end.min(at), style.clone())));
+        wanted.extend(typed.map(|style| (at..at + first_line, style.clone())));
+        wanted.extend(strokes.iter().map(|(range, style)| (moved(range.start)..moved(range.end), style.clone())));
+    }
+    wanted.retain(|(range, _)| !range.is_empty());
+    wanted
+}

@@ -1,0 +1,150 @@
+//! One text with its styles.
+
+use core::fmt;
+use core::ops::{Range, RangeBounds};
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::FlowId;
+use super::intervals::{Interval, Intervals};
+use super::style::{Held, Style};
+use super::window::Window;
+use crate::nested::Nested as _;
+use crate::slab::Slab;
+use crate::types::sequence::{Name, Point, Sequence};
+use crate::types::text::bounds;
+use crate::{Dot, DotStore, Fields, Text, Value};
+
+/// The main text of a [`RichText`](super::RichText), or one cell. Rows and columns are flows with attributes alone.
+#[derive(Clone, Default)]
+pub struct Flow {
+    pub(super) id: FlowId,
+    pub(super) text: Text,
+    pub(super) styles: Slab<Held>,
+    pub(super) index: Intervals,
+}
+
+/// Whole blocks of a [`Flow`]. Positions count characters from the start of the flow.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Passage<'a> {
+    /// From the start of the first block to the end of the last one.
+    pub range: Range<usize>,
+    /// The text in that range.
+    pub text: String,
+    /// Where the text of each block begins, and its attributes.
+    pub blocks: Vec<(usize, Fields)>,
+    /// The position and the attributes of each embed.
+    pub embeds: Vec<(usize, Fields)>,
+    /// By key, then by position. Those with one key do not overlap.
+    pub marks: Vec<Mark<'a>>,
+}
+
+/// Characters that have one value under a key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Mark<'a> {
+    /// The characters. They may lie in several blocks.
+    pub range: Range<usize>,
+    /// The key, such as `bold`.
+    pub key: &'a str,
+    /// The value. It is never null.
+    pub value: &'a Value,
+}
+
+impl Flow {
+    /// Returns the characters, with a `\n` between two blocks. Use it for lengths and anchors, too.
+    #[must_use]
+    pub fn text(&self) -> &Text {
+        &self.text
+    }
+
+    /// Returns the attributes of the whole flow, such as the colour of a cell.
+    #[must_use]
+    pub fn attributes(&self) -> Fields {
+        super::paint::fields(self.own_styles().iter().map(|held| &*held.style).into_vec())
+    }
+
+    /// Returns the blocks that a range touches: at least one. A position beyond the end counts as the end.
+    #[must_use]
+    pub fn passage(&self, range: impl RangeBounds<usize>) -> Passage<'_> {
+        Window::new(self, self.clamped(&range)).into_passage()
+    }
+
+    /// Iterates over the dots under which characters were first written. An undo does not change them.
+    pub fn origins(&self, range: impl RangeBounds<usize>) -> impl Iterator<Item = Dot> {
+        let range = self.clamped(&range);
+        let order = self.text.places().filter(|_| !range.is_empty());
+        order
+            .into_iter()
+            .through(move |order| order.points_from(range.start).take(range.len()).map(|place| order.dot(place)))
+    }
+
+    fn clamped(&self, range: &impl RangeBounds<usize>) -> Range<usize> {
+        let len = self.text.len();
+        let (start, end) = bounds(range, len);
+        start.min(len)..end.max(start).min(len)
+    }
+
+    pub(super) fn empty(id: FlowId, seed: u64) -> Self {
+        Self { id, text: Text::with_seed(seed), ..Self::default() }
+    }
+
+    pub(super) fn is_bottom(&self) -> bool {
+        self.text.is_empty() && self.styles.is_empty()
+    }
+
+    pub(super) fn order(&self) -> &Sequence {
+        self.text.places().expect("a flow with entries has a sequence")
+    }
+
+    pub(super) fn names(&self, held: &Held) -> Vec<Name> {
+        held.places.iter().flatten().map(|place| self.order().name(*place)).into_vec()
+    }
+
+    pub(super) fn put_style(&mut self, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
+        let (order, mut places) = (self.text.places_mut(), [None; 3]);
+        for (place, name) in places.iter_mut().zip(names) {
+            let branch = order.enter(&name.branch);
+            order.hold(branch);
+            *place = Some(Point { branch, index: name.index });
+        }
+        let slot = self.styles.insert(Held { dot, style, places });
+        self.index.insert(order, interval(self.styles.get(slot), slot));
+        slot
+    }
+
+    pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
+        let (order, held) = (self.text.places_mut(), self.styles.remove(slot));
+        self.index.remove(order, interval(&held, slot));
+        held.places.iter().flatten().for_each(|place| order.release(place.branch));
+        held.style
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.text.heap_bytes()
+            + self.styles.heap_bytes()
+            + self.styles.len() * (size_of::<Style>() + Intervals::NODE_BYTES)
+    }
+}
+
+fn interval(held: &Held, slot: u32) -> Interval {
+    Interval { first: held.first(), last: held.last(), slot }
+}
+
+/// Flows are equal if they read the same.
+impl PartialEq for Flow {
+    fn eq(&self, other: &Self) -> bool {
+        self.passage(..) == other.passage(..) && self.attributes() == other.attributes()
+    }
+}
+
+impl Eq for Flow {}
+
+impl fmt::Debug for Flow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Flow").field(&self.attributes()).field(&self.passage(..)).finish()
+    }
+}

@@ -1,0 +1,72 @@
+//! Where the latest entries came and went, so that a view reads only those blocks again. It is no part of the value.
+
+use core::ops::Range;
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use super::id::mix;
+use super::{FlowId, RichText};
+use crate::DotRun;
+use crate::nested::Nested as _;
+use crate::types::sequence::{Anchor, Name};
+
+const NOTES_MAX: usize = 128;
+
+#[derive(Clone, Default)]
+pub(super) struct Journal {
+    /// A hash of all that came and went. A count would not tell this store from one that is built in its place.
+    revision: u64,
+    notes: VecDeque<Note>,
+}
+
+#[derive(Clone)]
+struct Note {
+    before: u64,
+    flow: FlowId,
+    /// The first and the last place, or none for the start of the flow.
+    ends: Option<[Name; 2]>,
+}
+
+impl Journal {
+    pub(super) fn note(&mut self, dots: DotRun, flow: FlowId, ends: Option<[Name; 2]>) {
+        if self.notes.len() == NOTES_MAX {
+            self.notes.pop_front();
+        }
+        self.notes.push_back(Note { before: self.revision, flow, ends });
+        self.count(dots);
+    }
+
+    /// Notes entries of a store that nobody has read yet.
+    pub(super) fn count(&mut self, dots: DotRun) {
+        self.revision = mix(self.revision.wrapping_add(dots.len()), dots.first());
+    }
+
+    pub(super) fn heap_bytes(&self) -> usize {
+        self.notes.capacity() * size_of::<Note>()
+    }
+}
+
+impl RichText {
+    /// Returns a number that changes whenever an entry comes or goes. It means nothing on other replicas.
+    #[must_use]
+    pub fn revision(&self) -> u64 {
+        self.journal.revision
+    }
+
+    /// Returns ranges whose [passages](super::Flow::passage) hold all that differs from an earlier revision. They may overlap.
+    ///
+    /// Returns `None` if that revision is forgotten, as after about a hundred edits. Read everything again then.
+    #[must_use]
+    pub fn changed_since(&self, revision: u64) -> Option<Vec<(&FlowId, Range<usize>)>> {
+        let Journal { notes, revision: now } = &self.journal;
+        let first =
+            if revision == *now { notes.len() } else { notes.iter().rposition(|note| note.before == revision)? };
+        let range = |note: &Note| {
+            let (text, ends) = (self.flow(&note.flow)?.text(), note.ends.as_ref()?);
+            let (start, end) = (text.resolve(&Anchor::before(&ends[0])), text.resolve(&Anchor::behind(&ends[1])));
+            Some(start.min(end)..end)
+        };
+        Some(notes.iter().skip(first).map(|note| (&note.flow, range(note).unwrap_or(0..0))).into_vec())
+    }
+}

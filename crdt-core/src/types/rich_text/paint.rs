@@ -1,0 +1,141 @@
+//! Which styles a reader sees.
+
+use core::ops::Range;
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::style::{Held, Style};
+use super::window::Window;
+use super::{Mark, Passage};
+use crate::nested::Nested as _;
+use crate::small::BTreeSet;
+use crate::sort::Sort as _;
+use crate::{Dot, Fields, Value};
+
+/// Characters on which a mark wins. Lists of strokes go by key, then by position.
+pub(super) type Stroke = (Range<usize>, Arc<Style>);
+
+/// The stroke with this key that covers a position, or else the next one with it.
+fn stroke_from<'s>(strokes: &'s [Stroke], key: &str, at: usize) -> Option<&'s Stroke> {
+    let found = strokes.partition_point(|(range, style)| (style.key.as_str(), range.end) <= (key, at));
+    strokes.get(found).filter(|(_, style)| style.key == key)
+}
+
+pub(super) fn style_at<'s>(strokes: &'s [Stroke], key: &str, at: usize) -> Option<&'s Arc<Style>> {
+    stroke_from(strokes, key, at).filter(|(range, _)| range.start <= at).map(|(_, style)| style)
+}
+
+/// The winners among the attributes of one thing.
+pub(super) fn fields(mut styles: Vec<&Style>) -> Fields {
+    styles.order();
+    let winners = styles.chunk_by(|one, other| one.key == other.key).filter_map(<[_]>::last);
+    let shown =
+        winners.filter(|style| style.value != Value::Null).map(|style| (style.key.clone(), style.value.clone()));
+    Fields::ascending(shown.into_vec()).expect("styles go by key")
+}
+
+impl<'a> Window<'a> {
+    /// Where each of the chosen marks wins among them, with its index.
+    fn winners(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<(Range<usize>, usize)> {
+        let mut ends = Vec::new();
+        for (index, mark) in
+            self.marks.iter().enumerate().filter(|(index, mark)| is_chosen(*index) && !mark.range.is_empty())
+        {
+            ends.extend([mark.range.start, mark.range.end].map(|at| (mark.held.style.key.as_str(), at, index)));
+        }
+        ends.order();
+        // Inverted, so that the winner comes first.
+        let (mut open, mut winners, mut from) = (BTreeSet::<u32>::new(), Vec::new(), 0);
+        for (_, at, index) in ends {
+            let top = open.iter().next().map(|top| (self.trimmed(from..at), !*top as usize));
+            winners.extend(top.filter(|(range, _)| !range.is_empty()));
+            if !open.remove(&!(index as u32)) {
+                open.insert(!(index as u32));
+            }
+            from = at;
+        }
+        winners
+    }
+
+    fn strokes_among(&self, is_chosen: &dyn Fn(usize) -> bool) -> Vec<Stroke> {
+        let shown = self.winners(is_chosen).into_iter().filter(|(_, index)| !self.is_null(*index));
+        shown.map(|(range, index)| (range, self.marks[index].held.style.clone())).into_vec()
+    }
+
+    pub(super) fn strokes(&self) -> Vec<Stroke> {
+        self.strokes_among(&|_| true)
+    }
+
+    fn is_null(&self, mark: usize) -> bool {
+        self.marks[mark].held.style.value == Value::Null
+    }
+
+    /// The marks to write so that a reader sees these strokes. Each has a style that is wanted there, or one that is not.
+    pub(super) fn corrections(&self, wanted: &[Stroke]) -> Vec<(Stroke, bool)> {
+        let shown = self.strokes();
+        let mut cuts = Vec::new();
+        for (range, style) in shown.iter().chain(wanted) {
+            cuts.extend([range.start, range.end].map(|at| (style.key.as_str(), at)));
+        }
+        cuts.order();
+        let mut corrections = Vec::<(Stroke, bool)>::new();
+        for (&(key, from), &(_, to)) in cuts.iter().zip(cuts.iter().skip(1)) {
+            let (has, wants, range) =
+                (style_at(&shown, key, from), style_at(wanted, key, from), self.trimmed(from..to));
+            let differs = !range.is_empty() && has.map(|style| &style.value) != wants.map(|style| &style.value);
+            let Some(style) = wants.or(has).filter(|_| differs) else { continue };
+            match corrections.last_mut() {
+                Some(((last, other), is_wanted))
+                    if (&*other, *is_wanted) == (style, wants.is_some()) && self.touch(last, &range) =>
+                {
+                    last.end = range.end;
+                }
+                _ => corrections.push(((range, style.clone()), wants.is_some())),
+            }
+        }
+        corrections
+    }
+
+    /// Whether only starts of blocks lie between two ranges.
+    fn touch(&self, one: &Range<usize>, next: &Range<usize>) -> bool {
+        self.trimmed(one.end..next.start).is_empty()
+    }
+
+    /// The styles without which a reader sees the same. Those that `wait` stay, as their characters may still arrive.
+    pub(super) fn unseen(&self, waits: &dyn Fn(&Held) -> bool) -> Vec<Dot> {
+        let winners = self.winners(&|_| true);
+        let mut stays = self.marks.iter().map(|mark| !mark.is_inside || waits(mark.held)).into_vec();
+        winners.iter().for_each(|(_, index)| stays[*index] |= !self.is_null(*index));
+        let below = self.strokes_among(&|index| stays[index] && !self.is_null(index));
+        for (range, index) in winners {
+            let next = stroke_from(&below, &self.marks[index].held.style.key, range.start);
+            stays[index] |= next.is_some_and(|(hidden, _)| hidden.start < range.end);
+        }
+        let marks = self.marks.iter().zip(stays).filter(|(_, stays)| !stays).map(|(mark, _)| mark.held);
+        marks.chain(self.loose.iter().copied().filter(|held| !waits(held))).map(|held| held.dot).into_vec()
+    }
+
+    pub(super) fn shown_marks(&self) -> Vec<Mark<'a>> {
+        let mut marks = Vec::<Mark<'a>>::new();
+        for (range, index) in self.winners(&|_| true).into_iter().filter(|(_, index)| !self.is_null(*index)) {
+            let Style { key, value, .. } = &*self.marks[index].held.style;
+            match marks.last_mut() {
+                Some(last) if last.key == key && self.touch(&last.range, &range) && last.value == value => {
+                    last.range.end = range.end
+                }
+                _ => marks.push(Mark { range, key, value }),
+            }
+        }
+        marks
+    }
+
+    pub(super) fn into_passage(self) -> Passage<'a> {
+        let at = |behind: usize| fields(self.attributes_at(behind).map(|held| &*held.style).into_vec());
+        let starts = core::iter::once(self.range.start).chain(self.breaks.iter().map(|at| at + 1));
+        let blocks = starts.map(|start| (start, at(start))).into_vec();
+        let embeds =
+            self.embeds.iter().map(|embed| (*embed, at(embed + 1))).filter(|(_, fields)| !fields.is_empty()).into_vec();
+        Passage { marks: self.shown_marks(), range: self.range, text: self.text, blocks, embeds }
+    }
+}

@@ -1,0 +1,147 @@
+//! A rich text as one plain value, in the form of its snapshot in JavaScript.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::style::TABLE;
+use super::table::{HERE, SPAN};
+use super::{Axis, Flow, RichText};
+use crate::{Element, Fields, Value};
+
+/// A table inside so many others is shown like one without an embed.
+const NESTING_MAX: usize = 8;
+/// What a record takes besides its attributes and marks, about.
+const RECORD_WEIGHT: usize = 32;
+
+impl RichText {
+    /// Returns all blocks as a plain value, for export or search.
+    ///
+    /// ```text
+    /// block := { attrs, content: [ { text, marks } | { embed, marks } | { embed, marks, rows } ] }
+    /// row   := { attrs, cells: [ { attrs, blocks } | null ] }
+    /// ```
+    ///
+    /// A merged cell has the attributes `rowspan` and `colspan`, and the cells that it covers are null.
+    ///
+    /// Each piece of text repeats its marks, so the value can be far larger than the rich text. Returns `None` if it would take
+    /// more than about `bytes_max` as JSON.
+    #[must_use]
+    pub fn to_value(&self, bytes_max: usize) -> Option<Value> {
+        let mut export = Export { all: self, shown: BTreeSet::new(), bytes_left: bytes_max };
+        let mut blocks = export.blocks(&self.main, 0)?;
+        for table in self.filled_tables() {
+            let embed = Fields::new([("type", TABLE.into()), (TABLE, Value::from(table))]).ok()?;
+            let mut content = Vec::new();
+            export.embed(&embed, record([]), 0, &mut content)?;
+            if !content.is_empty() {
+                blocks.push(record([("attrs", record([])), ("content", Value::List(content))]));
+            }
+        }
+        Some(Value::List(blocks))
+    }
+}
+
+/// Its methods return `None` when the bytes are used up.
+struct Export<'a> {
+    all: &'a RichText,
+    shown: BTreeSet<String>,
+    bytes_left: usize,
+}
+
+fn record<'k>(fields: impl IntoIterator<Item = (&'k str, Value)>) -> Value {
+    Value::Record(Fields::new(fields).expect("names differ"))
+}
+
+fn without<'f>(fields: &'f Fields, keys: &'f [&str]) -> impl Iterator<Item = (&'f str, Value)> {
+    fields.iter().filter(|(key, _)| !keys.contains(&key.as_str())).map(|(key, value)| (key.as_str(), value.clone()))
+}
+
+impl Export<'_> {
+    fn charged(&mut self, value: Value) -> Option<Value> {
+        let weight = if let Value::Text(text) = &value { text.len() } else { value.weigh(usize::MAX)? };
+        self.bytes_left = self.bytes_left.checked_sub(RECORD_WEIGHT + weight)?;
+        Some(value)
+    }
+
+    fn blocks(&mut self, flow: &Flow, depth: usize) -> Option<Vec<Value>> {
+        let passage = flow.passage(..);
+        let ends = passage
+            .marks
+            .iter()
+            .flat_map(|mark| [(mark.range.end, mark.key, None), (mark.range.start, mark.key, Some(mark.value))]);
+        let mut ends = ends.collect::<BTreeSet<_>>().into_iter().peekable();
+        let (mut embeds, mut open, mut blocks) = (passage.embeds.iter().peekable(), BTreeMap::new(), Vec::new());
+        for ((mut at, attributes), line) in passage.blocks.into_iter().zip(passage.text.split('\n')) {
+            let (mut characters, mut content) = (line.chars(), Vec::new());
+            while !characters.as_str().is_empty() {
+                while let Some((_, key, value)) = ends.next_if(|(end, ..)| *end <= at) {
+                    match value {
+                        Some(value) => open.insert(key, value),
+                        None => open.remove(key),
+                    };
+                }
+                let marks = self.charged(record(open.iter().map(|(key, value)| (*key, Value::clone(value)))))?;
+                if let Some((_, embed)) = embeds.next_if(|(embed, _)| *embed == at) {
+                    self.embed(embed, marks, depth, &mut content)?;
+                    characters.next();
+                    at += 1;
+                    continue;
+                }
+                let end =
+                    ends.peek().map_or(usize::MAX, |end| end.0).min(embeds.peek().map_or(usize::MAX, |embed| embed.0));
+                let text = self.charged(Value::Text(characters.by_ref().take(end - at).collect()))?;
+                content.push(record([("text", text), ("marks", marks)]));
+                at = end;
+            }
+            blocks.push(record([("attrs", self.charged(attributes.into())?), ("content", Value::List(content))]));
+        }
+        Some(blocks)
+    }
+
+    /// Adds an embed to the content of a block, unless it is a table that has no cells or is shown elsewhere.
+    fn embed(&mut self, embed: &Fields, marks: Value, depth: usize, content: &mut Vec<Value>) -> Option<()> {
+        let mut fields = Vec::from([("embed", self.charged(record(without(embed, &[TABLE])))?), ("marks", marks)]);
+        if let Some(Value::Text(id)) = embed.get(TABLE) {
+            let rows =
+                if depth < NESTING_MAX && self.shown.insert(id.clone()) { self.rows(id, depth)? } else { Vec::new() };
+            if rows.is_empty() {
+                return Some(());
+            }
+            fields.push(("rows", Value::List(rows)));
+        }
+        content.push(record(fields));
+        Some(())
+    }
+
+    fn rows(&mut self, id: &str, depth: usize) -> Option<Vec<Value>> {
+        let (all, empty, mut rows) = (self.all, Flow::default(), Vec::new());
+        let table = all.table(id);
+        let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| table.tracks(axis).len());
+        for row in (0..height).filter(|_| width > 0) {
+            let mut cells = Vec::new();
+            for column in 0..width {
+                let Some((down, across)) = table.span(row, column) else {
+                    cells.push(self.charged(Value::Null)?);
+                    continue;
+                };
+                let flow = all.flow(&table.cell(row, column)?).unwrap_or(&empty);
+                let spans = [("rowspan", down), ("colspan", across)].into_iter().filter(|(_, count)| *count > 1);
+                let own = flow.attributes();
+                let attributes = record(
+                    without(&own, &[SPAN, "rowspan", "colspan"]).chain(spans.map(|(key, count)| (key, count.into()))),
+                );
+                cells.push(record([
+                    ("attrs", self.charged(attributes)?),
+                    ("blocks", Value::List(self.blocks(flow, depth + 1)?)),
+                ]));
+            }
+            let own = all.flow(&table.track(Axis::Rows, row)?).unwrap_or(&empty).attributes();
+            rows.push(record([
+                ("attrs", self.charged(record(without(&own, &[HERE])))?),
+                ("cells", Value::List(cells)),
+            ]));
+        }
+        Some(rows)
+    }
+}

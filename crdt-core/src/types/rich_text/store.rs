@@ -1,0 +1,216 @@
+//! The entries of a rich text.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::style::Style;
+use super::{Flow, FlowId, RichText, bytes};
+use crate::change::{Extent, Observed, Path, Step};
+use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::types::sequence::{DEPTH_MAX, Name};
+use crate::types::text::TextEntry;
+use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing};
+
+/// Characters, a mark or an attribute, with the id of their flow.
+#[derive(Clone, PartialEq, Debug)]
+pub struct RichTextEntry {
+    pub(super) flow: FlowId,
+    pub(super) part: Part,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(super) enum Part {
+    Text(TextEntry),
+    Style(Arc<Style>, Vec<Name>),
+}
+
+/// Added to the slot of a style. Smaller places are those of the text.
+const STYLES: u32 = 1 << 31;
+/// What each branch on the way to a place takes, about.
+const BRANCH_WEIGHT: usize = 6;
+
+impl RichText {
+    pub(super) fn at_mut(&mut self, slot: u32) -> &mut Flow {
+        if slot == 0 { &mut self.main } else { &mut self.others[slot as usize - 1] }
+    }
+
+    /// The slot of a flow, which is made if it is new. An entry must be put in at once.
+    pub(super) fn enter(&mut self, id: &FlowId) -> u32 {
+        self.slot(id).unwrap_or_else(|| {
+            let slot = self.free.pop().unwrap_or_else(|| {
+                self.others.push(Flow::default());
+                self.others.len() as u32
+            });
+            *self.at_mut(slot) = Flow::empty(id.clone(), self.seed);
+            self.slots.insert(id.clone(), slot);
+            slot
+        })
+    }
+
+    pub(super) fn put_style(&mut self, slot: u32, dot: Dot, style: Arc<Style>, names: &[Name]) -> u32 {
+        if let Some(table) = style.table() {
+            *self.embeds.entry(table.clone()).or_default() += 1;
+        }
+        STYLES + self.at_mut(slot).put_style(dot, style, names)
+    }
+
+    /// Tells the journal of entries that have just come, or are about to go.
+    fn note(&mut self, dots: DotRun, (slot, place): (u32, u32)) -> (u32, u32) {
+        let flow = self.at(slot);
+        let ends = match place.checked_sub(STYLES).map(|style| flow.styles.get(style)) {
+            Some(held) => {
+                held.first().zip(held.last()).map(|(first, last)| [first, last].map(|end| flow.order().name(end)))
+            }
+            None => Some([dots.first(), dots.last()].map(|dot| {
+                let own = flow.order().branch(place);
+                let (branch, index) = own.place(own.index_of(dot).unwrap_or(0));
+                Name { branch: branch.clone(), index }
+            })),
+        };
+        self.journal.note(dots, flow.id.clone(), ends);
+        (slot, place)
+    }
+
+    fn take_out(&mut self, dots: DotRun, at: (u32, u32), from_text: fn(&mut Text, DotRun, &u32)) {
+        let (slot, place) = self.note(dots, at);
+        if place < STYLES {
+            from_text(&mut self.at_mut(slot).text, dots, &place);
+        } else if let Some(table) = self.at_mut(slot).remove_style(place - STYLES).table()
+            && let Some(count @ 2..) = self.embeds.remove(table)
+        {
+            self.embeds.insert(table.clone(), count - 1);
+        }
+        if slot > 0 && self.at(slot).is_bottom() {
+            let gone = core::mem::take(self.at_mut(slot));
+            self.slots.remove(&gone.id);
+            self.free.push(slot);
+        }
+    }
+}
+
+impl DotStore for RichText {
+    type Entry = RichTextEntry;
+    /// The slot of the flow, and the place in it.
+    type Place = (u32, u32);
+    type Cursor<'a> = Edit<'a, Self>;
+
+    const KIND: Kind = Kind::RichText;
+
+    fn with_seed(seed: u64) -> Self {
+        Self { main: Flow::empty(FlowId::default(), seed), seed, ..Self::default() }
+    }
+
+    fn is_bottom(&self) -> bool {
+        self.main.is_bottom() && self.slots.is_empty()
+    }
+
+    fn span(entry: &RichTextEntry) -> u64 {
+        if let Part::Text(text) = &entry.part { Text::span(text) } else { 1 }
+    }
+
+    fn graft(&mut self, dot: Dot, entry: RichTextEntry) -> Self::Place {
+        let (slot, dots) = (self.enter(&entry.flow), DotRun::known(dot, Self::span(&entry)));
+        let place = match entry.part {
+            Part::Text(text) => self.at_mut(slot).text.graft(dot, text),
+            Part::Style(style, names) => self.put_style(slot, dot, style, &names),
+        };
+        self.note(dots, (slot, place))
+    }
+
+    fn graft_from(&mut self, dots: DotRun, from: &Self, at: &Self::Place) -> Self::Place {
+        if at.1 >= STYLES {
+            return self.graft(dots.first(), from.entry(dots.first(), at));
+        }
+        let source = from.at(at.0);
+        let slot = self.enter(&source.id);
+        let place = self.at_mut(slot).text.graft_from(dots, &source.text, &at.1);
+        self.note(dots, (slot, place))
+    }
+
+    fn weigh(entry: &RichTextEntry, levels: usize) -> Option<usize> {
+        let below = levels.checked_sub(1).filter(|_| entry.flow.is_valid())?;
+        let part = match &entry.part {
+            Part::Text(text) => Text::weigh(text, levels)?,
+            Part::Style(_, names) if names.iter().any(|name| name.branch.depth() > DEPTH_MAX) => return None,
+            Part::Style(style, names) => {
+                let branches: usize = names.iter().map(|name| name.branch.depth() as usize).sum();
+                Self::STORE_WEIGHT + BRANCH_WEIGHT * branches + style.key.weigh(below)? + style.value.weigh(below)?
+            }
+        };
+        Some(entry.flow.as_str().len() + part)
+    }
+
+    fn prune(&mut self, dot: Dot, at: &Self::Place) {
+        self.prune_run(dot.into(), at);
+    }
+
+    fn prune_run(&mut self, dots: DotRun, at: &Self::Place) {
+        self.take_out(dots, *at, Text::prune_run);
+    }
+
+    fn take_back(&mut self, dots: DotRun, at: &Self::Place) {
+        self.take_out(dots, *at, Text::take_back);
+    }
+
+    fn forget_removed(&mut self) {
+        self.main.text.forget_removed();
+        self.others.iter_mut().for_each(|flow| flow.text.forget_removed());
+    }
+
+    fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> RichTextEntry {
+        let flow = self.at(*slot);
+        let part = match place.checked_sub(STYLES).map(|style| flow.styles.get(style)) {
+            Some(held) => Part::Style(held.style.clone(), flow.names(held)),
+            None => Part::Text(flow.text.entry(dot, place)),
+        };
+        RichTextEntry { flow: flow.id.clone(), part }
+    }
+
+    fn visit(&self, visit: &mut dyn FnMut(DotRun, Self::Place)) {
+        for (slot, flow) in self.flows() {
+            flow.text.visit(&mut |dots, place| visit(dots, (slot, place)));
+            flow.styles.iter().for_each(|(style, held)| visit(held.dot.into(), (slot, STYLES + style)));
+        }
+    }
+
+    fn locate(&self, dots: DotRun, (slot, place): &Self::Place, visit: &mut dyn FnMut(Extent, Extent, &str)) {
+        if *place < STYLES {
+            self.at(*slot).text.locate(dots, place, visit);
+        }
+    }
+
+    fn observe(&self, entry: &RichTextEntry, path: &mut Path) -> Observed {
+        path.push(Step::Key(entry.flow.as_str().into()));
+        if self.is_bottom() { Observed::Absent } else { Observed::Revision(self.revision()) }
+    }
+
+    fn undo(entry: &mut RichTextEntry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        match &mut entry.part {
+            Part::Text(text) => {
+                let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
+                Text::undo(text, now, removed, undoing);
+            }
+            // Text comes back at its old places, so the copy of a style is the style itself.
+            Part::Style(_, names) => {
+                if let Some((_, renaming)) = undoing.reissue() {
+                    names.iter_mut().for_each(|name| *name = name.renamed(renaming));
+                }
+            }
+        }
+    }
+
+    fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
+        bytes::write(stores, to);
+    }
+
+    fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
+        bytes::read(count, from)
+    }
+
+    fn heap_bytes(&self) -> usize {
+        let flows = self.main.heap_bytes() + self.others.iter().map(Flow::heap_bytes).sum::<usize>();
+        flows + self.others.capacity() * size_of::<Flow>() + self.journal.heap_bytes()
+    }
+}
+
+impl Removable for RichText {}

@@ -1,0 +1,92 @@
+//! Marks and attributes. Both are *styles*: a value under a key, for some places of a flow.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+
+use crate::types::sequence::Point;
+use crate::{Dot, Value};
+
+/// Whether a mark covers what is typed at its end.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Expand {
+    /// It does not, like a link or a comment.
+    None,
+    /// It does, like bold, up to the end of the block.
+    After,
+}
+
+/// The attribute of an embed that names its table.
+pub(super) const TABLE: &str = "table";
+
+/// What a style is for. The numbers are those in the bytes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Shape {
+    /// An attribute of the whole flow.
+    Flow = 0,
+    /// An attribute of the first block, which no character starts.
+    FirstBlock = 1,
+    /// An attribute of the block or embed at a place.
+    Element = 2,
+    /// A mark from a first place to a last one.
+    Fixed = 3,
+    /// A mark that goes on to the end of the block.
+    Open = 4,
+    /// The same, but it stops before a third place: the next character that its writer saw.
+    Bounded = 5,
+}
+
+impl Shape {
+    pub(super) const ALL: [Self; 6] =
+        [Self::Flow, Self::FirstBlock, Self::Element, Self::Fixed, Self::Open, Self::Bounded];
+
+    /// How many places it names.
+    pub(super) fn places(self) -> usize {
+        [0, 0, 1, 2, 2, 3][self as usize]
+    }
+
+    pub(super) fn expand(self) -> Expand {
+        if self > Self::Fixed { Expand::After } else { Expand::None }
+    }
+}
+
+/// Of styles with one key, the greatest shows. No dot decides, so the copy that an undo makes wins or loses as its original did.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Style {
+    pub(super) key: String,
+    /// Above that of each rival that the writer saw.
+    pub(super) rank: u64,
+    /// Null hides the marks below it. To cut these instead would not do: two concurrent cuts would undo each other.
+    pub(super) value: Value,
+    pub(super) shape: Shape,
+}
+
+impl Style {
+    /// The table that it gives a place.
+    pub(super) fn table(&self) -> Option<&String> {
+        match &self.value {
+            Value::Text(table) if self.shape == Shape::Element && self.key == TABLE => Some(table),
+            _ => None,
+        }
+    }
+}
+
+/// A style in a flow.
+#[derive(Clone)]
+pub(super) struct Held {
+    pub(super) dot: Dot,
+    pub(super) style: Arc<Style>,
+    /// As many as its shape has. The characters there may be gone.
+    pub(super) places: [Option<Point>; 3],
+}
+
+impl Held {
+    /// None stands before all places.
+    pub(super) fn first(&self) -> Option<Point> {
+        self.places[0]
+    }
+
+    pub(super) fn last(&self) -> Option<Point> {
+        self.places[1].or(self.places[0])
+    }
+}

@@ -1,0 +1,241 @@
+//! Tables. Each cell is a flow of its own: in one text, what is typed into a removed cell would end up in its neighbour.
+
+use core::ops::{Range, RangeBounds};
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::id::{new_table, track_between};
+use super::style::TABLE;
+use super::{Flow, FlowEdit, FlowId, RichText};
+use crate::edit::dots_of;
+use crate::nested::Nested as _;
+use crate::sort::Sort as _;
+use crate::types::text::bounds;
+use crate::{Edit, EditError, Value};
+
+/// The attribute that keeps a row or column there while it has no text.
+pub(super) const HERE: &str = "here";
+/// The attribute of a merged cell: the ids of its last row and column.
+pub(super) const SPAN: &str = "span";
+
+/// Rows or columns. Both are called *tracks*.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Axis {
+    /// The rows.
+    Rows,
+    /// The columns.
+    Columns,
+}
+
+/// The rows and columns of a table at one moment. It is always a rectangle. The attribute `table` of its embed has its id.
+///
+/// To merge cells, set the attribute `span` of the first one to a list of two ids: the last row, and the last column. A merged
+/// cell falls apart rather than hide text.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Table {
+    id: String,
+    tracks: [Vec<String>; 2],
+    /// For each cell, row by row.
+    spans: Vec<Option<(u32, u32)>>,
+}
+
+impl Table {
+    /// The most columns. Edits refuse more. If concurrent edits add up to more, the last ones are hidden until others go.
+    pub const COLUMNS_MAX: usize = 256;
+    /// The most cells, with the same rule for the last rows.
+    pub const CELLS_MAX: usize = 1 << 16;
+
+    /// Returns the id of the table.
+    #[must_use]
+    pub fn id(&self) -> &str {
+        &self.id
+    }
+
+    /// Returns the ids of the rows or columns, in order.
+    #[must_use]
+    pub fn tracks(&self, axis: Axis) -> &[String] {
+        &self.tracks[axis as usize]
+    }
+
+    /// Returns the flow with the attributes of a row or column, if there are so many.
+    #[must_use]
+    pub fn track(&self, axis: Axis, index: usize) -> Option<FlowId> {
+        Some(track_id(&self.id, axis, self.tracks(axis).get(index)?))
+    }
+
+    /// Returns the flow of a cell, if there is one.
+    #[must_use]
+    pub fn cell(&self, row: usize, column: usize) -> Option<FlowId> {
+        Some(FlowId::of(&self.id, self.tracks[0].get(row)?, self.tracks[1].get(column)?))
+    }
+
+    /// Returns how many rows and columns a cell takes. Returns `None` if a merged cell covers it, or if there is none.
+    #[must_use]
+    pub fn span(&self, row: usize, column: usize) -> Option<(usize, usize)> {
+        let span = self.spans.chunks(self.tracks[1].len().max(1)).nth(row)?.get(column)?;
+        span.map(|(rows, columns)| (rows as usize, columns as usize))
+    }
+
+    fn position(&self, flow: &Flow) -> Option<(usize, usize)> {
+        let find = |axis: usize| {
+            self.tracks[axis].binary_search_by(|track| track.as_str().cmp(flow.id.parts()[axis + 1])).ok()
+        };
+        find(0).zip(find(1))
+    }
+
+    fn merge_cells(&mut self, flows: &[&Flow]) {
+        let width = self.tracks[1].len();
+        self.spans = alloc::vec![Some((1, 1)); self.tracks[0].len() * width];
+        let cells = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).into_vec();
+        let mut is_taken = alloc::vec![false; self.spans.len()];
+        cells.iter().for_each(|((row, column), flow)| is_taken[row * width + column] = !flow.text.is_empty());
+        // Spans that fail may overlap. Without a limit, a peer could make each cell search the whole table.
+        let mut steps_left = 8 * self.spans.len();
+        for ((row, column), flow) in cells {
+            let (attributes, first) = (flow.attributes(), row * width + column);
+            let (Some(Value::List(span)), Some(_)) = (attributes.get(SPAN), self.spans[first]) else { continue };
+            let [Value::Text(last_row), Value::Text(last_column)] = span.as_slice() else { continue };
+            let count = |axis: usize, from: usize, last| {
+                self.tracks[axis][from..].partition_point(|track| track <= last).max(1)
+            };
+            let (down, across) = (count(0, row, last_row), count(1, column, last_column));
+            let Some(left) = steps_left.checked_sub(down * across) else { continue };
+            steps_left = left;
+            let covered = (1..down * across).map(|nth| first + nth / across * width + nth % across);
+            if !covered.clone().any(|cell| is_taken[cell]) {
+                covered.for_each(|cell| (is_taken[cell], self.spans[cell]) = (true, None));
+                self.spans[first] = Some((down as u32, across as u32));
+            }
+        }
+    }
+}
+
+fn track_id(table: &str, axis: Axis, track: &str) -> FlowId {
+    if axis == Axis::Rows { FlowId::of(table, track, "") } else { FlowId::of(table, "", track) }
+}
+
+impl RichText {
+    /// Returns the table with this id. One that is not there has no rows. It costs a step for each cell.
+    #[must_use]
+    pub fn table(&self, id: &str) -> Table {
+        let (flows, mut table) = (self.flows_of(id), Table { id: id.into(), ..Table::default() });
+        for axis in [1, 0] {
+            let is_shown = |flow: &&&Flow| {
+                !flow.text.is_empty() || flow.id.parts()[2 - axis].is_empty() && flow.attributes().get(HERE).is_some()
+            };
+            let mut tracks = flows.iter().filter(is_shown).map(|flow| flow.id.parts()[axis + 1]).into_vec();
+            tracks.order();
+            tracks.dedup();
+            let most = if axis == 1 { Table::COLUMNS_MAX } else { Table::CELLS_MAX / table.tracks[1].len().max(1) };
+            table.tracks[axis] =
+                tracks.into_iter().filter(|track| !track.is_empty()).take(most).map(String::from).into_vec();
+        }
+        table.merge_cells(&flows);
+        table
+    }
+
+    /// Returns the ids of all tables with text. Those whose embed is gone come first: show them at the end of the main text.
+    #[must_use]
+    pub fn filled_tables(&self) -> Vec<&str> {
+        let filled = self.slots.iter().filter(|(_, slot)| !self.at(**slot).text.is_empty());
+        let mut tables = filled.map(|(id, _)| id.parts()[0]).into_vec();
+        tables.dedup();
+        tables.order_by_key(|table| (self.embeds.contains_key(*table), *table));
+        tables
+    }
+
+    fn flows_of(&self, table: &str) -> Vec<&Flow> {
+        let flows = self.slots.range(FlowId::of(table, "", "")..).take_while(|(id, _)| id.parts()[0] == table);
+        flows.map(|(_, slot)| self.at(*slot)).into_vec()
+    }
+}
+
+impl FlowEdit<'_, '_> {
+    /// Inserts an embed of the type `table`, with empty cells.
+    pub fn insert_table(&mut self, index: usize, rows: usize, columns: usize) -> Table {
+        self.insert_embed(index, TABLE);
+        let id = self.edit.next_dot(1).map(new_table).unwrap_or_default();
+        self.set_embed(index, TABLE, id.as_str());
+        self.edit.insert_tracks(&id, Axis::Columns, 0, columns);
+        self.edit.insert_tracks(&id, Axis::Rows, 0, rows);
+        self.edit.table(&id)
+    }
+}
+
+impl Edit<'_, RichText> {
+    /// Returns a table as it is now.
+    #[must_use]
+    pub fn table(&self, id: &str) -> Table {
+        self.view().map(|all| all.table(id)).unwrap_or_default()
+    }
+
+    /// Inserts so many empty rows or columns before the one at an index. Beyond the limits of a [`Table`], that is too large.
+    pub fn insert_tracks(&mut self, table: &str, axis: Axis, index: usize, count: usize) {
+        let now = self.table(table);
+        let (tracks, mut size) = (now.tracks(axis), now.tracks.each_ref().map(Vec::len));
+        size[axis as usize] = tracks.len().saturating_add(count);
+        if index > tracks.len() {
+            return self.refuse(EditError::OutOfBounds { at: index, len: tracks.len() });
+        }
+        if size[1] > Table::COLUMNS_MAX || size[0] > Table::CELLS_MAX / size[1].max(1) {
+            return self.refuse(EditError::TooLarge);
+        }
+        let mut before = tracks[..index].last().cloned().unwrap_or_default();
+        for _ in 0..count {
+            let Some(next) = self.next_dot(1) else { return self.refuse(EditError::Exhausted) };
+            before = track_between(&before, tracks.get(index).map_or("", String::as_str), next);
+            self.flow(track_id(table, axis, &before)).set_attribute(HERE, true);
+        }
+    }
+
+    /// Removes rows or columns, with what this replica has seen in them.
+    pub fn remove_tracks(&mut self, table: &str, axis: Axis, range: impl RangeBounds<usize>) {
+        let now = self.table(table);
+        let (start, end) = bounds(&range, now.tracks(axis).len());
+        self.remove_among(&now, axis, start..end);
+    }
+
+    fn remove_among(&mut self, table: &Table, axis: Axis, range: Range<usize>) {
+        let Some(gone) = table.tracks(axis).get(range.clone()) else {
+            return self
+                .refuse(EditError::OutOfBounds { at: range.start.max(range.end), len: table.tracks(axis).len() });
+        };
+        let Some((first, last)) = gone.first().zip(gone.last()) else { return };
+        // A track across may be there only for text that goes now.
+        let across = if axis == Axis::Rows { Axis::Columns } else { Axis::Rows };
+        table
+            .tracks(across)
+            .iter()
+            .for_each(|track| self.flow(track_id(&table.id, across, track)).set_attribute(HERE, true));
+        let inner = self
+            .remove_flows(&table.id, &|id| (first.as_str()..=last.as_str()).contains(&id.parts()[axis as usize + 1]));
+        self.remove_tables(inner);
+    }
+
+    /// Removes those of these tables that no embed names any more, and the tables in them.
+    pub(super) fn remove_tables(&mut self, mut tables: Vec<String>) {
+        while let Some(table) = tables.pop() {
+            if self.view().is_some_and(|all| !all.embeds.contains_key(&table)) {
+                tables.extend(self.remove_flows(&table, &|_| true));
+            }
+        }
+    }
+
+    /// Returns the tables whose embeds were there.
+    fn remove_flows(&mut self, table: &str, goes: &dyn Fn(&FlowId) -> bool) -> Vec<String> {
+        let (mut dots, mut inner) = (Vec::new(), Vec::new());
+        for flow in
+            self.view().map(|all| all.flows_of(table)).unwrap_or_default().into_iter().filter(|flow| goes(&flow.id))
+        {
+            dots.extend_from_slice(&dots_of(&flow.text));
+            for (_, held) in flow.styles.iter() {
+                dots.push(held.dot.into());
+                inner.extend(held.style.table().cloned());
+            }
+        }
+        self.retire_runs(&dots);
+        inner
+    }
+}

@@ -1,0 +1,38 @@
+//! Where a rich text puts the start of a new block: behind all that others type there at the same time.
+//!
+//! Otherwise, what somebody types at the end of a paragraph could land in the paragraph that another one appends.
+
+use super::Sequence;
+use super::branch::{Branch, Hook, STEP, Side};
+use super::order::{Point, ROOT};
+use super::place::DEEP;
+use crate::Dot;
+
+/// Stands behind all that is typed. No element is there.
+const BEHIND_ALL: Point = Point { branch: ROOT, index: 1 };
+
+impl Sequence {
+    /// A branch after so many elements, nearer to the next one than typed text hangs. None where short names matter more.
+    pub(crate) fn late_branch(&self, elements: usize, head: Dot) -> Option<Branch> {
+        let order = &self.order;
+        let before = elements.checked_sub(1).and_then(|index| self.point_at(index));
+        let after = self.point_at(elements).unwrap_or(BEHIND_ALL);
+        let mut hook = Hook { index: after.index, side: Side::Left, rank: STEP };
+        let fits =
+            |hook: &Hook| before.is_none_or(|before| order.compare_new(after.branch, hook, head, before).is_gt());
+        if let Some(child) = before.and_then(|before| order.towards(after.branch, before.branch))
+            && !fits(&hook)
+        {
+            // Equal hooks go by writer and counter, so the blocks of one writer stay together.
+            let is_own = order.writer(child) == Some(head.replica());
+            hook.rank = order.hook(child).1.rank.checked_add(if is_own { 0 } else { STEP })?;
+        }
+        let is_free = order.depth(after.branch) < 2 * DEEP && !hook.is_reserved() && fits(&hook);
+        is_free.then(|| Branch::new(order.branch(after.branch), hook, head))
+    }
+
+    /// The place of the element at an index, if there are so many.
+    pub(crate) fn point_at(&self, index: usize) -> Option<Point> {
+        if index < self.len().len { self.points_from(index).next() } else { None }
+    }
+}
