@@ -197,8 +197,9 @@ const NUMBER: u8 = 1;
 const VALUES: u8 = 2;
 const PRESENCE: u8 = 3;
 const LENGTH: u8 = 4;
+const REVISION: u8 = 5;
 /// Above the classes: the names of parts begin with this, and with the next.
-const PART: u8 = 5;
+const PART: u8 = 6;
 
 fn class(observed: &Observed) -> Option<u8> {
     match observed {
@@ -207,6 +208,7 @@ fn class(observed: &Observed) -> Option<u8> {
         Observed::Values(_) | Observed::Crowded => Some(VALUES),
         Observed::Present => Some(PRESENCE),
         Observed::Length(_) => Some(LENGTH),
+        Observed::Revision(_) => Some(REVISION),
         _ => None,
     }
 }
@@ -222,6 +224,7 @@ fn class_of(kind: Kind) -> Option<u8> {
         Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter => Some(NUMBER),
         Kind::LwwRegister | Kind::MvRegister => Some(VALUES),
         Kind::Text => Some(LENGTH),
+        Kind::RichText => Some(REVISION),
         _ => None,
     }
 }
@@ -233,13 +236,16 @@ pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
         let class = class(&change.before).or_else(|| class(&change.after));
         // A place of which nothing more is said may be of any kind.
         let fits = |kind| class.is_none() || class_of(kind) == class || class == Some(PRESENCE);
-        let (handle, taken) = handles.resolve(&change.path, fits);
+        // A page asks a rich text itself what has changed in its flows.
+        let is_rich = class == Some(REVISION);
+        let path = &change.path[..change.path.len() - usize::from(is_rich)];
+        let (handle, taken) = handles.resolve(path, fits);
         out.u32(handle as usize);
-        let steps = &change.path[taken..];
+        let steps = &path[taken..];
         out.u8(steps.len() as u8);
         steps.iter().for_each(|step| write_step(step, out));
         write_observed(&change.before, out);
-        if change.splices.is_empty() {
+        if change.splices.is_empty() || is_rich {
             write_observed(&change.after, out);
         } else {
             out.u8(6);
@@ -287,6 +293,7 @@ fn write_observed(observed: &Observed, out: &mut Out) {
             values.iter().for_each(|value| out.value(value));
         }
         Observed::Crowded => out.u8(7),
+        Observed::Revision(_) => out.u8(80),
         _ => out.u8(0),
     }
 }

@@ -24,6 +24,7 @@ pub(crate) enum Op<'v> {
     Remove(&'v Value, Timestamp),
     /// Replaces pieces of a text, one after the other.
     Splice(&'v [Splice]),
+    Rich(&'v crate::rich::RichOp<'v>),
     /// Puts a new item into a list, takes one out, or moves one.
     Arrange {
         from: Option<usize>,
@@ -94,6 +95,7 @@ fn inside<K: Named>(nodes: &mut Edit<'_, Nodes<K>>, name: K, at: &Handle, rest: 
         Kind::EwFlag => ew_flag(&mut nodes.flag(name), op),
         Kind::OrSet => or_set(&mut nodes.set(name), op),
         Kind::LwwMap => lww_map(&mut nodes.lww_map(name), op),
+        Kind::RichText => crate::rich::edit(&mut nodes.rich_text(name), op),
         Kind::Text => text(&mut nodes.text(name), op),
         _ => Err(Code::Schema),
     }
@@ -248,7 +250,7 @@ fn text(text: &mut Edit<'_, Text>, op: &Op<'_>) -> Done {
 
 /// The index of the character before which so many UTF-16 code units stand. There is none beyond the end, and in the middle of a
 /// character.
-fn index_at(text: Option<&Text>, utf16: usize) -> Result<usize, Code> {
+pub(crate) fn index_at(text: Option<&Text>, utf16: usize) -> Result<usize, Code> {
     let (index, found) = text.map_or((0, 0), |text| {
         let index = text.index_at_utf16(utf16);
         (index, text.utf16_at(index))

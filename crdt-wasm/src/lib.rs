@@ -20,6 +20,7 @@ mod memory;
 mod merge;
 mod read;
 mod replica;
+mod rich;
 mod rows;
 mod seam;
 mod table;
@@ -29,4 +30,5 @@ mod whole;
 mod window;
 
 pub use codec::*;
+pub use rich::{rich_edit, rich_read};
 pub use seam::*;

@@ -183,6 +183,12 @@ impl<'s> Place<'s> {
                     path.pop();
                 }
             }
+            Self::Leaf(Node::RichText(text)) => {
+                // As in a merge, the path ends with a flow.
+                path.push(Step::Key("".into()));
+                see(path, Observed::Revision(text.revision()));
+                path.pop();
+            }
             Self::Leaf(Node::Text(_)) => see(path, Observed::Length(self.len())),
             Self::Leaf(_) => see(path, self.number().map_or(Observed::Absent, Observed::Number)),
         }

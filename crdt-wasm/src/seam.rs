@@ -23,7 +23,7 @@ thread_local! {
 }
 
 /// For calls that may be part of a draft: they do not need the replica to have its state.
-fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     DOCS.with_borrow_mut(|docs| f(docs.get_mut(doc).ok_or(Code::Disposed)?))
 }
 
@@ -51,7 +51,7 @@ pub(crate) fn done(answer: Result<(), Code>) -> f64 {
     number(answer.map(|()| 0.0))
 }
 
-fn changed(answer: Result<bool, Code>) -> f64 {
+pub(crate) fn changed(answer: Result<bool, Code>) -> f64 {
     number(answer.map(|changed| f64::from(u8::from(changed))))
 }
 

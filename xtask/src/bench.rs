@@ -4,6 +4,8 @@
 //! `cargo xtask bench journeys [TRACE]`: what users of the package wait for, in Node and Chromium, beside its peers. It also
 //! brings the README's figures up to date; `--readme` does that alone.
 //!
+//! `cargo xtask bench rich`: hard pairs of edits, and keystrokes, in ProseMirror with each library's binding.
+//!
 //! `cargo xtask bench levels`: what reads at each level, acknowledgements and commits cost, for `docs/performance.md`.
 //!
 //! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/scale.md`.
@@ -42,6 +44,9 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     {
         return journeys(rest);
     }
+    if arguments == ["rich"] {
+        return rich();
+    }
     if arguments == ["scale"] {
         return scale();
     }
@@ -68,6 +73,12 @@ fn journeys(trace: &[String]) -> Outcome {
     let trace = trace.iter().flat_map(std::path::absolute);
     run::run(measure.args(trace).env("CHROME", crate::web::chromium()?))?;
     figures::write()
+}
+
+fn rich() -> Outcome {
+    let mut measure = web("node_modules/.cache/rich.mjs", &[])?;
+    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", "bundle:rich"]))?;
+    run::run(&mut measure)
 }
 
 /// A program of the benches.

@@ -25,6 +25,8 @@ export type { Item, ListField } from "./fields/list.js";
 export type { LwwMap } from "./fields/lwwmap.js";
 export type { GrowMap, MapField } from "./fields/map.js";
 export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
+export type { Attrs, Block, Inline, RichData, RowData, TableRow } from "./fields/rich/blocks.js";
+export type { RichCell, RichTable, RichTextField } from "./fields/rich/field.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
 export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";

@@ -63,6 +63,8 @@ export function has(doc: number, handle: number, value: Uint8Array): number;
 export function there(doc: number, handle: number): number;
 export function anchor(doc: number, handle: number, at: number, after: number): Bytes;
 export function resolve(doc: number, handle: number, anchor: Uint8Array): number;
+export function rich_edit(doc: number, handle: number, action: number, id: Uint8Array, at: number, count: number, payload: Uint8Array): number;
+export function rich_read(doc: number, handle: number, question: number, id: Uint8Array, from: number, to: number, payload: Uint8Array): Bytes;
 export function read(doc: number, handle: number): Bytes;
 export function column(doc: number, handle: number): Bytes;
 

@@ -31,15 +31,22 @@ const COLORS = ["#a63d25", "#2c6e49", "#2f5d8c", "#8a5a00", "#6c4a8f", "#1f7a7a"
 /** Several editors may share a presence. It shows the selection of the one that was used last. */
 const shown = new WeakMap<object, { readonly by: Selections; readonly state: string }>();
 
+type Anchored = Pick<TextField, "anchor" | "resolve">;
+type Text = Anchored & Pick<TextField, "path" | "length">;
+/** In a rich text, it may lie in a cell. */
+type Ends = Selection & { readonly flow?: string };
+
 /** The selections in one text. They travel in a presence, as anchors. */
 export class Selections {
-  readonly #text: TextField;
+  readonly #text: Text;
+  readonly #inFlow: (id: string) => Anchored;
   readonly #presence: Presence<Value>;
   readonly #user: Shown;
   readonly #path: string;
   #cancel: (() => void) | undefined;
 
-  constructor(text: TextField, presence: Presence<Value>, user: Shown) {
+  constructor(text: Text, presence: Presence<Value>, user: Shown, inFlow: (id: string) => Anchored = () => text) {
+    this.#inFlow = inFlow;
     [this.#text, this.#presence, this.#user, this.#path] = [text, presence, user, JSON.stringify(text.path)];
     if (!shown.has(presence)) this.#set({});
   }
@@ -49,24 +56,27 @@ export class Selections {
   }
 
   /** Shows others, in a moment, what is selected then. */
-  show(selection: () => Selection): void {
+  show(selection: () => Ends | undefined): void {
     this.#cancel ??= later(() => {
       this.#cancel = undefined;
-      const { anchor, head } = selection();
+      const ends = selection();
+      if (!ends) return;
+      const { anchor, head, flow = "" } = ends;
       // What is typed at an end of a selection stays outside of it.
-      const at = (end: number, other: number) => this.#text.anchor(end, end < other ? "after" : "before");
-      const isShown = attempt(() => this.#set({ selection: { text: this.#path, anchor: at(anchor, head), head: at(head, anchor) } }));
+      const at = (end: number, other: number) => this.#inFlow(flow).anchor(end, end < other ? "after" : "before");
+      const isShown = attempt(() => this.#set({ selection: { text: this.#path, ...(flow && { flow }), anchor: at(anchor, head), head: at(head, anchor) } }));
       // Anchors may be too long for a presence. No cursor is better than an old one.
       if (!isShown) attempt(() => this.#set({}));
     }, PAUSE_MS);
   }
 
   /** What others have selected. They may send anything: what is no selection is left out. */
-  others(): (Selection & { name: string; color: string })[] {
+  others(): (Ends & { name: string; color: string })[] {
     return this.#presence.snapshot().flatMap(({ replica, state }) => {
       const { name, color, selection } = Object(state);
       if (selection?.text !== this.#path) return [];
-      const ends = attempt(() => ({ anchor: this.#text.resolve(selection.anchor), head: this.#text.resolve(selection.head) }));
+      const flow = typeof selection.flow === "string" ? selection.flow : "";
+      const ends = attempt(() => ({ flow, anchor: this.#inFlow(flow).resolve(selection.anchor), head: this.#inFlow(flow).resolve(selection.head) }));
       if (!ends) return [];
       const byId = COLORS[(replica.charCodeAt(replica.length - 1) || 0) % COLORS.length] as string;
       return { ...ends, name: typeof name === "string" ? name.slice(0, NAME_MAX) : "", color: isColor(color) ? color : byId };

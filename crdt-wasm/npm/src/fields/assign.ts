@@ -11,6 +11,7 @@ import type { MapField } from "./map.js";
 import { keyOf, match, resembles, rising } from "./match.js";
 import { idsOfSnapshots } from "./order.js";
 import type { LwwRegister } from "./register.js";
+import { planRichText } from "./rich/assign.js";
 import type { AnyType, AssignOptions, Kind, Schema } from "./schema.js";
 import type { ValueSet } from "./set.js";
 import { containerOf, isPlainObject, Spot } from "./spot.js";
@@ -233,6 +234,7 @@ const PLANNERS: Record<Kind, (at: Spot, versions: Versions) => Plan> = {
   map,
   lwwMap: map,
   growMap: map,
+  richText: planRichText,
   struct,
   text,
   list,

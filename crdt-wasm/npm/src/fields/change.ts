@@ -10,6 +10,8 @@ export type Change = { readonly path: Path } & (
       readonly by: number | bigint;
     }
   | { readonly kind: "flag"; readonly value: boolean }
+  /** Something was written in a rich text. Its `onSplice` and its snapshots say what. */
+  | { readonly kind: "richText" }
   | {
       readonly kind: "register";
       /**

@@ -40,6 +40,8 @@ const enum Seen {
   Crowded,
   /** Is read as `Present`, with an index. */
   Index,
+  /** Of a rich text. */
+  Revision = 80,
 }
 
 const enum Step {
@@ -161,6 +163,7 @@ export class Telling {
       const key = hex(encodeValue(item));
       group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Seen.Present, after.tag === Seen.Present]);
     };
+    const richTexts = new Set<string>();
     const maps = new Map<AnyMap, Set<string | number>>();
     for (const raw of raws) {
       if (pending.length > 0 && (isStepwise || (raw.before.tag === Seen.Absent && raw.after.tag === Seen.Absent))) endMerge();
@@ -173,6 +176,12 @@ export class Telling {
       if (is !== Seen.Absent && isHidden(at)) continue;
       if (at.up instanceof ListField && element === undefined && was <= Seen.Present && is <= Seen.Present) {
         note(at.up, at.name, raw);
+        continue;
+      }
+      if (was === Seen.Revision || is === Seen.Revision) {
+        // Each of its cells has a change of its own.
+        if (at.type.kind === "richText" && !richTexts.has(idOf(at))) changes.push({ path: at.path, kind: "richText" });
+        richTexts.add(idOf(at));
         continue;
       }
       if (this.#core.mixed && !at.type.json && !shows(at, element ?? entry, raw.after)) continue;

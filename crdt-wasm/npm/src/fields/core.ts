@@ -11,6 +11,7 @@ import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap, MapField } from "./map.js";
 import { LwwRegister, MvRegister } from "./register.js";
+import { RichTextField } from "./rich/field.js";
 import { GrowSet, ValueSet } from "./set.js";
 import { TextField } from "./text.js";
 import { StructField } from "./struct.js";
@@ -40,6 +41,7 @@ const CLASSES = {
   lwwMap: LwwMap,
   struct: StructField,
   growMap: GrowMap,
+  richText: RichTextField,
   text: TextField,
   list: ListField,
 } satisfies Record<Kind, unknown>;

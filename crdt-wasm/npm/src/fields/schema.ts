@@ -7,6 +7,8 @@ import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
 import type { GrowMap, MapField } from "./map.js";
 import type { LwwRegister, MvRegister } from "./register.js";
+import type { Block } from "./rich/blocks.js";
+import type { RichTextField } from "./rich/field.js";
 import type { GrowSet, ValueSet } from "./set.js";
 import type { MapSnapshot } from "./snapshot.js";
 import type { TextField } from "./text.js";
@@ -32,6 +34,7 @@ export const KINDS = {
   growMap: 15,
   text: 16,
   list: 17,
+  richText: 19,
 } as const;
 
 /** The name of a kind of field: that of the Rust type. */
@@ -229,7 +232,7 @@ export function hasKind(type: AnyType | undefined, kinds: readonly Kind[]): bool
   return kinds.includes(type.kind) || [type.item, ...Object.values(type.fields ?? {})].some((inner) => hasKind(inner, kinds));
 }
 
-const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list"] satisfies Kind[];
+const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "richText", "list"] satisfies Kind[];
 
 /**
  * The field types. Each has the name of its Rust type, whose documentation lists costs and papers.
@@ -290,6 +293,9 @@ export const t = {
    * that its replica had seen. For short values that are replaced as a whole, such as a name, use {@link t.lwwRegister}.
    */
   text: (options?: FieldOptions) => type<TextField, string, Removable>("text", options),
+
+  /** Text with marks, blocks, embeds and tables, for editors such as TipTap and Quill. Update the relay and all pages before you use it. */
+  richText: (options?: FieldOptions) => type<RichTextField, readonly Block[], Removable>("richText", options),
 
   /**
    * A map with a field under each key. Keys are strings, or numbers with `{ keys: "number" }`.

@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 import { BINDINGS } from "./conformance/bindings.mjs";
 import { CASES } from "./conformance/cases.mjs";
 import { openDesk } from "./conformance/desk.mjs";
+import { FORMATS } from "./conformance/formats.mjs";
 import { Story } from "./conformance/story.mjs";
 
 const [last, first = 1] = (process.env.EDITOR_SEEDS || "2").split("-").map(Number).reverse();
@@ -15,12 +16,13 @@ let desk;
 before(async () => (desk = await openDesk()));
 after(() => desk?.close());
 
-for (const [name, { shows }] of Object.entries(BINDINGS)) {
+for (const [name, { shows, composesAlone }] of Object.entries(BINDINGS)) {
   const holds = (wanted) => desk.sees(({ text, shown }) => assert.deepEqual({ text, shown }, { text: wanted, shown: shows(wanted) }));
-  for (const { title, content, play } of CASES.filter(({ only }) => only?.includes(name) ?? true)) {
+  const composes = composesAlone ? (wanted) => desk.sees(({ shown }) => assert.equal(shown, shows(wanted))) : holds;
+  for (const { title, content, play } of [...CASES, ...FORMATS].filter(({ only }) => only?.includes(name) ?? true)) {
     test(`${name}: ${title}`, async () => {
       await desk.mount(name, content);
-      await play({ ...desk, holds });
+      await play({ ...desk, holds, composes });
     });
   }
   for (let seed = first; seed <= last; seed++) test(`${name}: story ${seed}`, () => new Story(desk, name, seed).play());

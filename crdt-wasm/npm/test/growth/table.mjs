@@ -78,6 +78,14 @@ const list = (type) =>
   });
 const append = (f, n) => (f.has("items") ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
 
+/** A rich text grows by blocks of one length, as an edit costs the blocks that it touches. */
+function addBlock(f, n) {
+  f.insert(f.length, "\nsome words");
+  f.setBlock(f.length, { level: n % 3 });
+  f.mark(f.length - 5, f.length, "bold");
+}
+const inTable = (run) => ({ before: (f) => f.insertTable(0, 2, 2), run: (_, __, table) => run(table) });
+
 export const TABLE = {
   gCounter: counter(t.gCounter(), { "increment many times in one turn": (f) => Array.from({ length: 8 }, () => f.increment()) }),
   pnCounter: counter(t.pnCounter(), { decrement }),
@@ -114,6 +122,29 @@ export const TABLE = {
     onSplice: (f) => f.onSplice(() => {})(),
     // It passes the places of removed text, of which a replica remembers a bounded number.
     clear: { ...clear, growsWith: ["size", "history"] },
+  }),
+  richText: row(t.richText(), { grow: addBlock, churn: (f, n) => f.setBlock(0, { level: n }) }, {
+    ...getters("length"),
+    toString: whole((f) => f.toString()),
+    snapshot: whole((f) => f.snapshot()),
+    toJSON: whole((f) => f.toJSON()),
+    onSplice: whole((f) => f.onSplice(() => {})()),
+    insert: (f) => f.insert(middle(f), "x"),
+    "insert a block": (f) => f.insert(middle(f), "\n"),
+    delete: (f) => f.delete(middle(f), 1),
+    splice: (f) => f.splice(middle(f), 2, "yz"),
+    mark: (f, n) => f.mark(middle(f), middle(f) + 9, "color", n),
+    unmark: { before: (f) => f.mark(20, 25, "italic"), run: (f) => f.unmark(21, 24, "italic") },
+    setBlock: (f, n) => f.setBlock(middle(f), { level: n }),
+    insertEmbed: (f) => f.insertEmbed(30, "image"),
+    setEmbed: (f, n) => f.setEmbed(30, { width: n }),
+    insertTable: (f) => f.insertTable(0, 2, 2),
+    "insertTable, then type in a cell": inTable((table) => table.cell(1, 1).insert(0, "x")),
+    "insertTable, then add a row": inTable((table) => table.insertRows(1)),
+    tables: whole((f) => f.tables()),
+    anchor: (f) => f.anchor(middle(f), "after"),
+    resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
+    clear,
   }),
   list: list(t.list),
   wholeList: list(t.wholeList),

@@ -14,7 +14,8 @@ import { EditorView as ProseView } from "prosemirror-view";
 
 /**
  * `shows(text)`: what the editor has to show of a text. `keepsHistory`: whether undo reaches past edits of others.
- * `mount(text, parent)` runs in the page, and returns:
+ * `isRich`: whether the text is a rich one. `composesAlone`: whether the editor tells of a composition only at its end.
+ * `mount(text, parent, doc)` runs in the page, and returns:
  *
  *     view                  the editor, with `focus()`
  *     shown()               its content as a string
@@ -30,6 +31,8 @@ export const BINDINGS = {
   input: { mount: (text, parent) => area("input", text, parent), shows: (text) => text.replace(/[\r\n]/g, ""), keepsHistory: false },
   codemirror: { mount: codemirror, shows: (text) => text, keepsHistory: true },
   prosemirror: { mount: prosemirror, shows: (text) => text.replace(/\r\n?/g, "\n"), keepsHistory: true },
+  tiptap: { mount: tiptap, shows: (text) => text.replaceAll("\r", ""), keepsHistory: true, isRich: true },
+  quill: { mount: quill, shows: (text) => text.replaceAll("\r", ""), keepsHistory: true, isRich: true, composesAlone: true },
 };
 
 /** So the speed of the machine does not decide what is undone together. */
@@ -81,6 +84,43 @@ function prosemirror(text, parent) {
   const schema = new Schema({ nodes: { doc: { content: "paragraph+" }, paragraph, text: {} } });
   const plugins = [past.history(HISTORY), keys({ ...baseKeymap, "Mod-z": past.undo, "Mod-Shift-z": past.redo }), limit, paragraphs(text)];
   const view = new ProseView(parent, { state: ProseState.create({ schema, plugins }), attributes: { style: "white-space: pre" } });
+  return { ...handsOn(view), limit: (isOn) => (isLimited = isOn), endStep: () => view.dispatch(past.closeHistory(view.state.tr)) };
+}
+
+/** Quill cannot be imported outside of a page, so the page brings both editors as `rich`. */
+function tiptap(field, parent, doc) {
+  let isLimited = false;
+  const steps = doc.undo({ captureMs: Infinity });
+  const editor = rich.openTiptap(parent, { field, history: steps });
+  editor.registerPlugin(new Plugin({ filterTransaction: (tr) => !isLimited || tr.doc.nodeSize <= tr.before.nodeSize }));
+  return { ...handsOn(editor.view), tiptap: editor, limit: (isOn) => (isLimited = isOn), endStep: () => steps.endStep(), close: () => editor.destroy() };
+}
+
+function quill(field, parent, doc) {
+  let isLimited = false;
+  const [view, close] = rich.openQuill(parent, field, { history: doc.undo({ captureMs: Infinity }) });
+  view.root.addEventListener("beforeinput", (event) => isLimited && event.data && event.preventDefault());
+  return {
+    view,
+    shown: () => Array.from(view.root.children, (line) => line.textContent).join("\n"),
+    selection() {
+      const { index, length } = view.getSelection();
+      return getSelection().direction === "backward" ? [index + length, index] : [index, index + length];
+    },
+    select(anchor, head) {
+      view.setSelection(Math.min(anchor, head), Math.abs(head - anchor));
+      const range = getSelection().getRangeAt(0);
+      const ends = [[range.startContainer, range.startOffset], [range.endContainer, range.endOffset]];
+      getSelection().setBaseAndExtent(...(head < anchor ? ends.reverse() : ends).flat());
+    },
+    insert: (at, letters) => view.insertText(at, letters),
+    limit: (isOn) => (isLimited = isOn),
+    endStep: () => view.history.cutoff(),
+    close,
+  };
+}
+
+function handsOn(view) {
   const shown = () => Array.from(view.dom.children, (line) => line.textContent).join("\n");
   const position = (offset) => offset + shown().slice(0, offset).split("\n").length;
   return {
@@ -94,8 +134,6 @@ function prosemirror(text, parent) {
     },
     select: (anchor, head) => view.dispatch(view.state.tr.setSelection(TextSelection.create(view.state.doc, position(anchor), position(head)))),
     insert: (at, letters) => view.dispatch(view.state.tr.insertText(letters, position(at))),
-    limit: (isOn) => (isLimited = isOn),
-    endStep: () => view.dispatch(past.closeHistory(view.state.tr)),
     close: () => view.destroy(),
   };
 }

@@ -100,10 +100,10 @@ export const CASES = [
   {
     title: "an emoji replaces one that has the same first half",
     content: "a😀b",
-    async play({ select, compose, commit, holds }) {
+    async play({ select, compose, commit, composes, holds }) {
       await select(1, 3);
       await compose("😁");
-      await holds("a😁b");
+      await composes("a😁b");
       await commit("😂");
       await holds("a😂b");
     },
@@ -142,6 +142,7 @@ export const CASES = [
   },
   {
     title: "a letter of others inside a composition stays",
+    only: Object.keys(BINDINGS).filter((name) => !BINDINGS[name].composesAlone),
     content: "ab",
     async play({ select, compose, commit, elsewhere, holds }) {
       await select(2);
@@ -155,10 +156,10 @@ export const CASES = [
   {
     title: "a composition goes on in a line that ends in CR and LF, while others add lines",
     content: "ab\r\ncd",
-    async play({ select, compose, commit, elsewhere, holds }) {
+    async play({ select, compose, commit, elsewhere, composes, holds }) {
       await select(1);
       await compose("ni");
-      await holds("anib\r\ncd");
+      await composes("anib\r\ncd");
       await elsewhere([0, 0, "Z\n"]);
       await commit("你");
       await holds("Z\na你b\r\ncd");

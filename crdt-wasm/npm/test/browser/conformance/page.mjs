@@ -4,6 +4,7 @@ import { createDoc, openPresence, t } from "crdt-wasm";
 import { cursors } from "crdt-wasm/codemirror";
 
 import { chance } from "../../chance.mjs";
+import * as rich from "./rich.mjs";
 import { BINDINGS } from "./bindings.mjs";
 
 let close;
@@ -13,7 +14,7 @@ async function mount(name, content, seed) {
   // Replica ids decide the order of letters at one place.
   const below = chance(seed);
   crypto.getRandomValues = (bytes) => Object.assign(bytes, bytes.map(() => below(256)));
-  const [mine, theirs] = [0, 1].map(() => createDoc({ schema: { body: t.text() }, documentId: "conformance" }));
+  const [mine, theirs] = [0, 1].map(() => createDoc({ schema: { body: BINDINGS[name].isRich ? t.richText() : t.text() }, documentId: "conformance" }));
   const { body } = mine.root;
   const elsewhere = (edits) => {
     theirs.merge(mine.encode());
@@ -23,18 +24,18 @@ async function mount(name, content, seed) {
   };
   elsewhere([[0, 0, content]]);
   const form = document.body.appendChild(document.createElement("form"));
-  const editor = await BINDINGS[name].mount(body, form);
+  const editor = await BINDINGS[name].mount(body, form, mine);
   editor.view.focus();
   editor.select(0, 0);
   const look = () => ({ text: `${body}`, shown: editor.shown(), selection: editor.selection() });
-  Object.assign(window, { mine, body, editor, form, elsewhere, look });
+  Object.assign(window, { mine, theirs, body, editor, form, elsewhere, look });
   close = () => {
     editor.close();
     form.remove();
     for (const doc of [mine, theirs]) doc.dispose();
   };
   // ProseMirror puts the caret back 20 ms after it got the focus. Timers keep their order.
-  if (name === "prosemirror") await new Promise((resolve) => setTimeout(resolve, 20));
+  if (editor.view.docView) await new Promise((resolve) => setTimeout(resolve, 20));
 }
 
-Object.assign(window, { mount, cursors, openPresence, EditorState, StateEffect });
+Object.assign(window, { rich, mount, cursors, openPresence, EditorState, StateEffect });

@@ -100,6 +100,7 @@ export class Story {
     await this.select(0);
     const [front, , back] = partsOf(this.#now);
     await this.#desk.compose("ni");
+    if (BINDINGS[this.#name].composesAlone) return this.#composeAlone(front, back);
     const { text } = await this.#check(({ shown }) => assert.equal(shown, `${front}ni${back}`));
     const at = this.#pick([0, text.length, ...[0, 1, 1, 2].map((more) => text.indexOf("ni") + more)]);
     const both = await this.#desk.elsewhere([at, 0, this.#theirWord()]);
@@ -109,6 +110,18 @@ export class Story {
     await this.#desk.commit(word);
     await this.#check((now) => {
       assert.equal(lettersOf(now.text).join(""), lettersOf(both.replace("n", word).replace("i", "")).join(""));
+      assert.ok(partsOf(now)[0].endsWith(word), "the caret is behind the composed word");
+    });
+  }
+
+  /** Others see no letters of the input method, and type at the ends of the text. */
+  async #composeAlone(front, back) {
+    const [{ text }, word] = [this.#now, this.#word()];
+    await this.#desk.elsewhere([text.length, 0, this.#theirWord()], [0, 0, this.#theirWord()]);
+    await this.#desk.compose("nih");
+    await this.#desk.commit(word);
+    await this.#check((now) => {
+      assert.equal(only(now.text, `${text}${word}nih`), lettersOf(front + word + back).join(""));
       assert.ok(partsOf(now)[0].endsWith(word), "the caret is behind the composed word");
     });
   }

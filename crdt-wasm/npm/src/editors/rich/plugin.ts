@@ -1,0 +1,95 @@
+import { type Command, type EditorState, Plugin, PluginKey } from "prosemirror-state";
+import type { EditorView } from "prosemirror-view";
+import { soon } from "../../base/host.js";
+import type { RichTextField } from "../../fields/rich/field.js";
+import { Binding, type Causes, REMOTE, restrain } from "./binding.js";
+import { Renderer } from "./render.js";
+import { checkField, type RichOptions } from "./session.js";
+
+const key = new PluginKey("crdt-wasm/rich");
+const bindings = new WeakMap<Plugin, Map<EditorView, Binding>>();
+
+/** Commands may come without their view. */
+export function bindingOf(state: EditorState, view?: EditorView): Binding | undefined {
+  const all = bindings.get(key.get(state)!);
+  return (view && all?.get(view)) ?? all?.values().next().value;
+}
+
+/**
+ * A plugin for ProseMirror that keeps an editor and a rich text the same. It handles the keys for undo and redo, so leave
+ * `prosemirror-history` out.
+ *
+ * ```ts
+ * new EditorView(document.body, { state: EditorState.create({ schema, plugins: [richCollab(doc.root.body)] }) });
+ * ```
+ *
+ * The editor shows the text, whatever it was created with. What its schema does not know stays stored, and is hidden. If the text
+ * refuses an edit, the editor takes the edit back, and the error is reported as an uncaught one.
+ *
+ * Creating the state throws `SCHEMA` if the schema has an inline node with content, or no paragraphs.
+ */
+export function richCollab(field: RichTextField, options: RichOptions = {}): Plugin {
+  checkField(field);
+  const [causes, views]: [Causes, Map<EditorView, Binding>] = [new WeakMap(), new Map()];
+  const travel = (view: EditorView, way: "undo" | "redo" | undefined) => {
+    if (way && view.editable) views.get(view)?.travel(way);
+    return way !== undefined;
+  };
+  const plugin: Plugin = new Plugin({
+    key,
+    state: {
+      init: (_, { schema }) => void Renderer.of(schema),
+      apply: (tr) => void (tr.doc !== tr.before && causes.set(tr.doc, tr)),
+    },
+    // The state of the application may be ahead of the view. The change is shown again when the view has caught up.
+    filterTransaction: (tr, { doc }) => !tr.getMeta(REMOTE) || tr.before === doc,
+    props: {
+      handleKeyDown: (view, event) => travel(view, wayOf(event as never)),
+      handleDOMEvents: {
+        beforeinput(view: EditorView, event: { inputType: string; preventDefault(): void }) {
+          if (travel(view, ({ historyUndo: "undo", historyRedo: "redo" } as const)[event.inputType])) event.preventDefault();
+        },
+      },
+    },
+    view(view) {
+      restrain(view.state.plugins.filter((other) => other !== plugin));
+      const binding = views.get(view) ?? new Binding(view, field, options, causes);
+      views.set(view, binding);
+      binding.update();
+      // ProseMirror also ends this view whenever another plugin is added. The history has to outlast that.
+      const close = () => (view.isDestroyed || !view.state.plugins.includes(plugin)) && views.delete(view) && binding.close();
+      return {
+        update: () => binding.update(),
+        destroy() {
+          close();
+          soon(close);
+        },
+      };
+    },
+  });
+  bindings.set(plugin, views);
+  return plugin;
+}
+
+function wayOf(event: { key: string; keyCode: number; ctrlKey: boolean; metaKey: boolean; altKey: boolean; shiftKey: boolean }): "undo" | "redo" | undefined {
+  if (event.ctrlKey === event.metaKey || event.altKey) return undefined;
+  // Layouts of other scripts have the shortcuts at the places of the Latin letters.
+  const letter = (/^[ -~]/.test(event.key) ? event.key : String.fromCharCode(event.keyCode)).toLowerCase();
+  if (letter === "z") return event.shiftKey ? "redo" : "undo";
+  return letter === "y" && !event.shiftKey ? "redo" : undefined;
+}
+
+const command =
+  (way: "undo" | "redo"): Command =>
+  (state, dispatch, view) => {
+    const binding = bindingOf(state, view);
+    const can = binding?.session.history[way === "undo" ? "canUndo" : "canRedo"] ?? false;
+    if (can && dispatch) binding?.travel(way);
+    return can;
+  };
+
+/** A command that takes back the user's latest step, and nothing of others. It dispatches through the view. */
+export const undo: Command = command("undo");
+
+/** A command that takes back the latest {@link undo}. */
+export const redo: Command = command("redo");

@@ -1,0 +1,45 @@
+// Positions in a rendered document, and offsets in the flows of its moment.
+import type { Node } from "prosemirror-model";
+import { type Flow, lineAt, offsetOf } from "../../fields/rich/lines.js";
+import { sources } from "./render.js";
+
+export function flowIn(root: Flow, id: string): Flow | undefined {
+  if (root.id === id) return root;
+  for (const { runs } of root.lines) {
+    for (const { table } of runs) {
+      for (const cell of table?.cells.flat() ?? []) {
+        const found = cell && flowIn(cell.flow, id);
+        if (found) return found;
+      }
+    }
+  }
+  return undefined;
+}
+
+/** Where a position in a text block is stored. `isLate` puts it behind hidden characters. */
+export function offsetAt(root: Flow, doc: Node, pos: number, isLate = false): { flow: Flow; offset: number } | undefined {
+  let { parent, parentOffset: left } = doc.resolve(Math.min(pos, doc.content.size));
+  const source = parent.isTextblock ? sources.get(parent) : undefined;
+  const flow = source && flowIn(root, source.flow);
+  if (!flow) return undefined;
+  const start = offsetOf(flow.lines, flow.lines.indexOf(source.line));
+  for (const { at, text } of source.pieces) {
+    if (left + Number(isLate) <= text.length) return { flow, offset: start + at + left };
+    left -= text.length;
+  }
+  const last = source.pieces.at(-1);
+  return { flow, offset: start + (last ? last.at + last.text.length : 0) };
+}
+
+export function positionAt({ lines }: Flow, doc: Node, offset: number): number | undefined {
+  const [line, at] = lineAt(lines, offset);
+  let found: number | undefined;
+  doc.descendants((node, pos) => {
+    const source = sources.get(node);
+    if (source && source.line === lines[line] && (found === undefined || (node.isTextblock && source.pieces[0]!.at <= at))) {
+      found = node.isTextblock ? source.pieces.reduce((sum, piece) => sum + Math.max(0, Math.min(at - piece.at, piece.text.length)), pos + 1) : pos;
+    }
+    return !node.isTextblock;
+  });
+  return found;
+}

@@ -1,0 +1,82 @@
+import { soon } from "../../base/host.js";
+import type { Dialect, Draft } from "../../fields/rich/draft.js";
+import type { RichTextField } from "../../fields/rich/field.js";
+import type { Flow } from "../../fields/rich/lines.js";
+import { UndoHistory } from "../../fields/undo.js";
+import { CrdtError } from "../../base/errors.js";
+
+/** Options of the bindings for rich text. */
+export interface RichOptions {
+  /** What the editor's undo and redo use, from `doc.undo()`. By default, the editor has a history of its own edits. */
+  readonly history?: UndoHistory | undefined;
+}
+
+/** @throws `SCHEMA` for anything but a rich text. */
+export function checkField(field: RichTextField): void {
+  if (field?.type?.kind !== "richText") throw new CrdtError("SCHEMA", "this binding needs a field of the type t.richText()");
+}
+
+/** What all bindings do between a rich text and one editor. */
+export class Session {
+  readonly history: UndoHistory;
+  /** The moment that the editor shows. It may lag behind for any time. */
+  base: Flow;
+  /** Whether the editor shows something else, such as what it was created with. Edits of that are not shared. */
+  isAstray = false;
+  readonly #field: RichTextField;
+  readonly #wake: () => void;
+  readonly #stops: (() => void)[];
+  #isBusy = false;
+
+  /** `show` has to bring the editor to a moment, and set `base` once it is there. */
+  constructor(field: RichTextField, { history }: RichOptions, show: (now: Flow) => void) {
+    const { core } = field;
+    this.#field = field;
+    this.#wake = () => {
+      if (!this.#isBusy && this.#stops.length > 0 && !core.closed && core.machine.usable) this.#whileBusy(() => show(field.cache.now()));
+      else if (this.#isBusy) this.wakeSoon();
+    };
+    this.#stops = [field.subscribe(this.#wake)];
+    this.base = field.cache.now();
+    // The origin is enough. The path of a field in a list may change.
+    this.history = history ?? new UndoHistory(core, { origins: [this] });
+    if (!history) this.#stops.push(() => this.history.dispose());
+  }
+
+  /** Writes an edit of the user. If the text refuses it, the editor takes it back, and the error is reported as an uncaught one. */
+  share(draft: () => Draft | undefined, dialect: Dialect, isRecorded = true): void {
+    try {
+      const made = this.isAstray ? undefined : draft();
+      if (made) this.#whileBusy(() => (this.base = this.#field.write(made, dialect, isRecorded ? this : undefined)));
+    } catch (error) {
+      this.isAstray = true;
+      soon(() => {
+        throw error;
+      });
+    }
+    this.wakeSoon();
+  }
+
+  wake(): void {
+    this.#wake();
+  }
+
+  /** When the editor is done with what it does now. */
+  wakeSoon(): void {
+    soon(this.#wake);
+  }
+
+  close(): void {
+    for (const stop of this.#stops.splice(0)) stop();
+  }
+
+  #whileBusy(f: () => void): void {
+    const wasBusy = this.#isBusy;
+    this.#isBusy = true;
+    try {
+      f();
+    } finally {
+      this.#isBusy = wasBusy;
+    }
+  }
+}

@@ -1,0 +1,165 @@
+// Keeps the latest moment of a rich text, and reads only the lines again that Rust names. It asks, and waits for no event: so it is
+// right inside of edits and listeners, too.
+import { type Block, EMBED, equal, NESTING_MAX, NONE } from "./blocks.js";
+import { type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
+import { END, QUESTION, type Stored } from "./stored.js";
+
+/** Arrays beside the lines spare a walk over all of them. */
+export interface IndexedFlow extends Flow {
+  readonly starts: readonly number[];
+  readonly blocks: readonly Block[];
+  /** The lines with embeds of tables. */
+  readonly holders: readonly Line[];
+}
+
+type Range = readonly [from: number, to: number];
+
+const tableOfFlow = (id: string) => id.split("/", 1)[0]!;
+const isHolder = (line: Line) => line.runs.some((run) => tableIdOf(run) !== undefined);
+const sameItems = <T>(one: readonly T[], other: readonly T[], same: (a: T, b: T) => boolean = Object.is) =>
+  one.length === other.length && one.every((item, at) => same(item, other[at] as T));
+const sameRun = (one: Run, other: Run) => one.text === other.text && equal(one.marks, other.marks) && equal(one.embed, other.embed);
+
+function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly Line[]): IndexedFlow {
+  const olds = flow.lines.slice(from, to);
+  if (sameItems(olds, lines)) return flow;
+  const put = <T>(all: readonly T[], of: (line: Line) => T) => all.slice(0, from).concat(lines.map(of), all.slice(to));
+  const starts = sameItems(olds, lines, (one, other) => one.id === other.id) ? flow.starts : put(flow.starts, ({ id }) => id);
+  let { holders } = flow;
+  if (olds.some(isHolder) || lines.some(isHolder)) {
+    const before = holders.findIndex(({ id }) => flow.starts.includes(id, from));
+    holders = before < 0 ? holders.concat(lines.filter(isHolder)) : holders.slice(0, before).concat(lines.filter(isHolder), holders.slice(before + olds.filter(isHolder).length));
+  }
+  return { ...flow, lines: put(flow.lines, (line) => line), blocks: put(flow.blocks, ({ block }) => block), starts, holders };
+}
+
+export class Cache {
+  readonly #stored: Stored;
+  readonly #flows = new Map<string, IndexedFlow>();
+  /** The tables that are shown, and whether each holds others. */
+  #tables = new Map<string, readonly [Table, isOuter: boolean]>();
+  #strays = new Map<string, Line>();
+  #lastStray = 0;
+  #revision: Uint8Array = new Uint8Array(8);
+  #root: IndexedFlow | undefined;
+
+  constructor(stored: Stored) {
+    this.#stored = stored;
+  }
+
+  /** The main text as it is now. Tables whose embed is gone follow it. */
+  now(): IndexedFlow {
+    // Listeners run first. They may come here, too.
+    this.#stored.field.core.machine.catchUp();
+    const from = this.#stored.ask(QUESTION.changes, "", 0, 0, this.#revision);
+    const [revision, isKnown] = [from.raw(8), from.byte() > 0 && this.#root !== undefined];
+    if (isKnown && from.done) return this.#root!;
+    const changes = new Map<string, Range[]>(isKnown ? [] : Array.from(this.#flows.keys(), (id) => [id, [[0, END]]]));
+    while (!from.done) {
+      const [id, range] = [from.blockText(), [from.u32(), from.u32()] as const];
+      if (!changes.get(id)?.push(range)) changes.set(id, [range]);
+    }
+    const { holders } = this.#flows.get("") ?? {};
+    for (const [id, ranges] of changes) if (this.#flows.has(id)) this.#flows.set(id, this.#reread(this.flow(id), ranges));
+    if (!isKnown || changes.size > Number(changes.has("")) || this.flow("").holders !== holders) this.#placeTables(new Set(Array.from(changes.keys(), tableOfFlow)));
+    const main = this.flow("");
+    this.#revision = revision;
+    return (this.#root = replaced(main, main.lines.length, main.lines.length, [...this.#strays.values()]));
+  }
+
+  /** A flow as of the last call of {@link now}, or later. */
+  flow(id: string): IndexedFlow {
+    let flow = this.#flows.get(id);
+    if (!flow) this.#flows.set(id, (flow = this.#reread({ id, attrs: NONE, lines: [], starts: [], blocks: [], holders: [] }, [[0, END]])));
+    return flow;
+  }
+
+  #reread(flow: IndexedFlow, ranges: Range[]): IndexedFlow {
+    ranges.sort((one, other) => other[0] - one[0]);
+    const attrs = ranges.at(-1)?.[0] === 0 ? this.#stored.attrs(flow.id) : flow.attrs;
+    if (!equal(attrs, flow.attrs)) flow = { ...flow, attrs };
+    for (let range, done = -1; (range = ranges.pop()); ) {
+      let [first, last] = range;
+      while ((ranges.at(-1)?.[0] ?? Infinity) <= last) last = Math.max(last, ranges.pop()![1]);
+      if (last <= done) continue;
+      const { start, end, lines, next } = this.#stored.passage(flow.id, first, last);
+      const from = start === 0 ? 0 : flow.starts.indexOf(lines[0]!.id);
+      const to = next === undefined ? flow.starts.length : flow.starts.indexOf(next, from);
+      if (from < 0 || to < 0) {
+        // The next line is new, so the next range goes with this one.
+        ranges.push(from < 0 ? [0, END] : [first, Math.max(end + 1, ranges.pop()?.[1] ?? END)]);
+        continue;
+      }
+      const olds = new Map(flow.lines.slice(from, to).map((line) => [line.id, line]));
+      const kept = (line: Line, old = olds.get(line.id)) =>
+        old && sameItems(old.runs, line.runs, sameRun) && sameItems(old.ids, line.ids) && equal(old.block.attrs, line.block.attrs) ? old : line;
+      flow = replaced(flow, from, to, lines.map((line) => kept(line)));
+      done = end;
+    }
+    return flow;
+  }
+
+  /** Each table shows at its first embed, so none is inside itself. */
+  #placeTables(changed: ReadonlySet<string>): void {
+    const [before, strays, met] = [this.#tables, this.#strays, new Set<string>()];
+    [this.#tables, this.#strays] = [new Map(), new Map()];
+    const fill = (id: string, depth: number) => {
+      let flow = this.flow(id);
+      for (const line of flow.holders) {
+        const runs = line.runs.map((run) => ({ ...run, table: place(tableIdOf(run), depth) }));
+        if (sameItems(runs, line.runs, (one, other) => one.table === other.table)) continue;
+        const at = flow.lines.indexOf(line);
+        flow = replaced(flow, at, at + 1, [lineOf(line.id, line.block.attrs, runs, line.ids)]);
+      }
+      this.#flows.set(id, flow);
+      return flow;
+    };
+    const place = (id: string | undefined, depth: number): Table | undefined => {
+      if (id === undefined || depth >= NESTING_MAX || met.has(id)) return undefined;
+      met.add(id);
+      const old = before.get(id);
+      const now = old && !old[1] && !changed.has(id) ? old : this.#readTable(id, old?.[0], (cell) => fill(cell, depth + 1));
+      if (now) this.#tables.set(id, now);
+      return now?.[0];
+    };
+    fill("", 0);
+    for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) {
+      const table = place(from.blockText(), 0);
+      if (!table) continue;
+      const old = strays.get(table.id);
+      const id = old?.id ?? (this.#lastStray -= 2);
+      const run = { text: EMBED, marks: NONE, embed: { type: "table", table: table.id }, table };
+      this.#strays.set(table.id, old?.runs[0]?.table === table ? old : lineOf(id, NONE, [run], [id + 1]));
+    }
+    for (const [id, [old]] of before) this.#forget(old, this.#tables.get(id)?.[0]);
+  }
+
+  #readTable(id: string, old: Table | undefined, read: (cell: string) => IndexedFlow): readonly [Table, boolean] | undefined {
+    const { tracks, spans } = this.#stored.grid(id);
+    if (tracks.some(({ length }) => length === 0)) return undefined;
+    const olds = new Map(old?.cells.flat().map((cell) => [cell?.flow, cell]));
+    let isOuter = false;
+    const cells = spans.map((all, row) =>
+      all.map(([rowspan, colspan], column) => {
+        if (rowspan === 0) return null;
+        const flow = read(flowId(id, tracks[0][row], tracks[1][column]));
+        const cell = olds.get(flow);
+        isOuter ||= flow.holders.length > 0;
+        return cell?.rowspan === rowspan && cell.colspan === colspan ? cell : { flow, rowspan, colspan };
+      }),
+    );
+    const attrsOf = (axis: 0 | 1) => tracks[axis].map((track) => this.flow(trackId(id, axis, track)).attrs);
+    const attrs = [attrsOf(0), attrsOf(1)] as const;
+    const isSame = old && sameItems(old.cells, cells, sameItems) && equal([old.tracks, old.attrs], [tracks, attrs]);
+    return [isSame ? old : { id, tracks, attrs, cells }, isOuter];
+  }
+
+  /** Drops the flows of rows and columns that are gone. */
+  #forget(old: Table, now: Table | undefined): void {
+    if (equal(old.tracks, now?.tracks)) return;
+    const left = new Set(["", ...(now?.tracks.flat() ?? [])]);
+    for (const row of ["", ...old.tracks[0]]) {
+      for (const column of ["", ...old.tracks[1]]) if (!left.has(row) || !left.has(column)) this.#flows.delete(flowId(old.id, row, column));
+    }
+  }
+}

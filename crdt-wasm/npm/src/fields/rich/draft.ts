@@ -1,0 +1,110 @@
+// How editors and `assign` say what they want: some lines as they were shown, and as they shall be, character by character.
+import { splicesBetween } from "../words.js";
+import { type Attrs, EMBED, NONE, without } from "./blocks.js";
+import { type ByAxis, type Flow, isShown, type Line, lineOf, type Run, type Table } from "./lines.js";
+
+/** A character, an embed, or the "\n" that starts a line. The first line has one, too. */
+export interface Token {
+  readonly char: string;
+  attrs: Attrs;
+  marks: Attrs;
+  /** Of a stored one. */
+  id?: number | undefined;
+  table?: Table | undefined;
+  /** Of a wanted one: the stored one that it goes on from, and the table that it shall be. */
+  old?: this | undefined;
+  grid?: (() => GridDraft) | undefined;
+}
+
+export interface Draft {
+  readonly base: Flow;
+  /** The lines of the base that the old tokens come from. What these leave out of them stays as it is. */
+  readonly from: number;
+  readonly to: number;
+  readonly olds: readonly Token[];
+  readonly news: readonly Token[];
+  readonly attrs?: readonly [before: Attrs, after: Attrs];
+}
+
+export interface GridDraft {
+  /** For each row and column, the index of an old one that it seems to be, or −1. */
+  readonly sources: ByAxis<readonly number[]>;
+  rowAttrs(row: number, stored: Attrs): readonly [before: Attrs, after: Attrs];
+  /** `null` if a merged cell covers it. */
+  span(row: number, column: number): ByAxis<number> | null;
+  /** Nothing if the cell is as it was. */
+  cell(row: number, column: number, base: Flow): Draft | undefined;
+}
+
+/** What an editor knows of marks. Others stay on its text as they are. */
+export interface Dialect {
+  knows(key: string): boolean;
+  expands(key: string): boolean;
+  readonly hidesReturns: boolean;
+}
+
+export function tokensOf(lines: readonly Line[]): Token[] {
+  const tokens: Token[] = [];
+  for (const { id, ids, block, runs } of lines) {
+    tokens.push({ char: "\n", attrs: block.attrs, marks: NONE, id });
+    let at = 0;
+    for (const run of runs) {
+      for (const char of run.text) {
+        if (isShown(run)) tokens.push({ char, attrs: run.embed ? without(run.embed, "table") : NONE, marks: run.marks, id: ids[at], table: run.table });
+        at += char.length;
+      }
+    }
+  }
+  return tokens;
+}
+
+/** The opposite of {@link tokensOf}. */
+export function linesOf(tokens: readonly Token[]): Line[] {
+  const lines: [id: number, attrs: Attrs, runs: Run[], ids: number[]][] = [];
+  for (const { char, attrs, marks, id = NaN, table } of tokens) {
+    if (char === "\n") {
+      lines.push([id, attrs, [], []]);
+      continue;
+    }
+    const [, , runs, ids] = lines.at(-1)!;
+    const [embed, last] = [char === EMBED && attrs !== NONE ? attrs : undefined, runs.at(-1)];
+    const before = !embed && !last?.embed && last?.marks === marks ? runs.pop()!.text : "";
+    runs.push({ text: before + char, marks, embed, table });
+    ids.push(...(char.length > 1 ? [id, id + 0.5] : [id]));
+  }
+  return lines.map((line) => lineOf(...line));
+}
+
+export const mayContinue = (old: Token, token: Token): boolean =>
+  old.char === token.char && (old.char !== EMBED || (old.attrs.type === token.attrs.type && !old.table === !token.grid));
+
+/** What is removed and inserted before each token that stays, and at the end. */
+export function* gapsOf<T extends Token>(olds: readonly T[], news: readonly T[]): Generator<[gone: T[], fresh: T[], kept: T | undefined]> {
+  for (let [was, start, end] = [0, 0, 0]; end <= news.length; end++) {
+    const kept = news[end];
+    if (kept && !kept.old) continue;
+    const to = kept ? olds.indexOf(kept.old!, was) : olds.length;
+    yield [olds.slice(was, to), news.slice(start, end), kept];
+    [was, start] = [to + 1, end + 1];
+  }
+}
+
+/** Links the tokens of words that stay. */
+export function alignByWords<T extends Token>(olds: readonly T[], news: readonly T[]): void {
+  const [before, after] = [olds, news].map((tokens) => tokens.map(({ char }) => char).join("")) as [string, string];
+  let [was, is] = [0, 0];
+  for (let { retain = 0, insert = "", delete: gone = 0 } of [...splicesBetween(before, after), { retain: Infinity }]) {
+    for (; retain > 0 && was < olds.length; was++, is++) {
+      retain -= olds[was]!.char.length;
+      if (mayContinue(olds[was]!, news[is]!)) news[is]!.old = olds[was];
+    }
+    while (gone > 0) gone -= olds[was++]!.char.length;
+    for (let left = insert.length; left > 0; ) left -= news[is++]!.char.length;
+  }
+}
+
+/** An editor that replaces whole blocks, as `setContent` does, tells nothing of what stays in them. */
+export function alignReplacedBlocks<T extends Token>(olds: readonly T[], news: readonly T[]): void {
+  const hasBlock = (tokens: T[]) => tokens.some(({ char, table, grid }) => char === "\n" || table || grid);
+  for (const [gone, fresh] of gapsOf(olds, news)) if (hasBlock(gone) && hasBlock(fresh)) alignByWords(gone, fresh);
+}

@@ -1,0 +1,129 @@
+// A rich text at one moment. Nothing here ever changes, and later moments share what stays. Each character has an id, so any two
+// moments can be compared exactly, and an edit of an old one still hits the characters that its user saw.
+import { compose, type Splice } from "../splice.js";
+import { type Attrs, type Block, commonEnds, type Inline, type TableRow, without } from "./blocks.js";
+
+/** Characters with equal marks, or one embed. */
+export interface Run {
+  readonly text: string;
+  readonly marks: Attrs;
+  readonly embed?: Attrs | undefined;
+  readonly table?: Table | undefined;
+}
+
+/** A block with the ids of its characters. */
+export interface Line {
+  /** That of the "\n" before it. It is 0 for the first line, and negative for one that only shows a table whose embed is gone. */
+  readonly id: number;
+  /** One for each UTF-16 code unit. */
+  readonly ids: readonly number[];
+  readonly text: string;
+  readonly runs: readonly Run[];
+  readonly block: Block;
+}
+
+/** The main text, or that of a cell. */
+export interface Flow {
+  readonly id: string;
+  readonly attrs: Attrs;
+  readonly lines: readonly Line[];
+}
+
+export interface Cell {
+  readonly flow: Flow;
+  readonly rowspan: number;
+  readonly colspan: number;
+}
+
+/** For rows, then for columns. */
+export type ByAxis<T> = readonly [T, T];
+
+export interface Table {
+  readonly id: string;
+  readonly tracks: ByAxis<readonly string[]>;
+  readonly attrs: ByAxis<readonly Attrs[]>;
+  readonly cells: readonly (readonly (Cell | null)[])[];
+}
+
+export const flowId = (table: string, row = "", column = ""): string => `${table}/${row}/${column}`;
+export const trackId = (table: string, axis: number, track: string): string => (axis ? flowId(table, "", track) : flowId(table, track));
+export const tableIdOf = ({ embed }: Run): string | undefined => (typeof embed?.table === "string" ? embed.table : undefined);
+
+/** An embed shows nothing if its table has no cells, or is shown elsewhere. */
+export const isShown = (run: Run): boolean => run.table !== undefined || tableIdOf(run) === undefined;
+
+const { freeze } = Object;
+
+export function lineOf(id: number, attrs: Attrs, runs: readonly Run[], ids: readonly number[]): Line {
+  const block = freeze({ attrs, content: freeze(runs.filter(isShown).map(inlineOf)) });
+  return { id, ids, runs, block, text: runs.map(({ text }) => text).join("") };
+}
+
+function inlineOf({ text, marks, embed, table }: Run): Inline {
+  if (!embed) return freeze({ text, marks });
+  const rowOf = (cells: readonly (Cell | null)[], row: number) => freeze({ attrs: without(table!.attrs[0][row]!, "here"), cells: freeze(cells.map(plainCell)) });
+  return freeze({ embed: without(embed, "table"), marks, ...(table && { rows: freeze(table.cells.map(rowOf)) }) });
+}
+
+const plainCells = new WeakMap<Cell, TableRow["cells"][number]>();
+
+export function plainCell(cell: Cell | null): TableRow["cells"][number] {
+  if (cell && !plainCells.has(cell)) {
+    const { flow, rowspan, colspan } = cell;
+    const attrs = freeze({ ...without(flow.attrs, "span", "rowspan", "colspan"), ...(rowspan > 1 && { rowspan }), ...(colspan > 1 && { colspan }) });
+    plainCells.set(cell, freeze({ attrs, blocks: freeze(flow.lines.map(({ block }) => block)) }));
+  }
+  return cell && plainCells.get(cell)!;
+}
+
+/** Where the text of a line begins. */
+export function offsetOf(lines: readonly Line[], line: number): number {
+  let offset = line;
+  for (let at = 0; at < line; at++) offset += lines[at]!.text.length;
+  return offset;
+}
+
+/** The line in which an offset lies, and the offset in it. */
+export function lineAt(lines: readonly Line[], offset: number): [line: number, offset: number] {
+  let line = 0;
+  while (line < lines.length - 1 && offset > lines[line]!.text.length) offset -= lines[line++]!.text.length + 1;
+  return [line, Math.min(offset, lines[line]!.text.length)];
+}
+
+/** The stretches in which two moments of a flow differ, each with the indexes of its first old and new line. */
+export function* changedLines(before: readonly Line[], after: readonly Line[]): Generator<[from: number, olds: Line[], news: Line[], start: number]> {
+  const [head, tail] = commonEnds(before, after, (one, other) => one === other);
+  const later = new Map(after.slice(head, after.length - tail).map((line, at) => [line, head + at]));
+  for (let [from, start, to] = [head, head, head]; to <= before.length - tail; to++) {
+    const end = to < before.length - tail ? later.get(before[to]!) : after.length - tail;
+    if (end === undefined || end < start) continue;
+    if (from < to || start < end) yield [from, before.slice(from, to), after.slice(start, end), start];
+    [from, start] = [to + 1, end + 1];
+  }
+}
+
+/** What turns the text of one moment into that of another. */
+export function splicesOfLines(before: readonly Line[], after: readonly Line[]): readonly Splice[] {
+  const unitsOf = (lines: Line[]) => ({
+    ids: lines.flatMap(({ id, ids }) => (id === 0 ? ids : [id, ...ids])),
+    text: lines.map(({ id, text }) => (id === 0 ? text : `\n${text}`)).join(""),
+  });
+  const steps: Splice[] = [];
+  let done = 0;
+  for (const [from, olds, news] of changedLines(before, after)) {
+    if (from > done) steps.push({ retain: offsetOf(before.slice(done, from), from - done) - Number(done === 0) });
+    done = from + olds.length;
+    const [old, now] = [unitsOf(olds), unitsOf(news)];
+    const indexes = new Map(now.ids.map((id, at) => [id, at]));
+    let next = 0;
+    old.ids.forEach((id, was) => {
+      const is = indexes.get(id) ?? -1;
+      if (is < next || now.text[is] !== old.text[was]) return void steps.push({ delete: 1 });
+      if (is > next) steps.push({ insert: now.text.slice(next, is) });
+      steps.push({ retain: 1 });
+      next = is + 1;
+    });
+    steps.push({ insert: now.text.slice(next) });
+  }
+  return compose([steps, []]);
+}

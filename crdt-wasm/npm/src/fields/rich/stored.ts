@@ -1,0 +1,130 @@
+// The calls of the seam for one rich text; see SEAM.md.
+import { type Reader, utf8 } from "../../base/bytes.js";
+import { CrdtError } from "../../base/errors.js";
+import { readValue, type Value } from "../../base/values.js";
+import { answerOf, seam } from "../../seam/wasm.js";
+import type { Base } from "../base.js";
+import { type Attrs, NONE, TABLE_LIMITS } from "./blocks.js";
+import { type ByAxis, type Line, lineOf, type Run } from "./lines.js";
+
+export const ACTION = { splice: 0, mark: 1, expandingMark: 2, block: 3, embed: 4, flow: 5, table: 6, insertTracks: 8, removeTracks: 10 } as const;
+export const QUESTION = { length: 0, passage: 1, changes: 2, table: 3, filledTables: 4, attrs: 5, anchor: 6, resolve: 7, text: 8 } as const;
+
+/** The greatest position that the seam takes. */
+export const END = 2 ** 32 - 1;
+const NO_BYTES: Uint8Array = new Uint8Array();
+
+/** Whole lines, where they begin and end, and the id of the next one. */
+export interface Passage {
+  readonly start: number;
+  readonly end: number;
+  readonly lines: Line[];
+  readonly next: number | undefined;
+}
+
+const list = <T>(from: Reader, read: () => T): T[] => Array.from({ length: from.u32() }, read);
+
+export class Stored {
+  constructor(readonly field: Base<unknown>) {}
+
+  ask(question: number, id = "", from = 0, to = 0, payload = NO_BYTES): Reader {
+    const { field } = this;
+    try {
+      return field.reach((handle) => answerOf(seam.rich_read(field.core.doc, handle, question, id ? utf8(id) : NO_BYTES, from, to, payload)));
+    } catch (error) {
+      throw field.explained(error, () => this.#whyNot(ACTION.splice, id, from));
+    }
+  }
+
+  edit(action: number, id: string, at: number, count: number, payload = NO_BYTES): void {
+    try {
+      this.field.edit((doc, handle) => seam.rich_edit(doc, handle, action, id ? utf8(id) : NO_BYTES, at, count, payload), () => this.#whyNot(action, id, at + count));
+    } catch (error) {
+      throw action >= ACTION.table && CrdtError.is(error) && error.code === "TOO_LARGE" ? this.field.refusal(error.code, TABLE_LIMITS) : error;
+    }
+  }
+
+  /** Writes marks or attributes. */
+  set(action: number, id: string, at: number, count: number, changes: readonly (readonly [string, Value])[]): void {
+    if (changes.length > 0) this.edit(action, id, at, count, this.field.encode(Object.fromEntries(changes)));
+  }
+
+  /** @returns its id. */
+  insertTable(id: string, at: number, rows: number, columns: number): string {
+    const size = new DataView(new ArrayBuffer(8));
+    [rows, columns].forEach((count, axis) => size.setUint32(4 * axis, count, true));
+    this.edit(ACTION.table, id, at, 0, new Uint8Array(size.buffer));
+    let { start, lines } = this.passage(id, at, at);
+    return lines[0]!.runs.find(({ text }) => (start += text.length) > at)!.embed!.table as string;
+  }
+
+  attrs(id: string): Attrs {
+    return readValue(this.ask(QUESTION.attrs, id)) as Attrs;
+  }
+
+  /** A cell that a merged one covers has the span 0. */
+  grid(table: string): { tracks: ByAxis<string[]>; spans: ByAxis<number>[][] } {
+    const from = this.ask(QUESTION.table, table);
+    const tracks = [list(from, () => from.blockText()), list(from, () => from.blockText())] as const;
+    return { tracks, spans: tracks[0].map(() => tracks[1].map(() => [from.u32(), from.u32()])) };
+  }
+
+  passage(id: string, first: number, last: number): Passage {
+    const from = this.ask(QUESTION.passage, id, first, last);
+    const [start, text] = [from.u32(), from.blockText()];
+    const placed = () => list(from, () => [from.u32() - start, readValue(from) as Attrs] as const);
+    const [blocks, embeds, cuts] = [placed(), new Map(placed()), readCuts(from, start)];
+    const ids = readIds(from, text, start === 0);
+    for (const at of embeds.keys()) cuts.push([at], [at + 1]);
+    // From the back, and what ends before what begins.
+    cuts.sort((one, other) => other[0] - one[0] || other.length - one.length);
+    const open = new Map<string, Value>();
+    let marks = NONE;
+    const lines = blocks.map(([begin, attrs], line) => {
+      const [end, runs] = [(blocks[line + 1]?.[0] ?? text.length + 1) - 1, [] as Run[]];
+      for (let at = begin, to; at < end; at = to) {
+        const left = cuts.length;
+        while ((to = Math.min(cuts.at(-1)?.[0] ?? end, end)) <= at) {
+          const [, key, value] = cuts.pop()!;
+          if (value !== undefined) open.set(key!, value);
+          else if (key !== undefined) open.delete(key);
+        }
+        if (cuts.length < left) marks = open.size > 0 ? Object.freeze(Object.fromEntries([...open].sort(([one], [other]) => (one < other ? -1 : 1)))) : NONE;
+        runs.push({ text: text.slice(at, to), marks, embed: embeds.get(at) });
+      }
+      return lineOf(ids[begin]!, attrs, runs, ids.slice(begin + 1, end + 1));
+    });
+    return { start, end: start + text.length, lines, next: ids[text.length + 1] };
+  }
+
+  #whyNot(action: number, id: string, at: number): string {
+    if (action >= ACTION.insertTracks) return `the table has fewer than ${at} ${action % 2 ? "columns" : "rows"}`;
+    const length = this.ask(QUESTION.length, id).u32();
+    if (at > length) return `position ${at} is beyond the end of the text: its length is ${length}`;
+    return action === ACTION.embed ? `no embed is at position ${at}` : "a position is in the middle of a character, between the halves of a surrogate pair";
+  }
+}
+
+/** Where a run ends: perhaps with a mark that ends there, or one that begins with a value. */
+type Cut = [at: number, key?: string, value?: Value];
+
+function readCuts(from: Reader, start: number): Cut[] {
+  const styles: (readonly [string, Value])[] = [];
+  return list(from, (): Cut[] => {
+    const [begin, end] = [from.u32() - start, from.u32() - start];
+    const style = styles[from.u32()] ?? [from.blockText(), readValue(from)];
+    styles.push(style);
+    return [[begin, ...style], [end, style[0]]];
+  }).flat();
+}
+
+/** The ids of the "\n" before a text, of its code units, and of the "\n" behind it. */
+function readIds(from: Reader, text: string, isFirst: boolean): number[] {
+  const ids = isFirst ? [0] : [];
+  while (!from.done) {
+    for (let id = from.float(), left = from.u32(); left > 0; id++, left--) {
+      if ((text.charCodeAt(ids.push(id) - 2) & 0xfc00) === 0xd800) ids.push(id + 0.5);
+    }
+  }
+  return ids;
+}

@@ -1,0 +1,227 @@
+// Turns a draft into edits. Others may have edited since its base: it finds characters by their ids, and writes only what differs.
+import { utf8 } from "../../base/bytes.js";
+import type { Value } from "../../base/values.js";
+import { rising } from "../match.js";
+import { type Attrs, changesOf, equal, NONE, only, without } from "./blocks.js";
+import type { Cache } from "./cache.js";
+import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Token, tokensOf } from "./draft.js";
+import { type Cell, type Flow, flowId, offsetOf, type Table, trackId } from "./lines.js";
+import { ACTION, type Stored } from "./stored.js";
+
+/** Where each token stands once the text is written. Those that others have removed are missing. */
+type Offsets = Map<Token, number>;
+
+export class Writing {
+  constructor(
+    readonly stored: Stored,
+    readonly cache: Cache,
+    readonly dialect: Dialect,
+  ) {}
+
+  /** @returns a function that makes the base with this draft alone, which an editor shows until it has caught up. */
+  flow(draft: Draft): () => Flow {
+    const { base, from, to, olds, news, attrs = [NONE, NONE] } = draft;
+    if (olds[0]?.id === 0) {
+      // No character starts the first line, so it always stays the first.
+      for (const token of news) if (token.old === olds[0]) token.old = undefined;
+      news[0]!.old = olds[0];
+    }
+    const strays = this.#adoptStrays(draft);
+    const offsets = this.#text(draft);
+    const inherited = this.#readInserted(base.id, offsets);
+    this.#marks(base.id, offsets, inherited);
+    for (const [token, at] of offsets) {
+      const had = token.old?.attrs ?? NONE;
+      const changes = changesOf(had, strays.has(token) ? { ...token.attrs, table: token.table!.id } : token.attrs);
+      if (token.char === "\n") this.stored.set(ACTION.block, base.id, at + 1, 0, changes);
+      else this.stored.set(ACTION.embed, base.id, at, 0, changes);
+    }
+    const changes = changesOf(...attrs);
+    this.stored.set(ACTION.flow, base.id, 0, 0, changes);
+    const tables = news.filter(({ grid }) => grid).map((token) => [token, this.#table(token.table!, strays.get(token) ?? token.grid!())] as const);
+    return () => {
+      for (const [token, table] of tables) token.table = table();
+      return { id: base.id, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
+    };
+  }
+
+  /** A table that is shown without an embed gets one, or is removed. */
+  #adoptStrays({ olds, news }: Draft): Map<Token, GridDraft> {
+    const [adopted, left] = [new Map<Token, GridDraft>(), new Set(olds.filter(({ id }) => id! < 0))];
+    for (const token of news) {
+      token.id = token.old?.id;
+      token.table = token.old?.table;
+      if (left.size === 0 || !left.delete(token.old!)) continue;
+      if (token.grid) adopted.set(token, token.grid());
+      token.old = undefined;
+    }
+    for (const { table } of left) if (table) for (const axis of [0, 1] as const) this.#tracks(table, axis, []);
+    return adopted;
+  }
+
+  /** Where the characters of a draft's lines stand now, and where those lines end. */
+  #find({ base, from, to }: Draft): [places: Map<number | undefined, number>, returns: Set<number>, end: number] {
+    const { lines, starts } = this.cache.flow(base.id);
+    let [first, last] = [-1, -1];
+    for (let at = Math.min(from, to - 1); first < 0; at--) first = at > 0 ? starts.indexOf(base.lines[at]!.id) : 0;
+    for (let at = to; last < 0; at++) last = at < base.lines.length ? starts.indexOf(base.lines[at]!.id, first) : lines.length;
+    const [places, returns] = [new Map<number, number>(), new Set<number>()];
+    let offset = offsetOf(lines, first) - 1;
+    if (lines[first - 1]?.text.endsWith("\r")) returns.add(offset);
+    for (const { id, ids, text } of lines.slice(first, last)) {
+      places.set(id, offset++);
+      for (const unit of ids) places.set(unit, offset++);
+      if (text.endsWith("\r")) returns.add(offset);
+    }
+    return [places, returns, offset];
+  }
+
+  #text(draft: Draft): Offsets {
+    const [{ base, olds, news }, [places, returns, end]] = [draft, this.#find(draft)];
+    const offsets: Offsets = new Map();
+    let [behind, shift] = [places.get(olds.find(({ id }) => places.has(id))?.id) ?? end, 0];
+    for (const [gone, fresh, kept] of gapsOf(olds, news)) {
+      const ranges: [from: number, to: number][] = [];
+      for (const { id, char } of gone) {
+        const at = places.get(id);
+        if (at === undefined) continue;
+        // Editors hide a "\r". It goes with its "\n".
+        const [from, last] = [this.dialect.hidesReturns && returns.has(at) ? at - 1 : at, ranges.at(-1)];
+        if (last?.[1] === from) last[1] = at + char.length;
+        else ranges.push([from, at + char.length]);
+      }
+      if (fresh.length > 0 && ranges.length === 0) ranges.push([behind, behind]);
+      for (const [from, to] of ranges) {
+        shift += this.#splice(base.id, from + shift, to - from, fresh.splice(0), offsets) - (to - from);
+        behind = to;
+      }
+      const at = places.get(kept?.id);
+      if (at === undefined) continue;
+      offsets.set(kept!, at + shift);
+      behind = at + kept!.char.length;
+    }
+    return offsets;
+  }
+
+  /** @returns the length of what was inserted. */
+  #splice(id: string, start: number, count: number, tokens: readonly Token[], offsets: Offsets): number {
+    const tables = tokens.filter(({ grid, table }) => grid && !table);
+    let [text, at] = ["", start];
+    for (const token of tokens) {
+      offsets.set(token, at);
+      at += token.char.length;
+      if (!token.grid || token.table) text += token.char;
+    }
+    this.stored.edit(ACTION.splice, id, start, count, utf8(text));
+    for (const token of tables) token.table = { id: this.stored.insertTable(id, offsets.get(token)!, 0, 0), tracks: [[], []], attrs: [[], []], cells: [] };
+    return at - start;
+  }
+
+  /** Gives inserted tokens their ids. @returns the marks that each has got from its neighbours. */
+  #readInserted(id: string, offsets: Offsets): Map<Token, Attrs> {
+    const [fresh, inherited] = [new Map<number, Token>(), new Map<Token, Attrs>()];
+    let last = 0;
+    for (const [token, at] of offsets) if (!token.old) fresh.set((last = at), token);
+    if (fresh.size === 0) return inherited;
+    let { start, lines } = this.stored.passage(id, fresh.keys().next().value!, last + 1);
+    for (const line of lines) {
+      if (fresh.has(start - 1)) fresh.get(start - 1)!.id = line.id;
+      let at = 0;
+      for (const run of line.runs) {
+        const marks = only(run.marks, this.dialect.knows);
+        for (const end = at + run.text.length; at < end; at++) {
+          const token = fresh.get(start + at);
+          if (!token) continue;
+          token.id = line.ids[at];
+          inherited.set(token, marks);
+        }
+      }
+      start += at + 1;
+    }
+    return inherited;
+  }
+
+  #marks(id: string, offsets: Offsets, inherited: Map<Token, Attrs>): void {
+    type Stroke = { key: string; value: Value; from: number; to: number; last: Token };
+    const [strokes, open] = [[] as Stroke[], new Map<string, Stroke>()];
+    let [previous, had, changes] = [undefined as Token | undefined, NONE, [] as [string, Value][]];
+    for (const [token, at] of offsets) {
+      if (token.char === "\n") continue;
+      const has = token.old?.marks ?? inherited.get(token)!;
+      if (has !== had || token.marks !== previous?.marks) changes = changesOf((had = has), token.marks);
+      for (const [key, value] of changes) {
+        let stroke = open.get(key);
+        if (!stroke || stroke.last !== previous || !equal(stroke.value, value)) strokes.push((stroke = { key, value, from: at, to: at, last: token }));
+        open.set(key, Object.assign(stroke, { to: at + token.char.length, last: token }));
+      }
+      previous = token;
+    }
+    for (const { key, value, from, to } of strokes) {
+      this.stored.set(value === null || this.dialect.expands(key) ? ACTION.expandingMark : ACTION.mark, id, from, to - from, [[key, value]]);
+    }
+  }
+
+  #table(base: Table, draft: GridDraft): () => Table {
+    // A row or column may be there only for text that goes now.
+    for (const axis of [0, 1] as const) {
+      base.tracks[axis].forEach((track, at) => base.attrs[axis][at]!.here ?? this.stored.set(ACTION.flow, trackId(base.id, axis, track), 0, 0, [["here", true]]));
+    }
+    const tracks = [this.#tracks(base, 0, draft.sources[0]), this.#tracks(base, 1, draft.sources[1])] as const;
+    const olds = new Map(base.cells.flat().map((cell) => [cell?.flow.id, cell?.flow]));
+    const oldRows = new Map(base.tracks[0].map((track, at) => [track, without(base.attrs[0][at]!, "here")]));
+    const rowAttrs = tracks[0].map((track, row) => {
+      const attrs = draft.rowAttrs(row, oldRows.get(track) ?? NONE);
+      this.stored.set(ACTION.flow, flowId(base.id, track), 0, 0, changesOf(...attrs));
+      return { ...attrs[1], here: true };
+    });
+    const cellAt = (row: number, column: number): (() => Cell | null) => {
+      const [id, span] = [flowId(base.id, tracks[0][row], tracks[1][column]), draft.span(row, column)];
+      if (!span) {
+        if (olds.has(id)) this.flow(emptied(olds.get(id)!));
+        return () => null;
+      }
+      const [flow, [rowspan, colspan]] = [olds.get(id) ?? this.cache.flow(id), span];
+      const last = rowspan * colspan > 1 ? [tracks[0][row + rowspan - 1]!, tracks[1][column + colspan - 1]!] : null;
+      if (!equal(flow.attrs.span ?? null, last)) this.stored.set(ACTION.flow, id, 0, 0, [["span", last]]);
+      const inner = draft.cell(row, column, flow);
+      const written = inner && this.flow(inner);
+      return () => ({ flow: written?.() ?? flow, rowspan, colspan });
+    };
+    const cells = tracks[0].map((_, row) => tracks[1].map((__, column) => cellAt(row, column)));
+    return () => ({ id: base.id, tracks, attrs: [rowAttrs, tracks[1].map(() => ({ here: true }))], cells: cells.map((row) => row.map((cell) => cell())) });
+  }
+
+  /** Removes and inserts rows or columns. @returns the id of each wanted one. */
+  #tracks(base: Table, axis: 0 | 1, sources: readonly number[]): readonly string[] {
+    const olds = base.tracks[axis];
+    if (olds.length === sources.length && sources.every((was, is) => was < 0 || was === is)) return olds;
+    const ids = keptTracks(olds, sources);
+    const gone = new Set(olds);
+    for (const id of ids) gone.delete(id!);
+    const read = () => this.stored.grid(base.id).tracks[axis];
+    for (let now = read(), end = now.length, start = end; end > 0; end = --start) {
+      while (gone.has(now[start - 1]!)) start--;
+      if (start < end) this.stored.edit(ACTION.removeTracks + axis, base.id, start, end - start);
+    }
+    for (let start = 0, end = 0; start < ids.length; start = ++end) {
+      while (end < ids.length && !ids[end]) end++;
+      if (start === end) continue;
+      const at = read().filter((track) => track <= (ids[start - 1] ?? "")).length;
+      this.stored.edit(ACTION.insertTracks + axis, base.id, at, end - start);
+      read().slice(at, at + end - start).forEach((track, nth) => (ids[start + nth] = track));
+    }
+    return ids as string[];
+  }
+}
+
+/** Tracks keep their order. Between those that are recognised, old ones are used before new ones are made. */
+function keptTracks(olds: readonly string[], sources: readonly number[]): (string | undefined)[] {
+  const staying = rising(sources);
+  const taken = new Set(Array.from(staying, (is) => sources[is]));
+  let was = -1;
+  return sources.map((source, is) => (staying.has(is) ? olds[(was = source)] : taken.has(was + 1) ? undefined : olds[++was]));
+}
+
+function emptied(base: Flow): Draft {
+  return { base, from: 0, to: base.lines.length, olds: tokensOf(base.lines), news: [{ char: "\n", attrs: NONE, marks: NONE }], attrs: [base.attrs, NONE] };
+}

@@ -1,0 +1,183 @@
+// The binding of rich text for ProseMirror, without a browser. RICH_SEEDS=1000 runs more random histories, and RICH_SEEDS=17-17 one.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { blocksOf, nodeOf, redo, richCollab, undo } from "crdt-wasm/prosemirror-rich";
+import { Schema } from "prosemirror-model";
+import { EditorState, Plugin } from "prosemirror-state";
+import { cellAround, tableEditing } from "prosemirror-tables";
+
+import { meet, sleep } from "./help.mjs";
+import { author, check, older, schema } from "./rich/author.mjs";
+import { editor, holding, replica } from "./rich/editor.mjs";
+import { schema as basic, PAIRS, show } from "./rich/pairs.mjs";
+
+/** What comes out instead of the right result. No text is lost in these either. */
+const MISSES = {
+  "delete bold text ∥ type in it": ["p(X)"],
+  "delete paragraph ∥ type in it": ["p(one two sixX)"],
+  "quote ∥ split": ["q(p(one ))p(two six)"],
+  "drag paragraph ∥ type in it": ["p(Xend)p(one two six)"],
+};
+
+for (const [name, start, one, other, ...right] of PAIRS) {
+  test(name, async () => {
+    const base = holding(3, start);
+    for (const ids of [[1, 2], [2, 1], [3, 1], [1, 3], [3, 4], [4, 3]]) {
+      const views = await Promise.all(ids.map((id) => editor(replica(id, base), basic, [tableEditing()])));
+      views.forEach((view, at) => [one, other][at].forEach((command) => assert.notEqual(command(view.state, view.dispatch), false)));
+      const typed = views.flatMap((view) => view.state.doc.textContent.match(/[A-Z]/g) ?? []);
+      meet(views[0].doc, views[1].doc);
+      await undefined;
+      const [a, b] = views.map((view) => show(view.state.doc));
+      assert.ok(a === b && (MISSES[name] ?? right).includes(a) && typed.every((letter) => a.includes(letter)), `${ids}: ${a} and ${b}`);
+      assert.deepEqual(views[0].doc.encode(), views[1].doc.encode(), "a merge causes no write");
+      for (const { doc } of views) doc.dispose();
+    }
+  });
+}
+
+const [last, first = 1] = (process.env.RICH_SEEDS || (process.env.SHORT ? "10" : "40")).split("-").map(Number).reverse();
+const letters = (node) => [...node.textContent].filter((letter) => letter >= "\u4e00");
+
+/** Comments may be in any order. */
+function spelled(node) {
+  const marks = node.marks.map((mark) => JSON.stringify(mark)).sort();
+  return node.isText ? [...node.text].map((letter) => letter + marks).join() : `${node.type.name}${JSON.stringify(node.attrs)}${marks}(${node.children.map(spelled)})`;
+}
+
+const same = (one, other, why) => spelled(one) === spelled(other) || assert.fail(`${why}\n${one}\n${other}`);
+
+/** What a replica shows that has read nothing yet. */
+function afresh(doc) {
+  const copy = replica(8, doc);
+  const node = nodeOf(copy.root.body, schema);
+  assert.deepEqual(doc.root.body.snapshot(), copy.root.body.snapshot());
+  copy.dispose();
+  return node;
+}
+
+function random(title, play) {
+  test(title, async () => {
+    for (let seed = first; seed <= last; seed++) await play(author(seed)).catch((cause) => assert.fail(`seed ${seed}: ${cause.stack}`));
+  });
+}
+
+function apply(view, { name, tr }) {
+  view.dispatch(tr);
+  same(nodeOf(view.doc.root.body, schema), tr.doc, `${name} reads differently, after\n${tr.before}`);
+}
+
+random("any document can replace any other, by assign and in the editor", async ({ write, edit }) => {
+  const view = await editor(replica(1), schema);
+  for (let round = 0; round < 4; round++) {
+    const next = round % 2 ? edit(view.state.doc).tr.doc : write();
+    view.doc.root.body.assign(blocksOf(next));
+    same(view.state.doc, next, "assign");
+    const other = round % 2 ? write() : edit(next).tr.doc;
+    apply(view, { name: "setContent", tr: view.state.tr.replaceWith(0, next.content.size, other.content) });
+  }
+});
+
+random("two concurrent edits lose no text, and double none unless they cross cells", async ({ write, edit, int }) => {
+  const start = write();
+  const base = holding(2, start);
+  const views = await Promise.all([2, 1 + 2 * int(2)].map((id) => editor(replica(id, base), schema)));
+  const edits = views.map((view) => edit(view.state.doc));
+  edits.forEach((made, at) => apply(views[at], made));
+  meet(views[0].doc, views[1].doc);
+  same(views[0].state.doc, views[1].state.doc, "editors differ");
+  const [was, got, ...sides] = [start, views[0].state.doc, ...edits.map(({ tr }) => tr.doc)].map(letters);
+  const wanted = [...new Set(sides.flat())].filter((letter) => !was.includes(letter) || sides.every((side) => side.includes(letter)));
+  assert.deepEqual(wanted.filter((letter) => !got.includes(letter)), []);
+  const copies = ({ name, selection }) => name === "mergeCells" || cellAround(selection.$from)?.pos !== cellAround(selection.$to)?.pos;
+  assert.ok(got.length === wanted.length || edits.some(copies), edits.map(({ name }) => name).join());
+});
+
+random("three editors that edit, undo and merge show valid documents, and each edit as it was made", async ({ write, edit, int, pick }) => {
+  const base = holding(9, write());
+  const views = await Promise.all([1, 2, 3].map((id) => editor(replica(id, base), schema)));
+  for (let round = 0; round < 20; round++) {
+    const view = pick(views);
+    if (int(2)) view.doc.merge(pick(views).doc.encode());
+    if (!int(8)) pick([undo, redo])(view.state, view.dispatch);
+    check(view.state.doc);
+    same(view.state.doc, afresh(view.doc), "a new editor differs");
+    apply(view, edit(view.state.doc));
+  }
+});
+
+random("an editor that lags behind for a composition edits what its user saw", async ({ write, edit, caret }) => {
+  const base = holding(9, write());
+  const [slow, other] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
+  slow.dom.dispatchEvent(new Event("compositionstart"));
+  const theirs = [..."ABC"];
+  for (const letter of theirs) {
+    other.dispatch(other.state.tr.insertText(letter, caret(other.state.doc).from));
+    slow.doc.merge(other.doc.encode());
+    let made;
+    do made = edit(slow.state.doc);
+    while (letters(made.tr.before).length > letters(made.tr.doc).length + 5 || /delete|merge/.test(made.name));
+    slow.dispatch(made.tr);
+  }
+  const mine = letters(slow.state.doc);
+  slow.dom.dispatchEvent(new Event("compositionend"));
+  await sleep(2);
+  same(slow.state.doc, afresh(slow.doc), "it catches up");
+  assert.deepEqual(letters(slow.state.doc), mine);
+  assert.deepEqual(slow.state.doc.textContent.match(/[A-C]/g)?.sort(), theirs);
+});
+
+random("typing under an older schema leaves what that does not know", async ({ write, caret }) => {
+  const start = write();
+  const view = await editor(holding(1, start), older);
+  view.state.doc.check();
+  const { $from } = caret(view.state.doc);
+  if (!$from.parent.isTextblock) return;
+  view.dispatch(view.state.tr.insertText("x", $from.pos));
+  const { body } = view.doc.root;
+  body.delete(`${body}`.indexOf("x"), 1);
+  same(nodeOf(body, schema), start, "it has changed more");
+});
+
+test("an edit of others keeps the positions around it, and no plugin answers it with an edit", async () => {
+  const doc = replica(1);
+  const { body } = doc.root;
+  body.assign("one two\nsix\nten");
+  const view = await editor(doc, schema, [new Plugin({ appendTransaction: (_, __, { tr }) => tr.insertText("!", 1) })]);
+  for (const change of [() => body.insert(3, "\n"), () => body.delete(3, 1), () => body.mark(0, 12, "bold"), () => body.setBlock(0, { type: "heading" }), () => [14, 7].map((at) => body.insert(at, "\nx"))]) {
+    doc.edit(change);
+    assert.deepEqual([2, 6, 11].filter((pos) => view.last.mapping.mapResult(pos).deleted), [], `${change}`);
+  }
+  assert.doesNotMatch(`${body}`, /!/);
+});
+
+test("setContent keeps the words that stay, and what others type in them", async () => {
+  const [mine, theirs] = [replica(1), replica(2)];
+  mine.root.body.assign("one two\nsix");
+  meet(mine, theirs);
+  const view = await editor(mine, schema);
+  view.dispatch(view.state.tr.replaceWith(0, view.state.doc.content.size, ["new", "one two", "six ten"].map((text) => schema.node("paragraph", null, schema.text(text)))));
+  theirs.root.body.insert(6, "X");
+  meet(mine, theirs);
+  assert.equal(`${mine.root.body}`, "new\none twXo\nsix ten");
+});
+
+test("a schema that checks nothing itself gets no script from peers", () => {
+  const { body } = replica(1).root;
+  const links = ["javascript:a()", "\x01 jav\nascript:a()", ["javascript:a()"], "data:image/svg+xml,<svg/>", ["data:text/html", "x"], "vbscript:a"];
+  const content = links.flatMap((href) => [{ text: "x", marks: { link: { href } } }, { embed: { type: "image", src: href } }]);
+  const fine = { embed: { type: "image", src: "data:image/png;base64,AA", alt: "JavaScript: a book" }, marks: { link: { href: "mailto:a@b.c" } } };
+  body.assign([{ attrs: { type: "heading", level: "ttp://www.w3.org/1999/xhtml script" }, content: [...content, fine] }]);
+  assert.deepEqual(blocksOf(nodeOf(body, basic)), [{ attrs: { type: "heading" }, content: [{ text: "xxxxxx", marks: {} }, fine] }]);
+});
+
+test("a schema with a title works, and one with content in an inline node is refused", async () => {
+  const nodes = { doc: { content: "title paragraph+" }, title: { content: "text*" }, paragraph: { content: "text*" }, text: {} };
+  const view = await editor(replica(1), new Schema({ nodes }));
+  view.dispatch(view.state.tr.insertText("body", 3));
+  view.dispatch(view.state.tr.insertText("head", 1));
+  assert.equal(`${view.doc.root.body}`, "head\nbody");
+  const withNote = new Schema({ nodes: { ...nodes, note: { inline: true, content: "text*" } } });
+  assert.throws(() => EditorState.create({ schema: withNote, plugins: [richCollab(view.doc.root.body)] }), { code: "SCHEMA" });
+});

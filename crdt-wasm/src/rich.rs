@@ -1,0 +1,173 @@
+//! Rich text. Positions count UTF-16 code units.
+
+use core::hash::{BuildHasher as _, BuildHasherDefault};
+
+use crdt_sync::crdt_core::small::{BTreeMap, Nested as _};
+use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId};
+use crdt_sync::crdt_core::{Anchor, Canonical as _, Edit, Kind, Node, RichText, Side, Value};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::code::Code;
+use crate::convert::{self, Out};
+use crate::edit::{Op, index_at};
+use crate::read::Place;
+use crate::seam::{bytes, changed, with_draft};
+
+/// An edit of the flow or table with this id. `SEAM.md` says what each action makes of the rest.
+pub(crate) struct RichOp<'v> {
+    action: u32,
+    id: &'v str,
+    at: usize,
+    count: usize,
+    payload: &'v [u8],
+}
+
+/// Edits a rich text.
+#[wasm_bindgen]
+pub fn rich_edit(doc: u32, handle: u32, action: u32, id: &[u8], at: u32, count: u32, payload: &[u8]) -> f64 {
+    changed(with_draft(doc, |doc| {
+        doc.edit(handle, &Op::Rich(&RichOp { action, id: text(id)?, at: at as usize, count: count as usize, payload }))
+    }))
+}
+
+/// Answers a question about a rich text.
+#[wasm_bindgen]
+pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to: u32, payload: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            let empty = RichText::default();
+            let all = match doc.place_of(handle, |kind| kind == Kind::RichText)? {
+                Some(Place::Leaf(Node::RichText(all))) => all,
+                _ => &empty,
+            };
+            let flow = || Ok::<_, Code>(all.flow(&flow_id(text(id)?)?).unwrap_or(empty.main()));
+            match question {
+                0 => out.u32(flow()?.text().len_utf16()),
+                1 => write_passage(flow()?, from as usize, to as usize, doc.seed, out),
+                2 => write_changes(all, u64::from_le_bytes(convert::array(payload)?), out),
+                3 => write_table(all, text(id)?, out),
+                4 => all.filled_tables().into_iter().for_each(|table| out.bytes(table.as_bytes())),
+                5 => out.value(&flow()?.attributes().into()),
+                6 => {
+                    let (text, side) = (flow()?.text(), if to == 0 { Side::Before } else { Side::After });
+                    out.raw(&text.anchor(index_at(Some(text), from as usize)?, side).encode());
+                }
+                7 => out.u32(flow()?.text().utf16_at(flow()?.text().resolve(&Anchor::decode(payload)?))),
+                8 => flow()?.text().chunks().for_each(|piece| out.raw(piece.as_bytes())),
+                _ => return Err(Code::Schema),
+            }
+            Ok(())
+        })
+    })
+}
+
+fn text(bytes: &[u8]) -> Result<&str, Code> {
+    str::from_utf8(bytes).map_err(|_| Code::BadValue)
+}
+
+fn flow_id(id: &str) -> Result<FlowId, Code> {
+    FlowId::new(id).ok_or(Code::BadValue)
+}
+
+pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code> {
+    match *op {
+        Op::Clear(_) => all.clear(),
+        Op::Rich(&RichOp { action: action @ 8..12, id, at, count, .. }) => {
+            let axis = if action % 2 == 0 { Axis::Rows } else { Axis::Columns };
+            if action < 10 {
+                all.insert_tracks(id, axis, at, count);
+            } else {
+                all.remove_tracks(id, axis, at..at.saturating_add(count));
+            }
+        }
+        Op::Rich(op) => return edit_flow(all, op),
+        _ => return Err(Code::Schema),
+    }
+    Ok(())
+}
+
+fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> {
+    let mut flow = all.flow(flow_id(op.id)?);
+    let now = Some(flow.view().text());
+    let (start, end) = (index_at(now, op.at)?, index_at(now, op.at.saturating_add(op.count))?);
+    match op.action {
+        0 => flow.splice(start..end, text(op.payload)?),
+        6 => {
+            let mut size = convert::In::new(op.payload);
+            flow.insert_table(start, size.u32()?, size.u32()?);
+        }
+        action => {
+            let Value::Record(styles) = convert::value(op.payload)? else { return Err(Code::BadValue) };
+            for (key, value) in styles {
+                match action {
+                    1 | 2 => flow.mark(start..end, &key, value, if action == 1 { Expand::None } else { Expand::After }),
+                    3 => flow.set_block(start, &key, value),
+                    4 => flow.set_embed(start, &key, value),
+                    5 => flow.set_attribute(&key, value),
+                    _ => return Err(Code::Schema),
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
+fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) {
+    let text = flow.text();
+    let passage = flow.passage(text.index_at_utf16(from)..text.index_at_utf16(to));
+    out.u32(text.utf16_at(passage.range.start));
+    out.bytes(passage.text.as_bytes());
+    for things in [passage.blocks, passage.embeds] {
+        out.u32(things.len());
+        for (at, attributes) in things {
+            out.u32(text.utf16_at(at));
+            out.value(&attributes.into());
+        }
+    }
+    out.u32(passage.marks.len());
+    // One long value may show in many pieces.
+    let mut written = BTreeMap::<usize, usize>::new();
+    for (number, mark) in passage.marks.iter().enumerate() {
+        let first = *written.entry(core::ptr::from_ref(mark.value).addr()).or_insert(number);
+        [text.utf16_at(mark.range.start), text.utf16_at(mark.range.end), first]
+            .into_iter()
+            .for_each(|int| out.u32(int));
+        if first == number {
+            out.bytes(mark.key.as_bytes());
+            out.value(mark.value);
+        }
+    }
+    let origins = flow.origins(passage.range.start.saturating_sub(1)..passage.range.end + 1).into_vec();
+    for run in origins.chunk_by(|one, next| one.replica() == next.replica() && one.counter() + 1 == next.counter()) {
+        // The seed keeps a peer from choosing an id whose numbers are those of another one.
+        let writer = BuildHasherDefault::<std::hash::DefaultHasher>::new().hash_one((seed, run[0].replica()));
+        out.count((writer >> 13) + run[0].counter());
+        out.u32(run.len());
+    }
+}
+
+fn write_changes(all: &RichText, since: u64, out: &mut Out) {
+    let changes = all.changed_since(since);
+    out.raw(&all.revision().to_le_bytes());
+    out.u8(changes.is_some().into());
+    for (id, range) in changes.unwrap_or_default() {
+        out.bytes(id.as_str().as_bytes());
+        for end in [range.start, range.end] {
+            out.u32(all.flow(id).map_or(0, |flow| flow.text().utf16_at(end)));
+        }
+    }
+}
+
+fn write_table(all: &RichText, id: &str, out: &mut Out) {
+    let table = all.table(id);
+    let [height, width] = [Axis::Rows, Axis::Columns].map(|axis| {
+        out.u32(table.tracks(axis).len());
+        table.tracks(axis).iter().for_each(|track| out.bytes(track.as_bytes()));
+        table.tracks(axis).len()
+    });
+    for cell in 0..height * width {
+        let (down, across) = table.span(cell / width, cell % width).unwrap_or_default();
+        out.u32(down);
+        out.u32(across);
+    }
+}
