@@ -64,6 +64,9 @@ pub enum Observed {
         /// The edit that put it there. This tells two places under one parent apart.
         placed_by: Dot,
     },
+    /// The place is a flow of a [`RichText`](crate::RichText), and this is the [revision](crate::RichText::revision) of that.
+    /// Every write there is reported as a change, also one that loses.
+    Revision(u64),
 }
 
 impl Observed {

@@ -106,6 +106,8 @@ pub enum Kind {
     List = 17,
     /// [`Tree`](crate::Tree)
     Tree = 18,
+    /// [`RichText`](crate::RichText)
+    RichText = 19,
 }
 
 impl Kind {
@@ -129,6 +131,7 @@ impl Kind {
         Kind::Text,
         Kind::List,
         Kind::Tree,
+        Kind::RichText,
     ];
 
     /// The kinds of version 1 of the format. [`KNOWN`](Self::KNOWN) has the later ones, too.

@@ -51,7 +51,7 @@ pub(crate) fn done(answer: Result<(), Code>) -> f64 {
     number(answer.map(|()| 0.0))
 }
 
-fn changed(answer: Result<bool, Code>) -> f64 {
+pub(crate) fn changed(answer: Result<bool, Code>) -> f64 {
     number(answer.map(|changed| f64::from(u8::from(changed))))
 }
 

@@ -28,6 +28,8 @@ export type { TreeField, TreeParent } from "./fields/movable/field.js";
 export type { TreeNode, TreeSnapshot, TreeTop } from "./fields/movable/outline.js";
 export type { NodeData, TreeData } from "./fields/movable/plan.js";
 export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
+export type { Attrs, Block, Inline, RichData, RowData, TableRow } from "./fields/rich/blocks.js";
+export type { RichCell, RichTable, RichTextField } from "./fields/rich/field.js";
 export type { GrowSet, ValueSet } from "./fields/set.js";
 export type { LargeSnapshot } from "./fields/snapshot.js";
 export type { TextField } from "./fields/text.js";

@@ -270,6 +270,7 @@ nodes! {
     Text: Text, text;
     List: Box<DocumentList>, list;
     Tree: Box<DocumentTree>, tree;
+    RichText: Box<crate::RichText>, rich_text;
 }
 
 /// A store behind a pointer: a node that holds nodes.

@@ -12,6 +12,7 @@ import { LwwMap } from "./lwwmap.js";
 import { GrowMap, MapField } from "./map.js";
 import { TreeField } from "./movable/field.js";
 import { LwwRegister, MvRegister } from "./register.js";
+import { RichTextField } from "./rich/field.js";
 import { GrowSet, ValueSet } from "./set.js";
 import { TextField } from "./text.js";
 import { StructField } from "./struct.js";
@@ -41,6 +42,7 @@ const CLASSES = {
   lwwMap: LwwMap,
   struct: StructField,
   growMap: GrowMap,
+  richText: RichTextField,
   text: TextField,
   list: ListField,
   tree: TreeField,
