@@ -65,6 +65,22 @@ const schema = {
 const op = (op, path, value, more) => ({ op, path, value, ...more });
 const start = { n: 1, up: 1, note: "a😀c", tags: ["x"], any: 1, cards: [{ title: "a" }, { title: "b" }], pages: { a: "a" }, look: { sizes: [1], old: 1 } };
 
+test("a tree is read as outlines, and patched by the ids that clients know", async (context) => {
+  const [relay, types] = [await startApi(context), { pages: { tree: "text" } }];
+  const { pages } = relay.client("a", each(types, typeOf)).doc.root;
+  const patch = async (...ops) => (await relay.patch("a", types, ops)).detail;
+  assert.equal(await patch(...["a", "b", "c", "d"].map((title) => op("insert", ["pages", "root", "children"], title))), undefined);
+  await until(() => pages.size === 4);
+  const [a, b, c, d] = pages.children();
+  const move = (id, parent) => op("set", ["pages", id, "parent"], parent);
+  assert.equal(await patch(move(b, a), move(c, "bin"), op("remove", ["pages", d]), op("splice", ["pages", b, "data"], "!")), undefined);
+  assert.match(await patch(move(c, "root"), move(a, b)), /below itself/);
+  assert.match(await patch(op("set", ["pages", d, "data"], "gone")), /no such node/);
+  await until(() => pages.parentOf(b) === a);
+  const row = (id, depth, data) => ({ id, depth, data });
+  assert.deepEqual((await relay.get("a")).data.pages, { root: [row(a, 0, "a"), row(b, 1, "b!")], bin: [row(c, 0, "c")], strays: [] });
+});
+
 test("each operation reaches a client", async (context) => {
   const relay = await startApi(context);
   const { doc } = relay.client("a", each(schema, typeOf));

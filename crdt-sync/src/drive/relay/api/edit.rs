@@ -1,6 +1,7 @@
 //! One operation of a patch, on its way down its path. It writes what the same edit in JavaScript does.
 
 mod leaves;
+mod tree;
 
 use crdt_core::types::record::{Name, NodeEntry, Nodes};
 use crdt_core::{Document, DocumentList, DocumentMap, Edit, Kind, Node, Timestamp, Value};
@@ -126,7 +127,7 @@ impl<'p> Step<'p> {
         // It would make a second field of that name, which no page shows.
         if !matches!(of, Type::InJson)
             && !has(&of.kind())
-            && let Some(kind) = Kind::ALL.into_iter().find(has)
+            && let Some(kind) = Kind::KNOWN.iter().copied().find(has)
         {
             return Err(conflict(format_args!("the document has another type here, {kind:?}")));
         }
@@ -146,6 +147,7 @@ impl<'p> Step<'p> {
             (.., Type::WholeMap(item)) => self.whole_map(&mut nodes.map(name), item),
             (.., Type::List(item)) => self.list(&mut nodes.list(name), item, false),
             (.., Type::WholeList(item)) => self.list(&mut nodes.list(name), item, true),
+            (.., Type::Tree(item)) => self.tree(&mut nodes.tree(name), item),
             (.., Type::Json) => self.map(&mut nodes.map(name), &Type::InJson),
             (.., Type::InJson) => self.json(nodes, name),
             (.., Type::LwwMap) => self.lww_map(&mut nodes.lww_map(name)),
@@ -191,7 +193,8 @@ impl<'p> Step<'p> {
 
     fn whole_map(self, map: &mut Edit<'_, DocumentMap>, item: &Type) -> Done {
         self.in_map(self.keys(map), &mut |key, step| {
-            let mut stored = Kind::ALL.into_iter().filter_map(|kind| map.view()?.get(key.clone(), kind)).peekable();
+            let mut stored =
+                Kind::KNOWN.iter().copied().filter_map(|kind| map.view()?.get(key.clone(), kind)).peekable();
             if stored.peek().is_some() && stored.all(|node| node.as_whole().is_none()) {
                 return Err(conflict("the document has no wholeMap here"));
             }

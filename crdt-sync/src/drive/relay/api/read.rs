@@ -1,7 +1,7 @@
 //! A document as JSON, like a snapshot in JavaScript. Without a schema, the stored kinds decide.
 
 use crdt_core::types::record::{Name, Nodes};
-use crdt_core::{Document, DocumentItem, DocumentList, DocumentMap, Kind, Node, Value};
+use crdt_core::{Document, DocumentItem, DocumentList, DocumentMap, DocumentTree, Dot, Kind, Node, Parent, Value};
 use serde_json::{Value as Json, json};
 
 use super::schema::{Fields, Type};
@@ -18,7 +18,7 @@ pub(super) fn document(document: &Document, schema: Option<&Fields>) -> Json {
 /// What is under a name. Without a type, a register comes before other kinds, as it may hide them.
 pub(super) fn under<K: Name>(nodes: &Nodes<K>, name: &K, of: Option<&Type>) -> Option<Json> {
     let get = |kind| nodes.get(name.clone(), kind);
-    let any = || get(Kind::LwwRegister).or_else(|| Kind::ALL.into_iter().find_map(get));
+    let any = || get(Kind::LwwRegister).or_else(|| Kind::KNOWN.iter().copied().find_map(get));
     let found = of.map_or_else(any, |of| get(of.kind()))?;
     if let (Node::LwwRegister(register), None | Some(Type::InJson)) = (found, of)
         && let Some(container) = register.get().and_then(container_of).and_then(get)
@@ -45,6 +45,7 @@ pub(super) fn empty(of: &Type) -> Json {
         Kind::Text => json!(""),
         Kind::MvRegister | Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::List => json!([]),
         Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => json!({}),
+        Kind::Tree => tree(&DocumentTree::default(), None),
         _ => Json::Null,
     }
 }
@@ -67,6 +68,7 @@ fn node(node: &Node, of: Option<&Type>) -> Json {
         Node::OrMap(entries) => map(entries, of),
         Node::GMap(entries) => map(entries, of),
         Node::List(items) => list(items, of.and_then(Type::item)),
+        Node::Tree(nodes) => tree(nodes, of.and_then(Type::item)),
         Node::Record(fields) => record(fields, if let Some(Type::Struct(schema)) = of { Some(schema) } else { None }),
         _ => Json::Null,
     }
@@ -106,6 +108,18 @@ fn map(entries: &DocumentMap, of: Option<&Type>) -> Json {
 
 fn list(items: &DocumentList, of: Option<&Type>) -> Json {
     items.data().map(|data| item(data, of)).collect()
+}
+
+/// The parents in a tree that are no nodes.
+pub(super) const TOPS: [(&str, Parent); 3] = [("root", Parent::Root), ("bin", Parent::Bin), ("strays", Parent::Strays)];
+
+/// Outlines, as a tree may be deeper than writers and readers of JSON can nest.
+fn tree(nodes: &DocumentTree, of: Option<&Type>) -> Json {
+    let row = |(node, depth): (Dot, usize)| {
+        let id = format!("{:032x}:{}", u128::from_be_bytes(node.replica().to_bytes()), node.counter());
+        json!({ "id": id, "depth": depth, "data": nodes.data(node).map(|data| item(data, of)) })
+    };
+    TOPS.into_iter().map(|(name, top)| (name, nodes.descendants(top).map(row).collect::<Json>())).collect()
 }
 
 fn item(data: &DocumentItem, of: Option<&Type>) -> Json {

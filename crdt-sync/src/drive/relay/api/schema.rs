@@ -31,6 +31,7 @@ pub(super) enum Type {
     GrowMap(Box<Type>),
     List(Box<Type>),
     WholeList(Box<Type>),
+    Tree(Box<Type>),
     Struct(Fields),
     /// A value inside JSON: a register with a scalar, or with `{}` or `[]` for the map or list of the same name.
     #[serde(skip)]
@@ -56,6 +57,7 @@ impl Type {
             Self::Json | Self::Map(_) | Self::WholeMap(_) => Kind::OrMap,
             Self::GrowMap(_) => Kind::GMap,
             Self::List(_) | Self::WholeList(_) => Kind::List,
+            Self::Tree(_) => Kind::Tree,
             Self::Struct(_) => Kind::Record,
         }
     }
@@ -65,6 +67,7 @@ impl Type {
             Self::Map(item) | Self::WholeMap(item) | Self::GrowMap(item) | Self::List(item) | Self::WholeList(item) => {
                 Some(item)
             }
+            Self::Tree(item) => Some(item),
             Self::Json | Self::InJson => Some(&Self::InJson),
             _ => None,
         }
@@ -76,6 +79,7 @@ impl Type {
             Self::Struct(fields) => fields.values().all(|field| field.fits(is_removed)),
             Self::GrowMap(item) => !is_removed && item.fits(false),
             Self::Map(item) | Self::WholeMap(item) | Self::List(item) | Self::WholeList(item) => item.fits(true),
+            Self::Tree(item) => item.fits(true),
             leaf => !is_removed || leaf.kind().is_removable(),
         }
     }
