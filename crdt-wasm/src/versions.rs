@@ -97,13 +97,14 @@ pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
 pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (from, mut second, mut first) = (doc.decode(from)?, doc.decode(to)?, Causal::with_seed(doc.seed));
+            let (from, mut second, mut first) =
+                (doc.decode(from)?, doc.decode(to)?, Causal::<Document>::with_seed(doc.seed));
             first.merge(from.restrict(from.seen()));
             let mut gone = from.live().difference(&second.live());
             // A removal takes a dot, or a replica would take it for known.
             gone.insert_run(ReplicaId::from_u128(0), COUNTER_MAX, COUNTER_MAX);
             second.merge(Delta::retiring(DotSet::new(), gone));
-            out.bytes(&Causal::<Document>::encode(&first));
+            out.bytes(&first.encode());
             out.bytes(&second.encode());
             Ok(())
         })
