@@ -134,7 +134,12 @@ pub fn sign_in(doc: u32, user: &[u8]) -> f64 {
 pub fn authors(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| {
         with_draft(doc, |doc| {
-            if let Some(Place::Leaf(Node::Text(text))) = doc.place_of(handle, |kind| kind == Kind::Text)? {
+            let text = match doc.place_of(handle, |kind| matches!(kind, Kind::Text | Kind::RichText))? {
+                Some(Place::Leaf(Node::Text(text))) => Some(text),
+                Some(Place::Leaf(Node::RichText(rich))) => Some(rich.main().text()),
+                _ => None,
+            };
+            if let Some(text) = text {
                 let (authors, mut end) = (doc.authors(), 0);
                 for run in text.origins() {
                     end += run.len() as usize;

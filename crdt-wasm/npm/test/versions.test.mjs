@@ -150,3 +150,26 @@ test("versions and passages name their authors", async () => {
   assert.deepEqual((await versions.list()).map(({ authors }) => authors), [["ada"], ["bob"], ["eve"]]);
   assert.deepEqual(authorsOf(body).map(Object.values), [[0, 2, "ada"], [2, 3, "bob"], [3, 11, undefined]]);
 });
+
+test("rich text in a tree is restored with its marks, blocks, tables and authors, also by two at once", async () => {
+  const [doc, other] = [0, 1].map(() => createDoc({ schema: { pages: t.tree(t.richText()) }, documentId: "d" }));
+  const all = await Promise.all([doc, other].map((each) => openVersions(each, { store: memoryStore() })));
+  signIn(doc, "ada");
+  const page = doc.root.pages.create("root", (text) => text.insert(0, "Title\nSome words"));
+  const saved = [];
+  for (const edit of [
+    () => [page.mark(6, 10, "bold"), page.setBlock(0, { type: "heading" }), page.insertTable(16, 2, 2).cell(0, 1).insert(0, "cell")],
+    () => [page.unmark(7, 9, "bold"), page.delete(3, 4), page.tables()[0].deleteRows(0)],
+    () => doc.root.pages.clear(),
+  ]) {
+    edit();
+    saved.push([await all[0].encode((await all[0].save()).id), doc.snapshot()]);
+  }
+  meet(doc, other);
+  for (const [bytes, snapshot] of [0, 1, 0, 2, 1].map((nth) => saved[nth])) {
+    await Promise.all(all.map((versions) => versions.restore(bytes)));
+    meet(doc, other);
+    assert.deepEqual([doc.snapshot(), other.snapshot()], [snapshot, snapshot]);
+  }
+  assert.deepEqual(authorsOf(page), [{ start: 0, end: page.length, author: "ada" }]);
+});

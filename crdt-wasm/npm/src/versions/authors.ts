@@ -1,6 +1,7 @@
 import { CrdtError } from "../base/errors.js";
 import { encodeValue, readValue } from "../base/values.js";
 import type { Doc } from "../document/doc.js";
+import type { RichTextField } from "../fields/rich/field.js";
 import type { Schema } from "../fields/schema.js";
 import type { TextField } from "../fields/text.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
@@ -29,8 +30,8 @@ export interface Passage {
   readonly author: string | undefined;
 }
 
-/** The whole text, cut wherever its author changes. */
-export function authorsOf(text: TextField): Passage[] {
+/** The whole text, cut wherever its author changes. Of a rich text, tables are left out. */
+export function authorsOf(text: TextField | RichTextField): Passage[] {
   const [from, passages] = [text.reach((handle) => answerOf(seam.authors(text.core.doc, handle))), [] as Passage[]];
   while (!from.done) {
     const [end, user] = [from.u32(), readValue(from)];
