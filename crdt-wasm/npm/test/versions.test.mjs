@@ -19,7 +19,8 @@ const options = { schema, documentId: "d" };
 async function start(keep, store = memoryStore()) {
   const doc = createDoc(options);
   doc.assign({ body: "Dear Ada", pages: { root: [{ data: "a", children: [{ data: "b" }] }] }, settings: { tags: ["x"] } });
-  return { doc, store, ...doc.root, versions: await openVersions(doc, { store, keep }) };
+  const { body, pages, likes } = doc.root;
+  return { doc, store, body, pages, likes, versions: await openVersions(doc, { store, keep }) };
 }
 
 test("a restore brings all back but totals and red fields, keeps concurrent edits, and can be undone", async () => {
