@@ -55,6 +55,7 @@ usage: cargo xtask COMMAND
   bench scale                    many replicas, documents and nodes
   bench parallel                 what threads gain in merge_all
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures
+  bench rich                     hard pairs of edits, and keystrokes, in ProseMirror beside its other bindings
   bench web [filter]             the browser package, as it was built last, beside its peers in Node
   bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs
   bench traces FOLDER            replay recorded editing with Text, and check the texts

@@ -104,7 +104,7 @@ fn sequences(seconds_max: u64) -> Result<Verdict, Failure> {
     let suite = |histories: u64| {
         let mut command = run::cargo(["test", "--locked", "--release", "-p", "crdt-core", "--lib"]);
         command
-            .args(["--", "replicas_agree_whatever_arrives_when", "at_every_depth"])
+            .args(["--", "replicas_agree_whatever_arrives_when", "at_every_depth", "rich_text::tests::random"])
             .env("SEQUENCE_HISTORIES", histories.to_string());
         command
     };

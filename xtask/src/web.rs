@@ -61,7 +61,9 @@ pub(crate) fn all_tests() -> Result<Verdict, Failure> {
     }
     wasm::build(false)?;
     seam_with(Programs::Build, &SEAM_TESTS)?;
-    run::run_tests(wasm::node(&["test/run.mjs"]).env("CHROME", chromium()?).env("EDITOR_SEEDS", "200"))?;
+    run::run_tests(
+        wasm::node(&["test/run.mjs"]).env("CHROME", chromium()?).env("EDITOR_SEEDS", "200").env("RICH_SEEDS", "500"),
+    )?;
     Ok(Verdict::Passed)
 }
 

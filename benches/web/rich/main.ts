@@ -9,7 +9,7 @@ import { type Command, TextSelection } from "prosemirror-state";
 import { PAIRS, schema, show } from "../../../crdt-wasm/npm/test/rich/pairs.mjs";
 import { type Editor, LIBRARIES, pause } from "./libraries.ts";
 
-const [PARAGRAPHS, KEYS, ROUNDS] = [2_000, 40, 5];
+const [PARAGRAPHS, KEYS, ROUNDS] = [2_000, 40, 10];
 const NAMES = Object.keys(LIBRARIES);
 
 const row = (...cells: unknown[]) => `| ${cells.join(" | ")} |`;
@@ -62,20 +62,23 @@ async function keystrokes(): Promise<string[]> {
   const words = (at: number) => [schema.text(`Paragraph ${at} has some plain words, and `), schema.text("bold ones", [schema.mark("strong")]), schema.text(" before its end.")];
   const start = schema.node("doc", null, Array.from({ length: PARAGRAPHS }, (_, at) => schema.node("paragraph", null, words(at))));
   const times: Record<string, number[][]> = {};
-  for (const [at, library] of NAMES.entries()) {
-    const [here, there] = await LIBRARIES[library](start as never, [1, 2]);
+  const editors: Editor[][] = [];
+  for (const library of NAMES) editors.push(await LIBRARIES[library](start as never, [1, 2]));
+  await pause();
+  // The libraries take turns, so that all meet the same machine.
+  for (let turn = 0; turn < ROUNDS * NAMES.length; turn++) {
+    const [round, at] = [Math.floor(turn / NAMES.length), turn % NAMES.length];
+    const [here, there] = editors[at];
     const { view } = here;
-    await pause();
-    for (let key = 0; key < KEYS * ROUNDS; key++) {
+    for (let key = 0; key < KEYS; key++) {
       const { tr } = view.state;
-      if (key % KEYS === 0) tr.setSelection(TextSelection.near(tr.doc.resolve(Math.floor((tr.doc.content.size * (key / KEYS + 0.5)) / ROUNDS))));
+      if (key === 0) tr.setSelection(TextSelection.near(tr.doc.resolve(Math.floor((tr.doc.content.size * (round + 0.5)) / ROUNDS))));
       const name = key % 8 === 7 ? "Enter" : "a letter";
       const local = await timed(() => view.dispatch(name === "Enter" ? tr.split(tr.selection.from) : tr.insertText("x")));
       const remote = await timed(() => send(here, there));
       for (const [where, time] of Object.entries({ local, remote })) (times[`${name}, ${where}`] ??= NAMES.map(() => []))[at].push(time);
     }
     assert.ok(view.state.doc.eq(there.view.state.doc));
-    for (const each of [here, there]) each.view.destroy();
   }
   const lines = Object.entries(times).map(([name, all]) => {
     const medians = all.map((each) => each.sort((one, other) => one - other)[each.length >> 1]);

@@ -134,7 +134,7 @@ fn is_mostly_text<S: DotStore>(dots: &DotSet, view: &View<'_, S>) -> bool {
     for (_, entry) in sample.entries() {
         S::kinds_of(&entry, &mut kinds);
     }
-    2 * kinds.iter().filter(|kind| **kind == Kind::Text).count() > sample.entry_count()
+    2 * kinds.iter().filter(|kind| matches!(kind, Kind::Text | Kind::RichText)).count() > sample.entry_count()
 }
 
 /// About how large an entry is, by a few of those that would be sent, or of all.

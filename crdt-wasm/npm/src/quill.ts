@@ -29,8 +29,8 @@ export interface QuillEditor {
   updateContents(ops: never, source: "api"): unknown;
   update(): unknown;
   isEnabled(): boolean;
-  on(event: string, listener: (...values: never[]) => void): unknown;
-  off(event: string, listener: (...values: never[]) => void): unknown;
+  on(event: string, listener: (event: string, change: Delta, before: Delta) => void): unknown;
+  off(event: string, listener: (event: string, change: Delta, before: Delta) => void): unknown;
 }
 
 /**

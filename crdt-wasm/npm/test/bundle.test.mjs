@@ -19,7 +19,7 @@ after(() => rmSync(out, { recursive: true }));
 
 async function bundle(name, contents, platform = "browser") {
   const outfile = join(out, `${name}.mjs`);
-  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, platform, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "@codemirror/*", "prosemirror-*", "node:*"], logLevel: "error" });
+  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, platform, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "@codemirror/*", "prosemirror-*", "@tiptap/*", "node:*"], logLevel: "error" });
   return outfile;
 }
 
@@ -56,7 +56,7 @@ test("the slim entry with the wasm beside it runs", async () => {
 
 test("all that a page can load of the package is at most 400 kB with brotli", async () => {
   const weigh = (file) => brotliCompressSync(readFileSync(file)).length;
-  const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror"].map((name) => `export * as ${name} from "crdt-wasm/${name}";`);
+  const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror", "prosemirror-rich", "tiptap", "quill"].map((name) => `export * as "${name}" from "crdt-wasm/${name}";`);
   for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/crdt.wasm"))]]) {
     const bytes = beside + weigh(await bundle("all", `export * from "${entry}"; ${others.join(" ")}`));
     console.log(`brotli: ${bytes} bytes with ${entry}`);

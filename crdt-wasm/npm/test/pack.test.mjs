@@ -23,7 +23,7 @@ test("the tarball holds the manual and the files of the list, and no others", ()
 test("it installs into an empty project without anything else, and every entry can be imported and required", () => {
   const { exports } = JSON.parse(read("node_modules/crdt-wasm/package.json"));
   // React, Yjs and the editors are optional, and are not there.
-  const entries = Object.keys(exports).map((path) => path.replace(".", "crdt-wasm")).filter((path) => !/react|codemirror|prosemirror|yjs|\.(wasm|json)$/.test(path));
+  const entries = Object.keys(exports).map((path) => path.replace(".", "crdt-wasm")).filter((path) => !/react|codemirror|prosemirror|tiptap|yjs|\.(wasm|json)$/.test(path));
   assert.ok(entries.length >= 6);
   const program = entries.map((path) => `if (Object.keys(await import("${path}")).length === 0) throw "${path}";`).join("\n");
   run(process.execPath, "--input-type=module", "-e", program);

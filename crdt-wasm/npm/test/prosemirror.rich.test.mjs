@@ -115,9 +115,10 @@ random("an editor that lags behind for a composition edits what its user saw", a
   for (const letter of theirs) {
     other.dispatch(other.state.tr.insertText(letter, caret(other.state.doc).from));
     slow.doc.merge(other.doc.encode());
+    // A row that is removed takes along all that has arrived in it.
     let made;
     do made = edit(slow.state.doc);
-    while (letters(made.tr.before).length > letters(made.tr.doc).length + 5 || /delete|merge/.test(made.name));
+    while (/delete|merge/.test(made.name) || /table/.test(made.selection.content().content));
     slow.dispatch(made.tr);
   }
   const mine = letters(slow.state.doc);

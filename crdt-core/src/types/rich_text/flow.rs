@@ -15,7 +15,7 @@ use crate::nested::Nested as _;
 use crate::slab::Slab;
 use crate::types::sequence::{Name, Point, Sequence};
 use crate::types::text::bounds;
-use crate::{Dot, DotStore, Fields, Text, Value};
+use crate::{Dot, DotStore, Element, Fields, Text, Value};
 
 /// The main text of a [`RichText`](super::RichText), or one cell. Rows and columns are flows with attributes alone.
 #[derive(Clone, Default)]
@@ -124,9 +124,12 @@ impl Flow {
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
+        let each = |style: &Style| {
+            size_of::<Style>() + Intervals::NODE_BYTES + style.key.len() + style.value.weigh(usize::MAX).unwrap_or(0)
+        };
         self.text.heap_bytes()
             + self.styles.heap_bytes()
-            + self.styles.len() * (size_of::<Style>() + Intervals::NODE_BYTES)
+            + self.styles.iter().map(|(_, held)| each(&held.style)).sum::<usize>()
     }
 }
 

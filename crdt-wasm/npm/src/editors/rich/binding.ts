@@ -12,7 +12,7 @@ import { Comparison } from "./compare.js";
 import { flowIn, offsetAt, positionAt } from "./positions.js";
 import { Renderer } from "./render.js";
 import { type RichOptions, Session } from "./session.js";
-import { same, stepsTo } from "./steps.js";
+import { same, stepsTo, type Twins } from "./steps.js";
 
 /** Marks a transaction that the user did not make. If it changes the document, this is the moment that it shows. */
 export const REMOTE = "crdt-wasm/remote";
@@ -28,6 +28,7 @@ export class Binding {
   /** The last document that the session was told of. */
   #known: Node;
   #isUndoing = false;
+  #twins: Twins | undefined;
 
   constructor(view: EditorView, field: RichTextField, options: RichOptions, causes: Causes) {
     [this.#view, this.#causes, this.#known] = [view, causes, view.state.doc];
@@ -59,7 +60,7 @@ export class Binding {
     if (edits.length === 0) return session.wakeSoon();
     const { mapping } = state.tr;
     for (const tr of edits) mapping.appendMapping(tr.mapping);
-    session.share(() => new Comparison(mapping).draft(session.base, state.doc), dialectOf(state.schema), edits[0]!.getMeta("addToHistory") !== false);
+    session.share(() => new Comparison(mapping).draft(session.base, state.doc, 0, 0, this.#twins), dialectOf(state.schema), edits[0]!.getMeta("addToHistory") !== false);
   }
 
   /** Undoes or redoes, and puts the caret where that changed the text. */
@@ -82,8 +83,9 @@ export class Binding {
     const [{ state, isDestroyed }, { session }] = [this.#view, this];
     if (isDestroyed || state.doc !== this.#known || this.#composition.isOpen) return;
     const target = Renderer.of(state.schema).flow(now);
-    if (same(target, state.doc)) return void ([session.base, session.isAstray] = [now, false]);
-    const tr = stepsTo(state, target);
+    if (same(target, state.doc, this.#twins)) return void ([session.base, session.isAstray, this.#twins] = [now, false, [target, state.doc]]);
+    const tr = stepsTo(state, target, this.#twins);
+    this.#twins = [target, tr.doc];
     const selection = session.isAstray && session.base === now && state.selection.from <= 1 ? Selection.atStart(tr.doc) : this.#selection(state, tr, now, target);
     if (selection) tr.setSelection(selection);
     if (this.#isUndoing) tr.scrollIntoView();

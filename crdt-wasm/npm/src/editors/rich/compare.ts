@@ -8,7 +8,7 @@ import type { Flow } from "../../fields/rich/lines.js";
 import { created, dialectOf, knowsAttr, pathOf, storedAttrs } from "./attrs.js";
 import { childrenOf, flowAttrsOf, gridOf, inlineOf, isTable, type Leaf, leavesOf } from "./flatten.js";
 import { Renderer, sources } from "./render.js";
-import { same } from "./steps.js";
+import { equalEnds, same, sizeOf, type Twins } from "./steps.js";
 
 type Mapping = Transaction["mapping"];
 
@@ -40,9 +40,9 @@ export class Comparison {
   }
 
   /** Compares a document or cell with the flow that it showed. Its content began at `was`, and begins at `is`. */
-  draft(base: Flow, node: Node, was = 0, is = 0): Draft {
+  draft(base: Flow, node: Node, was: number, is: number, known?: Twins): Draft {
     const old = Renderer.of(node.type.schema).flow(base);
-    const [before, after] = this.#around(old, node, was, is);
+    const [before, after] = this.#around(old, node, was, is, known);
     let [head, tail] = this.#untouched(before, after, false);
     const [gone, fresh] = [before.slice(head, before.length - tail), after.slice(head, after.length - tail)];
     // An edit of the structure may lean on what the reader has repaired nearby. So it writes those repairs down.
@@ -61,17 +61,18 @@ export class Comparison {
   }
 
   /** The leaves of the children that differ, and of their neighbours. */
-  #around(old: Node, node: Node, was: number, is: number): [Leaf[], Leaf[]] {
+  #around(old: Node, node: Node, was: number, is: number, known?: Twins): [Leaf[], Leaf[]] {
     const children = childrenOf(old);
-    let [start, end] = [was, was + old.content.size];
-    let [head, tail] = commonEnds(children, childrenOf(node), (one, other, isEnd) =>
-      (isEnd ? (end -= one.nodeSize) >= this.#to : (start += one.nodeSize) <= this.#from) && same(one, other),
-    );
+    let [head, tail] = equalEnds(old, node, known);
+    // Of equal children, the steps tell which one was touched.
+    let [start, end] = [sizeOf(children, 0, head), sizeOf(children, head, children.length - tail)];
+    for (end += start; tail > 0 && was + end < this.#to; ) end += children[children.length - tail--]!.nodeSize;
+    while (head > 0 && was + start > this.#from) start -= children[--head]!.nodeSize;
+    const first = head;
     const startsLine = (at: number) => sources.get(leavesOf(old, at, at + 1, 0)[0]!.node)?.isFirst;
     while (head > 0 && !startsLine(--head));
     while (tail > 0 && --tail > 0 && !startsLine(children.length - tail));
-    let skipped = 0;
-    for (let at = 0; at < head; at++) skipped += children[at]!.nodeSize;
+    const skipped = start - sizeOf(children, head, first);
     return [leavesOf(old, head, old.childCount - tail, was + skipped), leavesOf(node, head, node.childCount - tail, is + skipped)];
   }
 

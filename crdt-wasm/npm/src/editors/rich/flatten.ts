@@ -20,11 +20,8 @@ export interface GridCell {
 
 export const isTable = (node: Node): boolean => node.type.spec.tableRole === "table";
 
-export function childrenOf(node: Node): Node[] {
-  const children: Node[] = [];
-  node.forEach((child) => children.push(child));
-  return children;
-}
+/** Older versions of ProseMirror have the array, too, without declaring it. */
+export const childrenOf = (node: Node): readonly Node[] => node.content.content;
 
 /** The leaves in some children of a node. The first of them stands at `start`. */
 export function leavesOf(root: Node, first: number, end: number, start: number): Leaf[] {

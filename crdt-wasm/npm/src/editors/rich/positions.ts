@@ -18,11 +18,12 @@ export function flowIn(root: Flow, id: string): Flow | undefined {
 
 /** Where a position in a text block is stored. `isLate` puts it behind hidden characters. */
 export function offsetAt(root: Flow, doc: Node, pos: number, isLate = false): { flow: Flow; offset: number } | undefined {
-  let { parent, parentOffset: left } = doc.resolve(Math.min(pos, doc.content.size));
+  const { parent, parentOffset } = doc.resolve(Math.min(pos, doc.content.size));
   const source = parent.isTextblock ? sources.get(parent) : undefined;
   const flow = source && flowIn(root, source.flow);
   if (!flow) return undefined;
   const start = offsetOf(flow.lines, flow.lines.indexOf(source.line));
+  let left = parentOffset;
   for (const { at, text } of source.pieces) {
     if (left + Number(isLate) <= text.length) return { flow, offset: start + at + left };
     left -= text.length;

@@ -1,7 +1,7 @@
 // From a moment of a rich text to a valid document of ProseMirror. What does not fit the schema is repaired in the view alone.
 import { type ContentMatch, Fragment, type Node, type NodeType, type Schema } from "prosemirror-model";
 import { CrdtError } from "../../base/errors.js";
-import { type Attrs, without } from "../../fields/rich/blocks.js";
+import { type Attrs, sharedEnds, sumOf, without, withPart } from "../../fields/rich/blocks.js";
 import { type Cell, type Flow, isShown, type Line, type Run, type Table } from "../../fields/rich/lines.js";
 import { created, paragraphOf, pathOf, prefixOf, shownMarks, type Wrapper } from "./attrs.js";
 
@@ -28,6 +28,17 @@ interface Group {
   readonly after: ContentMatch;
   /** The path of the next line, which did not go on in it. */
   readonly next: unknown;
+}
+
+/** The moment of a flow that was rendered last. */
+interface Layout {
+  readonly type: NodeType;
+  readonly lines: readonly Line[];
+  /** For each line, the group that it starts, and how many nodes that has. */
+  readonly groups: readonly (Group | undefined)[];
+  readonly counts: readonly number[];
+  readonly content: Fragment;
+  readonly end: ContentMatch;
 }
 
 export const sources = new WeakMap<Node, Source>();
@@ -73,6 +84,7 @@ export class Renderer {
   readonly #paragraph: NodeType;
   readonly #roles: Record<string, NodeType | undefined>;
   readonly #flows = new WeakMap<Flow | Cell, Node>();
+  readonly #layouts = new WeakMap<object, Layout>();
   readonly #groups = new WeakMap<Line, Group>();
   readonly #leaves = new WeakMap<Line, Node[]>();
 
@@ -94,16 +106,35 @@ export class Renderer {
   flow(flow: Flow): Node {
     return cached(this.#flows, flow, () => {
       const type = flow.id ? ((flow.attrs.header ? this.#roles.header_cell : undefined) ?? this.#roles.cell!) : this.#schema.topNodeType;
-      const [root, { lines }] = [new Open(created(type, without(flow.attrs, "rowspan", "colspan")) ?? type.create()), flow];
-      for (let at = 0; at < lines.length; ) {
-        let group = this.#groups.get(lines[at]!);
-        if (!group || !holds(group, lines, at, root.match)) this.#groups.set(lines[at]!, (group = this.#group(flow, at, root)));
-        for (const node of group.nodes) root.children.push(node);
-        root.match = group.after;
-        at += group.lines.length;
-      }
-      return root.close();
+      const empty = created(type, without(flow.attrs, "rowspan", "colspan")) ?? type.create();
+      const last = this.#layouts.get(flow.identity);
+      const layout = this.#layout(flow, empty, last?.type === type ? last : { type, lines: [], groups: [], counts: [], content: Fragment.empty, end: type.contentMatch });
+      this.#layouts.set(flow.identity, layout);
+      return empty.copy(layout.content.append(layout.end.fillBefore(Fragment.empty, true) ?? Fragment.empty));
     });
+  }
+
+  /** Makes groups from the line before the first one that differs, until the rest is as it was. */
+  #layout(flow: Flow, empty: Node, last: Layout): Layout {
+    const [{ lines }, [head, tail]] = [flow, sharedEnds(last.lines, flow.lines)];
+    let from = Math.max(0, head - 1);
+    while (from > 0 && !last.groups[from]) from--;
+    const [groups, shift] = [[] as (Group | undefined)[], last.lines.length - lines.length];
+    let [at, match] = [from, last.groups[from]?.before ?? empty.type.contentMatch];
+    while (at < lines.length && (at < lines.length - tail || last.groups[at + shift]?.before !== match)) {
+      let group = this.#groups.get(lines[at]!);
+      if (!group || !holds(group, lines, at, match)) this.#groups.set(lines[at]!, (group = this.#group(flow, at, new Open(empty, match))));
+      for (const line of group.lines) groups.push(line === group.lines[0] ? group : undefined);
+      [at, match] = [at + group.lines.length, group.after];
+    }
+    const [nodes, first, count] = [groups.flatMap((group) => group?.nodes ?? []), sumOf(last.counts, 0, from), sumOf(last.counts, from, at + shift)];
+    // A new fragment asks each child for its size.
+    const content =
+      nodes.length === count && count < 8
+        ? nodes.reduce((all, node, nth) => all.replaceChild(first + nth, node), last.content)
+        : Fragment.fromArray(withPart(last.content.content, first, first + count, nodes));
+    const counts = withPart(last.counts, from, at + shift, groups.map((group) => group?.nodes.length ?? 0));
+    return { type: empty.type, lines, groups: withPart(last.groups, from, at + shift, groups), counts, content, end: at < lines.length ? last.end : match };
   }
 
   #group({ id, lines }: Flow, first: number, root: Open): Group {

@@ -2,22 +2,44 @@
 import { Fragment, type Node } from "prosemirror-model";
 import type { EditorState, Transaction } from "prosemirror-state";
 import { rising } from "../../fields/match.js";
-import { commonEnds, equal } from "../../fields/rich/blocks.js";
+import { commonEnds, equal, sharedEnds } from "../../fields/rich/blocks.js";
 import { storedMarks } from "./attrs.js";
 import { childrenOf } from "./flatten.js";
 
 /** For a rendered node, an equal one of an editor. So no block is compared twice. */
 const twins = new WeakMap<Node, Node>();
 
+/** A rendered document and an equal one of an editor. Later ones need only be compared where they differ from these. */
+export type Twins = readonly [rendered: Node, shown: Node];
+
+/** How many children of two nodes are equal at their starts, and how many of the others at their ends. */
+export function equalEnds(rendered: Node, shown: Node, known?: Twins): [head: number, tail: number] {
+  const [ours, theirs] = [childrenOf(rendered), childrenOf(shown)];
+  const shared = (now: Node, then: Node | undefined) => (now === then ? [Infinity, Infinity] : then ? sharedEnds(childrenOf(now), childrenOf(then)) : [0, 0]);
+  const [one, other, most] = [shared(rendered, known?.[0]), shared(shown, known?.[1]), Math.min(ours.length, theirs.length)];
+  const head = Math.min(one[0]!, other[0]!, most);
+  const tail = Math.min(one[1]!, other[1]!, most - head);
+  const more = commonEnds(ours.slice(head, ours.length - tail), theirs.slice(head, theirs.length - tail), (a, b) => same(a, b));
+  return [head + more[0], tail + more[1]];
+}
+
+export function sizeOf(nodes: readonly Node[], from: number, to: number): number {
+  let size = 0;
+  for (let at = from; at < to; at++) size += nodes[at]!.nodeSize;
+  return size;
+}
+
 /** As `Node.eq`, which also minds the order in which two comments were put on a letter. */
-export function same(rendered: Node, shown: Node): boolean {
+export function same(rendered: Node, shown: Node, known?: Twins): boolean {
   if (rendered === shown || twins.get(rendered) === shown) return true;
   if (rendered.nodeSize !== shown.nodeSize || !rendered.sameMarkup(shown)) return false;
   if (rendered.isTextblock) {
     if (!rendered.eq(shown) && (rendered.textContent !== shown.textContent || !equal(spelled(rendered), spelled(shown)))) return false;
   } else {
     if (rendered.childCount !== shown.childCount) return false;
-    for (let at = 0; at < shown.childCount; at++) if (!same(rendered.child(at), shown.child(at))) return false;
+    // Both ends would visit a child that differs twice, at each level.
+    const [head, tail] = known ? equalEnds(rendered, shown, known) : [0, 0];
+    for (let at = head; at < shown.childCount - tail; at++) if (!same(rendered.child(at), shown.child(at))) return false;
   }
   twins.set(rendered, shown);
   return true;
@@ -25,7 +47,7 @@ export function same(rendered: Node, shown: Node): boolean {
 
 const spelled = (block: Node) => childrenOf(block).flatMap((node) => Array(node.nodeSize).fill([node.type.name, node.attrs, node.marks.length, storedMarks(node.marks)]));
 
-export function stepsTo(state: EditorState, target: Node): Transaction {
+export function stepsTo(state: EditorState, target: Node, known: Twins | undefined): Transaction {
   const start = () => {
     const { tr } = state;
     for (const name in target.attrs) if (!equal(target.attrs[name], tr.doc.attrs[name])) tr.setDocAttribute(name, target.attrs[name]);
@@ -33,8 +55,8 @@ export function stepsTo(state: EditorState, target: Node): Transaction {
   };
   try {
     const tr = start();
-    changeChildren(tr, state.doc, target, 0);
-    if (same(target, tr.doc)) return tr;
+    changeChildren(tr, state.doc, target, 0, known);
+    if (same(target, tr.doc, known)) return tr;
   } catch {
     // The schema forbids a document on the way.
   }
@@ -42,12 +64,10 @@ export function stepsTo(state: EditorState, target: Node): Transaction {
 }
 
 /** From the back, so that positions before a step hold. */
-function changeChildren(tr: Transaction, shown: Node, target: Node, start: number): void {
-  let [olds, news] = [childrenOf(shown), childrenOf(target)];
-  const [head, tail] = commonEnds(news, olds, same);
-  let end = start;
-  for (let at = 0; at < olds.length - tail; at++) end += olds[at]!.nodeSize;
-  [olds, news] = [olds.slice(head, olds.length - tail), news.slice(head, news.length - tail)];
+function changeChildren(tr: Transaction, shown: Node, target: Node, start: number, known?: Twins): void {
+  const [head, tail] = equalEnds(target, shown, known);
+  const [olds, news] = [childrenOf(shown).slice(head, shown.childCount - tail), childrenOf(target).slice(head, target.childCount - tail)];
+  let end = start + sizeOf(childrenOf(shown), 0, head + olds.length);
   const indexes = new Map(olds.map((node, at) => [node, at]));
   const were = news.map((node) => indexes.get(node) ?? indexes.get(twins.get(node)!) ?? -1);
   for (const is of [...rising(were), -1]) {

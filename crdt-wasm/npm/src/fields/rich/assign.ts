@@ -92,8 +92,9 @@ function checkedRows(at: Spot, data: unknown, depth: number): TableRow[] {
 const spanOf = ({ rowspan = 1, colspan = 1 }: Attrs) => [rowspan, colspan] as [number, number];
 
 function draftOf(base: Flow, blocks: readonly Block[]): Draft {
-  let [head, tail] = commonEnds(base.lines, blocks, (line, block) => line.id >= 0 && equal(line.block, block));
-  if (head === 0 && tail === Math.min(base.lines.length, blocks.length)) tail--;
+  const [head, most] = commonEnds(base.lines, blocks, (line, block) => line.id >= 0 && equal(line.block, block));
+  // Nothing can be put before the start of the first line, so that takes part.
+  const tail = Math.min(most, base.lines.length - 1, blocks.length - 1);
   const [olds, news] = [tokensOf(base.lines.slice(head, base.lines.length - tail)), [] as Token[]];
   for (const { attrs, content } of blocks.slice(head, blocks.length - tail)) {
     news.push({ char: "\n", attrs, marks: NONE });

@@ -74,3 +74,28 @@ export function commonEnds<A, B>(one: readonly A[], other: readonly B[], same: (
   while (head + tail < most && same(one[one.length - 1 - tail] as A, other[other.length - 1 - tail] as B, true)) tail++;
   return [head, tail];
 }
+
+/** The same for identical items. It reads no item, so it takes about as long as to copy an array. */
+export function sharedEnds(one: readonly unknown[], other: readonly unknown[]): [head: number, tail: number] {
+  const most = Math.min(one.length, other.length);
+  let head = 0;
+  let tail = 0;
+  while (head < most && one[head] === other[head]) head++;
+  while (head + tail < most && one[one.length - 1 - tail] === other[other.length - 1 - tail]) tail++;
+  return [head, tail];
+}
+
+/** A copy of an array with a part replaced. */
+export function withPart<T>(all: readonly T[], from: number, to: number, part: readonly T[]): readonly T[] {
+  if (to - from !== part.length) return all.slice(0, from).concat(part, all.slice(to));
+  if (part.every((item, at) => item === all[from + at])) return all;
+  const copy = all.slice();
+  part.forEach((item, at) => (copy[from + at] = item));
+  return copy;
+}
+
+export function sumOf(numbers: readonly number[], from: number, to: number): number {
+  let sum = 0;
+  for (let at = from; at < to; at++) sum += numbers[at]!;
+  return sum;
+}

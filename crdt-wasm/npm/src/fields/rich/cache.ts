@@ -1,12 +1,13 @@
 // Keeps the latest moment of a rich text, and reads only the lines again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
-import { type Block, EMBED, equal, NESTING_MAX, NONE } from "./blocks.js";
+import { type Block, EMBED, equal, NESTING_MAX, NONE, withPart } from "./blocks.js";
 import { type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import { END, QUESTION, type Stored } from "./stored.js";
 
 /** Arrays beside the lines spare a walk over all of them. */
 export interface IndexedFlow extends Flow {
   readonly starts: readonly number[];
+  readonly sizes: readonly number[];
   readonly blocks: readonly Block[];
   /** The lines with embeds of tables. */
   readonly holders: readonly Line[];
@@ -23,14 +24,14 @@ const sameRun = (one: Run, other: Run) => one.text === other.text && equal(one.m
 function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly Line[]): IndexedFlow {
   const olds = flow.lines.slice(from, to);
   if (sameItems(olds, lines)) return flow;
-  const put = <T>(all: readonly T[], of: (line: Line) => T) => all.slice(0, from).concat(lines.map(of), all.slice(to));
-  const starts = sameItems(olds, lines, (one, other) => one.id === other.id) ? flow.starts : put(flow.starts, ({ id }) => id);
+  const put = <T>(all: readonly T[], of: (line: Line) => T) => withPart(all, from, to, lines.map(of));
+  const [starts, sizes] = [put(flow.starts, ({ id }) => id), put(flow.sizes, ({ text }) => text.length + 1)];
   let { holders } = flow;
   if (olds.some(isHolder) || lines.some(isHolder)) {
     const before = holders.findIndex(({ id }) => flow.starts.includes(id, from));
     holders = before < 0 ? holders.concat(lines.filter(isHolder)) : holders.slice(0, before).concat(lines.filter(isHolder), holders.slice(before + olds.filter(isHolder).length));
   }
-  return { ...flow, lines: put(flow.lines, (line) => line), blocks: put(flow.blocks, ({ block }) => block), starts, holders };
+  return { ...flow, lines: put(flow.lines, (line) => line), blocks: put(flow.blocks, ({ block }) => block), starts, sizes, holders };
 }
 
 export class Cache {
@@ -70,7 +71,7 @@ export class Cache {
   /** A flow as of the last call of {@link now}, or later. */
   flow(id: string): IndexedFlow {
     let flow = this.#flows.get(id);
-    if (!flow) this.#flows.set(id, (flow = this.#reread({ id, attrs: NONE, lines: [], starts: [], blocks: [], holders: [] }, [[0, END]])));
+    if (!flow) this.#flows.set(id, (flow = this.#reread({ id, attrs: NONE, lines: [], identity: {}, starts: [], sizes: [], blocks: [], holders: [] }, [[0, END]])));
     return flow;
   }
 
@@ -79,7 +80,8 @@ export class Cache {
     const attrs = ranges.at(-1)?.[0] === 0 ? this.#stored.attrs(flow.id) : flow.attrs;
     if (!equal(attrs, flow.attrs)) flow = { ...flow, attrs };
     for (let range, done = -1; (range = ranges.pop()); ) {
-      let [first, last] = range;
+      const first = range[0];
+      let last = range[1];
       while ((ranges.at(-1)?.[0] ?? Infinity) <= last) last = Math.max(last, ranges.pop()![1]);
       if (last <= done) continue;
       const { start, end, lines, next } = this.#stored.passage(flow.id, first, last);

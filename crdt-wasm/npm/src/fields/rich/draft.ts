@@ -93,13 +93,14 @@ export function* gapsOf<T extends Token>(olds: readonly T[], news: readonly T[])
 export function alignByWords<T extends Token>(olds: readonly T[], news: readonly T[]): void {
   const [before, after] = [olds, news].map((tokens) => tokens.map(({ char }) => char).join("")) as [string, string];
   let [was, is] = [0, 0];
-  for (let { retain = 0, insert = "", delete: gone = 0 } of [...splicesBetween(before, after), { retain: Infinity }]) {
+  for (const step of [...splicesBetween(before, after), { retain: Infinity }]) {
+    let { retain = 0, delete: gone = 0 } = step;
     for (; retain > 0 && was < olds.length; was++, is++) {
       retain -= olds[was]!.char.length;
       if (mayContinue(olds[was]!, news[is]!)) news[is]!.old = olds[was];
     }
     while (gone > 0) gone -= olds[was++]!.char.length;
-    for (let left = insert.length; left > 0; ) left -= news[is++]!.char.length;
+    for (let left = step.insert?.length ?? 0; left > 0; ) left -= news[is++]!.char.length;
   }
 }
 

@@ -1,7 +1,7 @@
 // A rich text at one moment. Nothing here ever changes, and later moments share what stays. Each character has an id, so any two
 // moments can be compared exactly, and an edit of an old one still hits the characters that its user saw.
 import { compose, type Splice } from "../splice.js";
-import { type Attrs, type Block, commonEnds, type Inline, type TableRow, without } from "./blocks.js";
+import { type Attrs, type Block, type Inline, sharedEnds, type TableRow, without } from "./blocks.js";
 
 /** Characters with equal marks, or one embed. */
 export interface Run {
@@ -27,6 +27,8 @@ export interface Flow {
   readonly id: string;
   readonly attrs: Attrs;
   readonly lines: readonly Line[];
+  /** The same object in all moments of this flow. */
+  readonly identity: object;
 }
 
 export interface Cell {
@@ -92,7 +94,7 @@ export function lineAt(lines: readonly Line[], offset: number): [line: number, o
 
 /** The stretches in which two moments of a flow differ, each with the indexes of its first old and new line. */
 export function* changedLines(before: readonly Line[], after: readonly Line[]): Generator<[from: number, olds: Line[], news: Line[], start: number]> {
-  const [head, tail] = commonEnds(before, after, (one, other) => one === other);
+  const [head, tail] = sharedEnds(before, after);
   const later = new Map(after.slice(head, after.length - tail).map((line, at) => [line, head + at]));
   for (let [from, start, to] = [head, head, head]; to <= before.length - tail; to++) {
     const end = to < before.length - tail ? later.get(before[to]!) : after.length - tail;

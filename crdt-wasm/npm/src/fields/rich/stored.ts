@@ -54,8 +54,9 @@ export class Stored {
     const size = new DataView(new ArrayBuffer(8));
     [rows, columns].forEach((count, axis) => size.setUint32(4 * axis, count, true));
     this.edit(ACTION.table, id, at, 0, new Uint8Array(size.buffer));
-    let { start, lines } = this.passage(id, at, at);
-    return lines[0]!.runs.find(({ text }) => (start += text.length) > at)!.embed!.table as string;
+    const { start, lines } = this.passage(id, at, at);
+    let end = start;
+    return lines[0]!.runs.find(({ text }) => (end += text.length) > at)!.embed!.table as string;
   }
 
   attrs(id: string): Attrs {

@@ -2,10 +2,10 @@
 import { utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
 import { rising } from "../match.js";
-import { type Attrs, changesOf, equal, NONE, only, without } from "./blocks.js";
+import { type Attrs, changesOf, equal, NONE, only, sumOf, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
 import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Token, tokensOf } from "./draft.js";
-import { type Cell, type Flow, flowId, offsetOf, type Table, trackId } from "./lines.js";
+import { type Cell, type Flow, flowId, type Table, trackId } from "./lines.js";
 import { ACTION, type Stored } from "./stored.js";
 
 /** Where each token stands once the text is written. Those that others have removed are missing. */
@@ -41,7 +41,7 @@ export class Writing {
     const tables = news.filter(({ grid }) => grid).map((token) => [token, this.#table(token.table!, strays.get(token) ?? token.grid!())] as const);
     return () => {
       for (const [token, table] of tables) token.table = table();
-      return { id: base.id, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
+      return { id: base.id, identity: base.identity, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
     };
   }
 
@@ -61,12 +61,12 @@ export class Writing {
 
   /** Where the characters of a draft's lines stand now, and where those lines end. */
   #find({ base, from, to }: Draft): [places: Map<number | undefined, number>, returns: Set<number>, end: number] {
-    const { lines, starts } = this.cache.flow(base.id);
+    const { lines, starts, sizes } = this.cache.flow(base.id);
     let [first, last] = [-1, -1];
     for (let at = Math.min(from, to - 1); first < 0; at--) first = at > 0 ? starts.indexOf(base.lines[at]!.id) : 0;
     for (let at = to; last < 0; at++) last = at < base.lines.length ? starts.indexOf(base.lines[at]!.id, first) : lines.length;
     const [places, returns] = [new Map<number, number>(), new Set<number>()];
-    let offset = offsetOf(lines, first) - 1;
+    let offset = sumOf(sizes, 0, first) - 1;
     if (lines[first - 1]?.text.endsWith("\r")) returns.add(offset);
     for (const { id, ids, text } of lines.slice(first, last)) {
       places.set(id, offset++);
@@ -123,8 +123,9 @@ export class Writing {
     let last = 0;
     for (const [token, at] of offsets) if (!token.old) fresh.set((last = at), token);
     if (fresh.size === 0) return inherited;
-    let { start, lines } = this.stored.passage(id, fresh.keys().next().value!, last + 1);
-    for (const line of lines) {
+    const passage = this.stored.passage(id, fresh.keys().next().value!, last + 1);
+    let { start } = passage;
+    for (const line of passage.lines) {
       if (fresh.has(start - 1)) fresh.get(start - 1)!.id = line.id;
       let at = 0;
       for (const run of line.runs) {
