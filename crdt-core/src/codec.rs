@@ -104,6 +104,8 @@ pub enum Kind {
     Text = 16,
     /// [`List`](crate::List)
     List = 17,
+    /// [`Tree`](crate::Tree)
+    Tree = 18,
     /// [`RichText`](crate::RichText)
     RichText = 19,
 }
@@ -128,6 +130,7 @@ impl Kind {
         Kind::GMap,
         Kind::Text,
         Kind::List,
+        Kind::Tree,
         Kind::RichText,
     ];
 

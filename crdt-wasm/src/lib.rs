@@ -24,11 +24,15 @@ mod rich;
 mod rows;
 mod seam;
 mod table;
+mod tree;
 mod unchecked;
 mod unsent;
+mod versions;
 mod whole;
 mod window;
 
 pub use codec::*;
 pub use rich::{rich_edit, rich_read};
 pub use seam::*;
+pub use tree::*;
+pub use versions::*;

@@ -28,7 +28,7 @@ pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code
 }
 
 /// For all other calls.
-fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
+pub(crate) fn with<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
     with_draft(doc, |doc| {
         doc.spoil_draft();
         f(doc)

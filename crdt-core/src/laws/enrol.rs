@@ -12,4 +12,5 @@ mod register;
 mod rich_text;
 mod set;
 mod text;
+mod tree;
 mod whole;

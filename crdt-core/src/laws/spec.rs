@@ -17,6 +17,7 @@ mod register;
 mod rich_text;
 mod set;
 mod text;
+mod tree;
 mod whole;
 
 pub use counter::{Bounded, Counting, Growing};
@@ -29,6 +30,7 @@ pub use register::{EverySibling, LastWriter, LastWriterAlone};
 pub use rich_text::Formatted;
 pub use set::{AddWins, GrowOnly, RemoveWins};
 pub use text::{Reading, Typed};
+pub use tree::MovableNodes;
 pub use whole::{WholeItems, WholeValues};
 
 use super::execution::View;
