@@ -97,13 +97,14 @@ pub fn archive_view(doc: u32, stored: &[u8], id: f64) -> Vec<u8> {
 pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let (from, mut second, mut first) = (doc.decode(from)?, doc.decode(to)?, Causal::with_seed(doc.seed));
+            let (from, mut second, mut first) =
+                (doc.decode(from)?, doc.decode(to)?, Causal::<Document>::with_seed(doc.seed));
             first.merge(from.restrict(from.seen()));
             let mut gone = from.live().difference(&second.live());
             // A removal takes a dot, or a replica would take it for known.
             gone.insert_run(ReplicaId::from_u128(0), COUNTER_MAX, COUNTER_MAX);
             second.merge(Delta::retiring(DotSet::new(), gone));
-            out.bytes(&Causal::<Document>::encode(&first));
+            out.bytes(&first.encode());
             out.bytes(&second.encode());
             Ok(())
         })
@@ -133,7 +134,12 @@ pub fn sign_in(doc: u32, user: &[u8]) -> f64 {
 pub fn authors(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| {
         with_draft(doc, |doc| {
-            if let Some(Place::Leaf(Node::Text(text))) = doc.place_of(handle, |kind| kind == Kind::Text)? {
+            let text = match doc.place_of(handle, |kind| matches!(kind, Kind::Text | Kind::RichText))? {
+                Some(Place::Leaf(Node::Text(text))) => Some(text),
+                Some(Place::Leaf(Node::RichText(rich))) => Some(rich.main().text()),
+                _ => None,
+            };
+            if let Some(text) = text {
                 let (authors, mut end) = (doc.authors(), 0);
                 for run in text.origins() {
                     end += run.len() as usize;

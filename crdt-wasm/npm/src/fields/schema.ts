@@ -236,7 +236,7 @@ export function hasKind(type: AnyType | undefined, kinds: readonly Kind[]): bool
   return kinds.includes(type.kind) || [type.item, ...Object.values(type.fields ?? {})].some((inner) => hasKind(inner, kinds));
 }
 
-const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "list", "tree", "richText"] satisfies Kind[];
+const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "map", "lwwMap", "struct", "text", "richText", "list", "tree"] satisfies Kind[];
 
 /**
  * The field types. Each has the name of its Rust type, whose documentation lists costs and papers.
