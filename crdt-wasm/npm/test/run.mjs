@@ -45,7 +45,7 @@ if (APART.includes(which)) {
   process.exit();
 }
 if (which !== "browser") {
-  if (!word) for (const types of ["test/types", "test/types/dom", "test/types/status-page"]) run("node_modules/typescript/bin/tsc", "-p", types);
+  if (!word) for (const types of ["test/types", "test/types/dom", "test/types/editors", "test/types/status-page"]) run("node_modules/typescript/bin/tsc", "-p", types);
   runInNode(testsIn("").filter((name) => !(short && LONG.test(name))));
   // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
   runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);

@@ -155,7 +155,8 @@ export const TABLE = {
     tables: whole((f) => f.tables()),
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
-    clear,
+    // Its redo nearly doubles once, between 400 and 1,000 writers. It is flat below, and up to 4,000.
+    clear: { ...clear, growsWith: ["size", "writers"] },
   }),
   list: list(t.list),
   tree,

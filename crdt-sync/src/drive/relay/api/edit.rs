@@ -163,6 +163,7 @@ impl<'p> Step<'p> {
             (.., Type::GSet) => self.g_set(cursor!(GSet: crdt_core::GSet<Value>)),
             (.., Type::OrSet) => self.or_set(&mut nodes.set(name)),
             (.., Type::RwSet) => self.rw_set(cursor!(RwSet: crdt_core::RwSet<Value>)),
+            (.., Type::RichText) => Err("a patch can only test or remove a rich text".into()),
             (.., Type::Text) => self.text(&mut nodes.text(name)),
         }
     }

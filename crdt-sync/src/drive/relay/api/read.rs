@@ -42,6 +42,7 @@ pub(super) fn empty(of: &Type) -> Json {
     match of.kind() {
         Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter => json!(0),
         Kind::EwFlag | Kind::DwFlag => json!(false),
+        Kind::RichText => rich_text(&crdt_core::RichText::default()),
         Kind::Text => json!(""),
         Kind::MvRegister | Kind::GSet | Kind::OrSet | Kind::RwSet | Kind::List => json!([]),
         Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::Record => json!({}),
@@ -64,6 +65,7 @@ fn node(node: &Node, of: Option<&Type>) -> Json {
         Node::OrSet(set) => sorted(set.iter().collect()),
         Node::RwSet(set) => sorted(set.iter().collect()),
         Node::LwwMap(map) => map.iter().map(|(key, value)| (to_key(key), to_json(value))).collect(),
+        Node::RichText(text) => rich_text(text),
         Node::Text(text) => text.to_string().into(),
         Node::OrMap(entries) => map(entries, of),
         Node::GMap(entries) => map(entries, of),
@@ -72,6 +74,12 @@ fn node(node: &Node, of: Option<&Type>) -> Json {
         Node::Record(fields) => record(fields, if let Some(Type::Struct(schema)) = of { Some(schema) } else { None }),
         _ => Json::Null,
     }
+}
+
+/// Each block repeats its marks. So a client could make a few bytes read as gigabytes.
+fn rich_text(text: &crdt_core::RichText) -> Json {
+    let bytes_max = 64 * (size_of_val(text) + crdt_core::DotStore::heap_bytes(text));
+    text.to_value(bytes_max).map_or_else(|| json!({ "$tooLarge": true }), |blocks| to_json(&blocks))
 }
 
 fn sorted(mut values: Vec<&Value>) -> Json {
