@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { blocksOf, nodeOf, redo, richCollab, undo } from "crdt-wasm/prosemirror-rich";
-import { Schema } from "prosemirror-model";
+import { Node, Schema } from "prosemirror-model";
 import { EditorState, Plugin } from "prosemirror-state";
 import { cellAround, tableEditing } from "prosemirror-tables";
 
@@ -151,6 +151,39 @@ test("an edit of others keeps the positions around it, and no plugin answers it 
     assert.deepEqual([2, 6, 11].filter((pos) => view.last.mapping.mapResult(pos).deleted), [], `${change}`);
   }
   assert.doesNotMatch(`${body}`, /!/);
+});
+
+test("a keystroke makes and compares as many nodes in a long text as in a short one", async (context) => {
+  const spies = ["copy", "sameMarkup"].map((name) => context.mock.method(Node.prototype, name).mock);
+  const count = async (paragraphs) => {
+    const base = replica(9);
+    base.root.body.assign("words\n".repeat(paragraphs));
+    const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
+    for (const spy of spies) spy.resetCalls();
+    for (const key of [(tr) => tr.insertText("x", 38), (tr) => tr.split(38), (tr) => tr.join(39)]) {
+      await here.dispatch(key(here.state.tr));
+      there.doc.merge(here.doc.deltaSince(there.doc.version()));
+    }
+    assert.match(there.state.doc.textContent, /woxrds/);
+    return spies.map((spy) => spy.callCount());
+  };
+  assert.deepEqual(await count(200), await count(20));
+});
+
+test("an edit that the text refuses is taken back and reported, and the next one is shared", async (context) => {
+  const [view, errors] = [await editor(replica(1), schema), []];
+  context.mock.method(globalThis, "queueMicrotask", (f) => Promise.resolve().then(f).catch(({ code }) => errors.push(code)));
+  view.dispatch(view.state.tr.insertText("a"));
+  const before = view.doc.encode();
+  const image = schema.node("image", { src: "x".repeat(600_000) });
+  const table = (content, colspan) => schema.node("table", null, schema.node("tableRow", null, schema.node("tableCell", { colspan }, content)));
+  for (const node of [image, table(image, 1), table(schema.node("paragraph"), 300)]) {
+    view.dispatch(view.state.tr.replaceWith(0, 3, node));
+    await sleep(1);
+    assert.deepEqual([errors.splice(0), `${view.state.doc}`, view.doc.encode()], [["TOO_LARGE"], 'doc(paragraph("a"))', before]);
+  }
+  view.dispatch(view.state.tr.insertText("b", 2));
+  assert.equal(`${view.doc.root.body}`, "ab");
 });
 
 test("setContent keeps the words that stay, and what others type in them", async () => {

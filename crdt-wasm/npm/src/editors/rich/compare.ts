@@ -96,11 +96,11 @@ export class Comparison {
     let last = -1;
     for (const old of olds) {
       const [mapped, isInside] = [this.#mapping.mapResult(old.pos, 1), !old.node.isLeaf];
-      // To change an attribute of an embed replaces it.
-      if (isInside ? mapped.deletedAcross : old.node.isText ? mapped.deleted : mapped.deletedAcross) continue;
+      if (old.node.isText ? mapped.deleted : mapped.deletedAcross) continue;
       // A block stays with its text if Enter is pressed before the first letter.
       const places = isInside ? [mapped.pos, this.#mapping.map(old.pos, -1)] : [mapped.pos];
       if (isInside && old.node.content.size === 0) places.reverse();
+      // To change an attribute of an embed replaces it, and it alone.
       if (!isInside && mapped.deleted && this.#mapping.map(old.pos + 1, -1) !== mapped.pos + 1) continue;
       const found = places.map((pos) => indexes.get(keyOf(old, pos)) ?? -1).find((at) => at > last && mayContinue(old, news[at]!));
       if (found !== undefined) news[(last = found)]!.old = old;

@@ -2,14 +2,17 @@
 import { utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
 import { rising } from "../match.js";
-import { type Attrs, changesOf, equal, NONE, only, sumOf, without } from "./blocks.js";
+import { Spot } from "../spot.js";
+import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
 import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Token, tokensOf } from "./draft.js";
-import { type Cell, type Flow, flowId, type Table, trackId } from "./lines.js";
+import { type Cell, type Flow, flowId, lineOf, type Table, trackId } from "./lines.js";
 import { ACTION, type Stored } from "./stored.js";
 
 /** Where each token stands once the text is written. Those that others have removed are missing. */
 type Offsets = Map<Token, number>;
+
+const EMPTY_CELL: Flow = { id: flowId(""), identity: {}, attrs: NONE, lines: [lineOf(0, NONE, [], [])] };
 
 export class Writing {
   constructor(
@@ -21,6 +24,7 @@ export class Writing {
   /** @returns a function that makes the base with this draft alone, which an editor shows until it has caught up. */
   flow(draft: Draft): () => Flow {
     const { base, from, to, olds, news, attrs = [NONE, NONE] } = draft;
+    this.#check(draft);
     if (olds[0]?.id === 0) {
       // No character starts the first line, so it always stays the first.
       for (const token of news) if (token.old === olds[0]) token.old = undefined;
@@ -43,6 +47,30 @@ export class Writing {
       for (const [token, table] of tables) token.table = table();
       return { id: base.id, identity: base.identity, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
     };
+  }
+
+  /** An edit cannot be taken back halfway. So what is too large, such as a pasted image, is refused before the text changes. */
+  #check({ news }: Draft): void {
+    const at = Spot.of(this.stored.field);
+    let checked = NONE;
+    for (const { attrs, marks, old, grid } of news) {
+      if (!equal(attrs, old?.attrs ?? NONE)) at.value(attrs);
+      if (marks !== checked && !equal(marks, old?.marks ?? NONE)) at.value((checked = marks));
+      if (!grid || old) continue;
+      const table = this.#checkSize(grid());
+      for (const row of table.sources[0].keys()) {
+        for (const column of table.sources[1].keys()) {
+          const cell = table.span(row, column) && table.cell(row, column, EMPTY_CELL);
+          if (cell) this.#check(cell);
+        }
+      }
+    }
+  }
+
+  #checkSize(table: GridDraft): GridDraft {
+    const [{ length: height }, { length: width }] = table.sources;
+    if (width > COLUMNS_MAX || width * height > CELLS_MAX) throw this.stored.field.refusal("TOO_LARGE", TABLE_LIMITS);
+    return table;
   }
 
   /** A table that is shown without an embed gets one, or is removed. */
@@ -163,11 +191,14 @@ export class Writing {
   }
 
   #table(base: Table, draft: GridDraft): () => Table {
+    this.#checkSize(draft);
     // A row or column may be there only for text that goes now.
     for (const axis of [0, 1] as const) {
       base.tracks[axis].forEach((track, at) => base.attrs[axis][at]!.here ?? this.stored.set(ACTION.flow, trackId(base.id, axis, track), 0, 0, [["here", true]]));
     }
-    const tracks = [this.#tracks(base, 0, draft.sources[0]), this.#tracks(base, 1, draft.sources[1])] as const;
+    // Columns that go make room for rows.
+    const fewer = draft.sources[1].length < base.tracks[1].length ? this.#tracks(base, 1, draft.sources[1]) : undefined;
+    const tracks = [this.#tracks(base, 0, draft.sources[0]), fewer ?? this.#tracks(base, 1, draft.sources[1])] as const;
     const olds = new Map(base.cells.flat().map((cell) => [cell?.flow.id, cell?.flow]));
     const oldRows = new Map(base.tracks[0].map((track, at) => [track, without(base.attrs[0][at]!, "here")]));
     const rowAttrs = tracks[0].map((track, row) => {

@@ -99,6 +99,9 @@ function tiptap(field, parent, doc) {
 function quill(field, parent, doc) {
   let isLimited = false;
   const [view, close] = rich.openQuill(parent, field, { history: doc.undo({ captureMs: Infinity }) });
+  // Quill itself drops a pasted "\r", and still counts it for the caret.
+  const paste = view.clipboard.onPaste.bind(view.clipboard);
+  view.clipboard.onPaste = (range, { text, html }) => paste(range, { text: text.replaceAll("\r", ""), html });
   view.root.addEventListener("beforeinput", (event) => isLimited && event.data && event.preventDefault());
   return {
     view,
