@@ -73,9 +73,9 @@ pub const TARGETS: &[Target] = &[
     state::<GMap<String, BoundedCounter>>("state-g-map"),
     delta::<GMap<String, BoundedCounter>>("delta-g-map"),
     state::<WholeMap<bool, WholeList<Text>>>("state-whole"),
-    state::<crdt_core::Tree<Text>>("state-tree"),
     state::<crdt_core::RichText>("state-rich-text"),
     delta::<crdt_core::RichText>("delta-rich-text"),
+    state::<crdt_core::Tree<Text>>("state-tree"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.
@@ -115,11 +115,12 @@ where
 }
 
 fn check_state<S: Sample>(bytes: &[u8]) -> bool {
-    check_causal(bytes, &lawful::<S>())
+    // Most inputs are refused, and the lawful state takes a whole history to make.
+    Causal::<S>::decode(bytes).is_ok() && check_causal(bytes, &lawful::<S>())
 }
 
 fn check_delta<S: Sample>(bytes: &[u8]) -> bool {
-    check_causal_delta(bytes, &lawful::<S>())
+    Delta::<S>::decode(bytes).is_ok() && check_causal_delta(bytes, &lawful::<S>())
 }
 
 /// A `Document` reads what a struct wrote, so it is merged with one of those.
