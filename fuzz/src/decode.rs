@@ -115,11 +115,12 @@ where
 }
 
 fn check_state<S: Sample>(bytes: &[u8]) -> bool {
-    check_causal(bytes, &lawful::<S>())
+    // Most inputs are refused, and the lawful state takes a whole history to make.
+    Causal::<S>::decode(bytes).is_ok() && check_causal(bytes, &lawful::<S>())
 }
 
 fn check_delta<S: Sample>(bytes: &[u8]) -> bool {
-    check_causal_delta(bytes, &lawful::<S>())
+    Delta::<S>::decode(bytes).is_ok() && check_causal_delta(bytes, &lawful::<S>())
 }
 
 /// A `Document` reads what a struct wrote, so it is merged with one of those.
