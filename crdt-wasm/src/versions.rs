@@ -3,8 +3,8 @@
 use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{
-    Archive, Authors, COUNTER_MAX, Causal, Change, Delta, Document, DotSet, Edit, GSet, Kind, Merge as _, Node,
-    Observed, ReplicaId, Retention, Step, Value,
+    Archive, Authors, Causal, Change, Delta, Document, DotSet, Edit, GSet, Kind, Merge as _, Node, Observed, ReplicaId,
+    Retention, Step, Value,
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -101,8 +101,8 @@ pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
                 (doc.decode(from)?, doc.decode(to)?, Causal::<Document>::with_seed(doc.seed));
             first.merge(from.restrict(from.seen()));
             let mut gone = from.live().difference(&second.live());
-            // A removal takes a dot, or a replica would take it for known.
-            gone.insert_run(ReplicaId::from_u128(0), COUNTER_MAX, COUNTER_MAX);
+            // A removal takes a dot, or a replica would take it for known. No writer has this id.
+            gone.insert_run(ReplicaId::from_u128(0), 1, 1);
             second.merge(Delta::retiring(DotSet::new(), gone));
             out.bytes(&first.encode());
             out.bytes(&second.encode());
