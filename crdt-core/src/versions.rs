@@ -3,6 +3,7 @@
 //! ```text
 //! archive.rs   keeps them
 //! bytes.rs     the bytes of an archive
+//! erase.rs     takes deleted data out of them
 //! authors.rs   who wrote under which dots
 //! ```
 //! A restore is written as an undo is, in `edit/history/restore.rs`.
@@ -10,6 +11,7 @@
 mod archive;
 mod authors;
 mod bytes;
+mod erase;
 
 pub use archive::{Archive, ArchiveFull, Retention, Version};
 pub use authors::Authors;

@@ -5,9 +5,8 @@ use core::fmt;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::edit::history::is_hidden;
 use crate::nested::Nested as _;
-use crate::{Causal, Delta, DotSet, DotStore, Kind, Merge as _, Path, Step, Summary};
+use crate::{Causal, Delta, DotSet, DotStore, Merge as _, Summary};
 
 /// Saved versions of one state. It holds each entry once, however many versions have it.
 ///
@@ -145,29 +144,6 @@ impl<S: DotStore> Archive<S> {
         self.retain(&|version| version.name.is_some() || now_ms.saturating_sub(version.time_ms) <= keep.age_ms_max)
     }
 
-    /// Erases from all versions what `state` does not hold at and below a path. So delete something in the state first, and
-    /// then erase it here. All other past values below that path go as well. Returns the number of erased entries.
-    ///
-    /// Undo histories, logs, backups, forks and other archives may still have copies.
-    pub fn erase(&mut self, state: &Causal<S>, path: &[Step]) -> u64 {
-        let mut count = 0;
-        for pool in &mut self.pools {
-            let (held, mut erased) = (&pool.entries.held, DotSet::new());
-            let live = state.live().difference(&pool.entries.clashes_with(state));
-            held.store.visit(&mut |dots, place| {
-                let entry = held.store.entry(dots.first(), &place);
-                if is_erasable::<S>(&entry, path) {
-                    let dots = DotSet::from_iter([dots]);
-                    erased.union_with(&if is_hidden::<S>(entry, state) { dots } else { dots.difference(&live) });
-                }
-            });
-            count += erased.len();
-            pool.versions.iter_mut().for_each(|version| version.summary.live.subtract(&erased));
-            pool.drop_unused();
-        }
-        count
-    }
-
     fn add(&mut self, state: &Causal<S>, name: Option<&str>, time_ms: u64) -> Option<u64> {
         if self.pools.last().is_none_or(|pool| !pool.entries.clashes_with(state).is_empty()) {
             self.pools.push(Pool { entries: Causal::with_seed(state.held.live.seed()), versions: Vec::new() });
@@ -202,24 +178,11 @@ impl<S: DotStore> Pool<S> {
         used
     }
 
-    fn drop_unused(&mut self) {
+    pub(super) fn drop_unused(&mut self) {
         let unused = self.entries.seen.difference(&self.used());
         self.entries.merge(Delta::retiring(DotSet::new(), unused.clone()));
         self.entries.seen.subtract(&unused);
     }
-}
-
-/// Whether an entry lies below a path. Running totals are left alone, as nobody can delete them in the state.
-fn is_erasable<S: DotStore>(entry: &S::Entry, below: &[Step]) -> bool {
-    let (mut path, mut kinds) = (Path::new(), Vec::new());
-    S::default().observe(entry, &mut path);
-    S::kinds_of(entry, &mut kinds);
-    let is_same = |steps: (&Step, &Step)| match steps {
-        (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
-        (step, other) => step == other,
-    };
-    let is_total = matches!(kinds.pop(), Some(Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter));
-    !is_total && below.len() <= path.len() && below.iter().zip(&path).all(is_same)
 }
 
 impl<S: DotStore> Default for Archive<S> {

@@ -179,6 +179,18 @@ fn erasing_finds_restored_copies_and_leaves_other_fields() {
     assert_eq!([1, 2].map(|id| archive.view(id).unwrap().text("body").unwrap().to_string()), ["key: "; 2]);
 }
 
+#[test]
+fn erasing_leaves_what_was_brought_back_and_what_has_not_arrived() {
+    let (mut replica, mut archive) = (written("Dear Bob"), Archive::new());
+    let _ = replica.edit(|root| root.list("cards").insert_whole(0).register("title").write("tea"));
+    let first = save(&mut archive, &replica);
+    let mut ahead = replica.fork(2);
+    let _ = ahead.edit(|root| root.text("body").push(", hi"));
+    save(&mut archive, &ahead);
+    let _ = (replica.edit(|root| _ = root.retire_all()), replica.edit(|root| drop(first.restore_into(root))));
+    assert_eq!(archive.erase(&replica.state, &[]), 0);
+}
+
 /// After a restore from a backup, edits move to a new id, and their dots come back with other entries.
 #[test]
 fn versions_stay_apart_if_one_dot_has_named_two_entries() {

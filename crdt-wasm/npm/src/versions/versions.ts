@@ -151,7 +151,7 @@ export class Versions<S extends Schema> {
         for (const history of core.histories) history.endStep();
         return { skipped: places.map(({ handle, steps }) => [...(core.nodes.get(handle)?.path ?? []), ...steps.map(({ value }) => value)] as Path) };
       }, origin);
-    return restore().catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, and check that it is of this document"));
+    return restore().catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, or assign the snapshot of its view"));
   }
 
   /** Deletes a version, with the data that no other one has. @returns whether it was there. */

@@ -1,0 +1,92 @@
+//! Takes out of all versions what was deleted in the state.
+
+use alloc::vec::Vec;
+
+use super::Archive;
+use crate::edit::history::{Task, is_hidden};
+use crate::small::BTreeMap;
+use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step, Undoing};
+
+impl<S: DotStore> Archive<S> {
+    /// Erases from all versions what `state` has seen and no longer holds, at and below a path. So delete something in the state
+    /// first, and then erase it here. All other past values below that path go as well. What an undo or a restore has brought
+    /// back stays. Returns the number of erased entries.
+    ///
+    /// Undo histories, logs, backups, forks and other archives may still have copies.
+    pub fn erase(&mut self, state: &Causal<S>, path: &[Step]) -> u64 {
+        let (present, mut count) = (Present::of(state), 0);
+        for pool in &mut self.pools {
+            let (store, clashes) = (&pool.entries.held.store, pool.entries.clashes_with(state));
+            let mut erased = DotSet::new();
+            store.visit(&mut |dots, place| {
+                let first = store.entry(dots.first(), &place);
+                if !is_erasable::<S>(&first, path) {
+                    return;
+                }
+                let is_gone = is_hidden::<S>(first, &state.held.store);
+                // What has not arrived was not deleted.
+                for dot in dots.iter().filter(|dot| state.seen.contains(*dot)) {
+                    let is_held = || state.is_live(dot) || present.has_copy(dot, &store.entry(dot, &place));
+                    if is_gone || clashes.contains(dot) || !is_held() {
+                        erased.insert(dot);
+                    }
+                }
+            });
+            count += erased.len();
+            pool.versions.iter_mut().for_each(|version| version.summary.live.subtract(&erased));
+            pool.drop_unused();
+        }
+        count
+    }
+}
+
+/// What a state holds, under whatever dots.
+struct Present<'s, S: DotStore> {
+    store: &'s S,
+    entries: BTreeMap<Path, Vec<S::Entry>>,
+}
+
+impl<'s, S: DotStore> Present<'s, S> {
+    fn of(state: &'s Causal<S>) -> Self {
+        let (store, mut entries) = (&state.held.store, BTreeMap::<Path, Vec<S::Entry>>::new());
+        store.visit(&mut |dots, place| {
+            let entry = store.entry(dots.first(), &place);
+            entries.entry(place_of::<S>(&entry).0).or_default().push(entry);
+        });
+        Self { store, entries }
+    }
+
+    fn has_copy(&self, dot: Dot, entry: &S::Entry) -> bool {
+        let (path, kind) = place_of::<S>(entry);
+        // A restored character stands at the place of its original.
+        if matches!(kind, Kind::Text | Kind::RichText) {
+            let mut asked = Undoing::new(Task::Share { dots: dot.into(), going: 0 });
+            S::undo(&mut entry.clone(), Some(self.store), None, &mut asked);
+            if let Some(sharers) = asked.rivals {
+                return !sharers.is_empty();
+            }
+        }
+        // Where an item, a key or a node once stood is no content, as long as it is there.
+        let observed = self.store.observe(entry, &mut Path::new());
+        matches!(observed, Observed::Present | Observed::Index(_) | Observed::Node { .. })
+            || self.entries.get(&path).is_some_and(|entries| entries.contains(entry))
+    }
+}
+
+fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
+    let (mut path, mut kinds) = (Path::new(), Vec::new());
+    S::default().observe(entry, &mut path);
+    S::kinds_of(entry, &mut kinds);
+    (path, kinds.pop().unwrap_or(S::KIND))
+}
+
+/// Whether an entry lies below a path. Running totals are left alone, as nobody can delete them in the state.
+fn is_erasable<S: DotStore>(entry: &S::Entry, below: &[Step]) -> bool {
+    let (path, kind) = place_of::<S>(entry);
+    let is_same = |steps: (&Step, &Step)| match steps {
+        (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
+        (step, other) => step == other,
+    };
+    let is_total = matches!(kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter);
+    !is_total && below.len() <= path.len() && below.iter().zip(&path).all(is_same)
+}
