@@ -141,6 +141,15 @@ test("assign with a base keeps what happened since", () => {
   assert.deepEqual([show(mine), mine.indexOf(a)], ["a(x(B)) n m||", 0]);
 });
 
+test("assign with a base removes no node that has come into a removed one since", () => {
+  const { mine, a, b, x } = start();
+  const base = mine.snapshot();
+  mine.move(b, a);
+  mine.create(x, { title: "n" });
+  mine.assign({ root: base.root.slice(1) }, { base });
+  assert.equal(show(mine), "b c n||");
+});
+
 test("containers in a node are told of its removal, and so is a tree in an item", () => {
   const doc = createDoc({ schema: { all: t.wholeList(t.tree(t.wholeList(t.text()))) } });
   const tree = doc.root.all.push({ root: [{ children: [{ data: ["text"] }] }, {}] });

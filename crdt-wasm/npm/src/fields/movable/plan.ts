@@ -75,8 +75,20 @@ export function planTree(at: Spot, versions: Versions, plan: (at: Spot, versions
     }
   }
   // Last, so that nodes can leave those that go.
-  for (const { id } of removed) steps.push((tree) => tree.remove(id as string));
+  if (removed.length > 0) steps.push((tree) => removeOnly(tree, new Set(removed.map(({ id }) => id as string)), named));
   return steps.length > 0 ? (tree) => steps.forEach((step) => step(tree)) : undefined;
+}
+
+/** Others may have put nodes below these since the base. Those go where the data lists them, or else to the end of the root. */
+function removeOnly(tree: TreeField<unknown, unknown>, ids: Set<string>, named: Map<string | undefined, Listed>): void {
+  for (const id of ids) {
+    for (const child of tree.children(id).filter((other) => !ids.has(other))) {
+      const listed = named.get(child);
+      if (listed?.parent) place(tree, listed, listed.parent, false);
+      if (tree.parentOf(child) === id) tree.move(child, "root");
+    }
+  }
+  for (const id of ids) tree.remove(id);
 }
 
 /** Puts a node behind its nearest earlier sibling that is there. If its parent takes no nodes, a new one goes to the end of the root. */
