@@ -62,7 +62,7 @@ pub use forest::Forest;
 ///
 /// **Cost.** Finding a node takes O(1), and its index O(log n). A move also looks at each ancestor of the new parent. The first
 /// read after loading, or after a very large merge, takes O(n log n), and a step for each node of each cycle that it breaks.
-/// There are no tombstones and no log: a node keeps its birth and its last two moves, and concurrent ones until it moves again.
+/// There are no tombstones and no log: a node keeps its birth and up to three moves, and concurrent ones until it moves again.
 ///
 /// **Limit.** That of [`WholeList`](crate::WholeList). Releases without this type ask for an update when they meet it.
 ///

@@ -68,6 +68,7 @@ fn concurrent_pairs_end_as_documented() {
         ("remove x", "move x b", "a b c"),
         ("remove b", "move x b", "a(x) c"),
         ("remove b", "move x c, move x b", "a c(x)"),
+        ("remove b", "move x c, move x b, create n b, move x b", "a c(x); strays: n"),
         ("remove a", "move x b", "b c"),
         ("remove b", "create n b", "a(x) c; strays: n"),
         ("trash x", "edit x", "a b c; bin: x!"),

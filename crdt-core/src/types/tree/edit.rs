@@ -39,9 +39,14 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         }
         self.sweep(Forest::add_remains);
         let position = self.make_room(parent, index + usize::from(from.is_some_and(|from| from < index)))?;
-        // The edge in force stays. The node goes back there if this move is overruled, or its new parent is removed.
-        let in_force = self.view().and_then(|tree| tree.shape().edge_of(slot));
-        self.put_move(node, Edge { parent, position, rank }, &|edge| Some(edge) == in_force)
+        // The node goes back to the edge in force if this move is overruled, and to the last one elsewhere if the parent is
+        // removed. They differ only after a move among siblings.
+        let (tree, _) = self.find(node)?;
+        let in_force = tree.shape().edge_of(slot);
+        let is_elsewhere = |edge: &u32| tree.graph.edge(*edge).parent != parent;
+        let elsewhere = in_force.into_iter().chain(tree.graph.edges_below(slot, in_force)).find(is_elsewhere);
+        let kept = [in_force, in_force.and(elsewhere)];
+        self.put_move(node, Edge { parent, position, rank }, &|edge| kept.contains(&Some(edge)))
     }
 
     /// Moves a node with all below it to the end of the bin, unless it is a child of the bin already.
