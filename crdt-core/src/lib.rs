@@ -102,6 +102,7 @@ mod twins;
 pub mod types;
 mod value;
 mod version;
+mod versions;
 mod writer;
 
 pub use causal::{Causal, Invalid, Moves, Summary};
@@ -152,11 +153,14 @@ pub use types::list::{Items, List, WholeList};
 pub use types::map::{GMap, LwwMap, OrMap, SlotMap, WholeMap};
 pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
+pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};
 pub use types::text::Text;
-pub use types::{Anchor, Red, Side};
+pub use types::tree::{DocumentTree, Forest, Parent, Tree};
+pub use types::{Anchor, Json, Red, Side};
 #[cfg(feature = "serde")]
 pub use value::Custom;
 pub use value::{Element, Fields, Float, Value};
 pub use version::{Causality, VersionVector};
+pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
 pub use writer::Writer;

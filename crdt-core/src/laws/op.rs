@@ -10,11 +10,15 @@ use std::vec;
 
 mod document;
 mod list;
+mod rich_text;
 mod text;
+mod tree;
 
 pub use document::{NodeOp, NodesOp};
 pub use list::ListOp;
+pub use rich_text::RichTextOp;
 pub use text::{LETTERS, TextOp, position};
+pub use tree::TreeOp;
 
 /// Draws one of `choices`.
 pub fn one_of<T: Clone>(g: &mut Gen, choices: &[T]) -> T {

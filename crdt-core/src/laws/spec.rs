@@ -14,8 +14,10 @@ mod lattice;
 mod list;
 mod map;
 mod register;
+mod rich_text;
 mod set;
 mod text;
+mod tree;
 mod whole;
 
 pub use counter::{Bounded, Counting, Growing};
@@ -25,8 +27,10 @@ pub use lattice::{Greatest, GreatestByKey, Least};
 pub use list::ItemsByAge;
 pub use map::{AddWinsMap, BothFields, GrowingMap, StampedMap};
 pub use register::{EverySibling, LastWriter, LastWriterAlone};
+pub use rich_text::Formatted;
 pub use set::{AddWins, GrowOnly, RemoveWins};
 pub use text::{Reading, Typed};
+pub use tree::MovableNodes;
 pub use whole::{WholeItems, WholeValues};
 
 use super::execution::View;

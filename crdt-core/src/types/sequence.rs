@@ -9,6 +9,7 @@
 //! order.rs    compares them
 //! rope.rs     holds the elements, and finds the one at an index
 //! place.rs    chooses a name for what a writer inserts
+//! late.rs     chooses a name for the start of a block
 //! reserved.rs names that only one writer chooses
 //! middle.rs   ranks for inserts into the middle
 //! copy.rs     chooses a name for a move that an undo puts back
@@ -32,6 +33,7 @@ mod branch;
 pub(crate) mod columns;
 mod copy;
 mod grouped;
+mod late;
 mod load;
 mod middle;
 mod order;
@@ -417,6 +419,11 @@ impl Sequence {
         let mut turns: Vec<(u64, usize)> = spans.iter().map(|span| dots(span).first().counter()).zip(0..).collect();
         turns.order_by_key(|(counter, _)| *counter);
         turns.into_iter().for_each(|(_, at)| visit(dots(&spans[at]), spans[at].branch));
+    }
+
+    /// The dots under which the elements were first written, in order.
+    pub(crate) fn origins(&self) -> impl Iterator<Item = DotRun> {
+        self.live().map(|span| DotRun::known(self.dot(span.first()), span.len.into()))
     }
 
     /// How many runs the elements form.

@@ -4,10 +4,13 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
-use crdt_core::{Causal, Document, Edit, Kind, Merge, ReplicaId, Siblings, Side, Timestamp, Value};
+use crdt_core::types::rich_text::{Axis, Expand, FlowId};
+use crdt_core::{
+    Causal, Document, DocumentTree, Dot, Edit, Kind, Merge, Parent, ReplicaId, Siblings, Side, Timestamp, Value,
+};
 
 use super::field::id;
-use super::{pasts, typed};
+use super::{pasts, rich, typed};
 
 pub(super) type Change = fn(&mut Edit<'_, Document>, u64);
 pub(super) type Call = Box<dyn FnMut(u64)>;
@@ -113,13 +116,23 @@ fn time(n: u64) -> Timestamp {
 }
 
 /// Some index below a length.
-fn any(n: u64, len: usize) -> usize {
+pub(super) fn any(n: u64, len: usize) -> usize {
     (n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 33) as usize % len.max(1)
 }
 
 /// How many inserts into the middle a step of the history has. Names grow during the first 300, and must not after that.
 fn inserts(step: u64) -> Range<u32> {
     0..if step == 10 { 300 } else { 2 }
+}
+
+/// Some child of the root.
+fn node(tree: &DocumentTree, n: u64) -> Dot {
+    tree.child(Parent::Root, any(n, tree.child_count(Parent::Root))).unwrap()
+}
+
+/// Creates the last child of the root.
+fn append(tree: &mut Edit<'_, DocumentTree>) -> Dot {
+    tree.create(Parent::Root, tree.view().map_or(0, |tree| tree.child_count(Parent::Root))).unwrap()
 }
 
 fn first(siblings: &Siblings<Value>) -> Value {
@@ -256,7 +269,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(n),
             ReadAll "iter": f.iter().count(),
         }
-        OrMap, map, ["map/or_map"] {
+        OrMap, map, ["map/or_map", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
             Read "get": f.register(n),
@@ -264,6 +277,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "len": f.len(),
             Read "is_empty": f.is_empty(),
             Typed "typed": typed::or_map,
+            Typed "set/insert of JSON": typed::json,
             Edit "entry": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
             ReadAll "iter": f.iter().count(),
@@ -305,6 +319,32 @@ pub(super) fn types() -> Vec<Type> {
             ReadAll "iter": f.iter().count(),
             ReadAll "keys": f.iter().last(),
         }
+        RichText, rich_text, ["rich_text"] {
+            fill: rich::add_block(&mut f, n),
+            churn: rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "x")),
+            Read "main/text/attributes": (f.main().text().len(), f.main().attributes()),
+            Read "flow/as_str": f.flow(&FlowId::default()),
+            Read "passage": f.main().passage(any(n, f.main().text().len())..0),
+            Read "origins": f.main().origins(any(n, f.main().text().len())..).next(),
+            Read "revision/changed_since": f.changed_since(f.revision() + 1),
+            Edit "insert/view": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "y")),
+            Edit "insert a block": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "\n")),
+            Edit "remove": rich::somewhere(&mut f, n, |flow, at| flow.remove(at..at + 2)),
+            Edit "splice": rich::somewhere(&mut f, n, |flow, at| flow.splice(at..=at, "word")),
+            Edit "mark": rich::somewhere(&mut f, n, |flow, at| flow.mark(at..at + 9, "link", n, Expand::None)),
+            Edit "unmark": rich::somewhere(&mut f, n, |flow, at| flow.unmark(at..at + 9, "bold")),
+            Edit "set_block": rich::somewhere(&mut f, n, |flow, at| flow.set_block(at, "level", n)),
+            Edit "insert_embed/set_embed": rich::somewhere(&mut f, n, |flow, at| flow.insert_embed(at, "image")),
+            Edit "set_attribute": f.main().set_attribute("language", n),
+            Edit "insert_table/insert_tracks/remove_tracks/table/id/tracks/track/cell/span": {
+                let table = f.main().insert_table(0, 2, 1);
+                f.flow(table.cell(0, 0).unwrap()).insert(0, "cell");
+                f.remove_tracks(table.id(), Axis::Rows, 1..);
+                (table.span(0, 0), table.track(Axis::Rows, 0))
+            },
+            ReadAll "to_value/filled_tables": f.to_value(usize::MAX),
+            EditAll "clear": f.clear(),
+        }
         Text, text, ["text"] {
             fill: f.insert(any(n, f.len()), "a🙂c"),
             churn: f.splice(any(n, f.len())..=any(n, f.len()), "x"),
@@ -321,6 +361,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
             Edit "splice": f.splice(any(n, f.len())..=any(n, f.len()), "word"),
             ReadAll "chunks": f.chunks().count(),
+            ReadAll "origins": f.origins().count(),
             ReadAll "chars": f.chars().count(),
             EditAll "clear": f.clear(),
         }
@@ -362,6 +403,24 @@ pub(super) fn types() -> Vec<Type> {
             Typed "get/contains_key/len/is_empty/insert/at/remove": typed::whole_map,
             ReadAll "iter/keys": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
             EditAll "clear": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
+        }
+        Tree, tree, ["tree"] {
+            fill: append(&mut f),
+            churn: f.move_to(node(f.view().unwrap(), n), Parent::Root, any(NEW + n, f.view().unwrap().len())).unwrap(),
+            Read "len/is_empty/child_count": (f.len(), f.is_empty(), f.child_count(Parent::Root)),
+            Read "child/contains/data/get": (f.contains(node(f, n)), f.data(node(f, n))),
+            Read "parent/top/observed": (f.parent(node(f, n)), f.top(node(f, n)), f.observed(node(f, n))),
+            Read "position": f.position(node(f, n)),
+            Edit "create": append(&mut f),
+            Edit "at": f.at(node(f.view().unwrap(), n)).unwrap().register(()).write(n),
+            Edit "move_to": f.move_to(node(f.view().unwrap(), n), Parent::Node(node(f.view().unwrap(), n + 1)), 0).unwrap(),
+            Edit "trash": [n, NEW + n].map(|n| f.trash(node(f.view().unwrap(), n))),
+            Edit "restore": f.view().unwrap().child(Parent::Bin, 0).map(|node| f.restore(node).unwrap()),
+            Edit "empty_bin": (f.trash(node(f.view().unwrap(), n)), f.empty_bin()),
+            Edit "remove": assert!(f.remove(node(f.view().unwrap(), n))),
+            ReadAll "children": f.children(Parent::Root).count(),
+            ReadAll "descendants/ids": f.ids().count(),
+            EditAll "clear": f.clear(),
         }
 
         // Each insert goes between the last two, which makes the longest names.

@@ -4,7 +4,8 @@
 
 use crdt_core::{
     BoundedCounter, Counter, DotStore, DwFlag, Edit, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister,
-    MvRegister, OrMap, OrSet, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Value, WholeList, WholeMap,
+    MvRegister, OrMap, OrSet, Parent, PnCounter, Removable, ReplicaId, RwSet, Text, Timestamp, Tree, Value, WholeList,
+    WholeMap,
 };
 use std::fmt::Debug;
 
@@ -195,6 +196,34 @@ impl<T: crdt_core::Element + Few> Sample for RwSet<T> {
     }
 }
 
+impl Sample for crdt_core::RichText {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        use crdt_core::types::rich_text::{Axis, Expand};
+        let (len, inner) = (at.main().view().text().len(), number / 9);
+        let start = usize::from(inner) % (len + 1);
+        let range = start..len.min(start + 4);
+        match number % 9 {
+            0 => at.main().mark(range, "link", String::few(inner), Expand::None),
+            1 => at.main().mark(start.., "bold", true, Expand::After),
+            2 => at.main().unmark(range, "bold"),
+            3 => at.main().set_block(start * usize::from(inner % 2), "level", inner),
+            4 | 5 => at.main().insert(start, ["a longer one\n", "é😀", "\n", "b"][usize::from(inner % 4)]),
+            6 => at.main().remove(range),
+            7 => {
+                let table = at.main().insert_table(start, 1, 1);
+                table.cell(0, 0).into_iter().for_each(|cell| at.flow(cell).insert(0, "c"));
+            }
+            _ => {
+                // Reads all of it, whatever bytes it came from.
+                let text = at.view().filter(|text| text.to_value(1 << 16).is_some());
+                if let Some(table) = text.and_then(|text| Some(text.table(text.filled_tables().first()?))) {
+                    at.remove_tracks(table.id(), Axis::Rows, ..1);
+                }
+            }
+        }
+    }
+}
+
 impl Sample for Text {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), usize::from(number / 4));
@@ -242,6 +271,22 @@ impl<V: Sample + Removable> Sample for WholeMap<bool, V> {
             at.remove(key);
         } else if number % 11 == 9 || at.at(key).map(|mut value| V::edit(&mut value, inner)).is_none() {
             V::edit(&mut at.insert(key), inner);
+        }
+    }
+}
+
+impl<V: Sample + Removable> Sample for Tree<V> {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let (nodes, n): (Vec<_>, _) = (at.view().into_iter().flat_map(Self::ids).collect(), usize::from(number));
+        let parent = nodes.get(n / 3 % (nodes.len() + 2)).copied().map_or(Parent::Root, Parent::Node);
+        let index = n / 5 % (at.view().map_or(0, |tree| tree.child_count(parent)) + 1);
+        match (number % 13, nodes.get(n / 13 % nodes.len().max(1)).copied()) {
+            (0..5, Some(node)) => _ = at.move_to(node, parent, index),
+            (5, Some(node)) => _ = at.remove(node),
+            (6, Some(node)) => at.trash(node).unwrap(),
+            (7, Some(node)) => at.restore(node).unwrap(),
+            (8, Some(node)) => V::edit(&mut at.at(node).unwrap(), number / 2),
+            _ => at.create(parent, index).map(|node| V::edit(&mut at.at(node).unwrap(), number / 2)).unwrap(),
         }
     }
 }

@@ -14,7 +14,8 @@ use crate::types::map::LwwMap;
 use crate::types::register::{LwwRegister, MvRegister};
 use crate::types::set::{GSet, OrSet, RwSet};
 use crate::types::text::Text;
-use crate::{Edit, Value};
+use crate::types::tree::DocumentTree;
+use crate::{Edit, RichText, Value};
 
 macro_rules! readers {
     ($name:ty; $($method:ident, $kind:ident, $store:ty, $get:ident;)+) => { $(
@@ -68,17 +69,17 @@ macro_rules! removable_kinds {
     ($($kinds:tt)+) => {
         impl<K: Name> Nodes<K> {
             readers! { K; $($kinds)+ }
-            container_readers! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; record, Record, Document, record; }
+            container_readers! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; record, Record, Document, record; }
         }
 
         impl<K: Name> Edit<'_, Nodes<K>> {
             cursors! { K; $($kinds)+ }
-            container_cursors! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; }
+            container_cursors! { K; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; }
         }
 
         impl Edit<'_, DocumentGrowMap> {
             cursors! { Value; $($kinds)+ }
-            container_cursors! { Value; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; }
+            container_cursors! { Value; map, OrMap, DocumentMap, or_map; list, List, DocumentList, list; tree, Tree, DocumentTree, tree; }
         }
     };
 }
@@ -125,4 +126,16 @@ other_kinds! {
     dw_flag, DwFlag, DwFlag, dw_flag;
     g_set, GSet, GSet<Value>, g_set;
     rw_set, RwSet, RwSet<Value>, rw_set;
+}
+
+impl<K: Name> Nodes<K> {
+    container_readers! { K; rich_text, RichText, RichText, rich_text; }
+}
+
+impl<K: Name> Edit<'_, Nodes<K>> {
+    container_cursors! { K; rich_text, RichText, RichText, rich_text; }
+}
+
+impl Edit<'_, DocumentGrowMap> {
+    container_cursors! { Value; rich_text, RichText, RichText, rich_text; }
 }

@@ -10,6 +10,8 @@ export type Change = { readonly path: Path } & (
       readonly by: number | bigint;
     }
   | { readonly kind: "flag"; readonly value: boolean }
+  /** Something was written in a rich text. Its `onSplice` and its snapshots say what. */
+  | { readonly kind: "richText" }
   | {
       readonly kind: "register";
       /**
@@ -37,6 +39,13 @@ export type Change = { readonly path: Path } & (
        * into those after. A move is a removal and an insertion of one id.
        */
       readonly steps?: readonly { readonly action: "insert" | "remove"; readonly index: number; readonly id: string }[];
+    }
+  | {
+      readonly kind: "tree";
+      /** The ids of nodes. Trashing is a move, and the nodes below a moved one are not named. Ask the tree where they are now. */
+      readonly added: readonly string[];
+      readonly removed: readonly string[];
+      readonly moved: readonly string[];
     }
   | {
       /** Elements of a set, or keys of a map. A change under a key that stays is reported separately, with its own path. */

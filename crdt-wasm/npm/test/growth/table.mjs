@@ -77,6 +77,25 @@ const list = (type) =>
     clear,
   });
 const append = (f, n) => (f.has("items") ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
+/** The root has many children, and the bin few. A snapshot copies the siblings of what has changed. */
+const binned = (f, n) => f.create("bin", { title: n }).id;
+const onNode = (run) => ({ before: (f, n) => [binned(f, n), binned(f, n)], run: (f, n, [id, other]) => run(f, id, other, n) });
+const tree = row(t.tree(t.struct({ title: t.lwwRegister() })), { grow: (f, n) => f.create("root", { title: n }), churn: (f, n) => f.remove(binned(f, n)) }, {
+  ...getters("size"),
+  ...Object.fromEntries(["has", "children", "parentOf", "indexOf", "topOf", "canMove", "move", "restore", "remove", "emptyBin"].map((name) => [name, onNode((f, id, other) => f[name](id, other))])),
+  get: onNode((f, id, _, n) => f.get(id).title.set(-n)),
+  create: (f, n) => f.create("root", { title: n }, 5),
+  trash: { before: (f) => f.create("root").id, run: (f, _, id) => f.trash(id) },
+  clear,
+});
+
+/** A rich text grows by blocks of one length, as an edit costs the blocks that it touches. */
+function addBlock(f, n) {
+  f.insert(f.length, "\nsome words");
+  f.setBlock(f.length, { level: n % 3 });
+  f.mark(f.length - 5, f.length, "bold");
+}
+const inTable = (run) => ({ before: (f) => f.insertTable(0, 2, 2), run: (_, __, table) => run(table) });
 
 export const TABLE = {
   gCounter: counter(t.gCounter(), { "increment many times in one turn": (f) => Array.from({ length: 8 }, () => f.increment()) }),
@@ -115,7 +134,32 @@ export const TABLE = {
     // It passes the places of removed text, of which a replica remembers a bounded number.
     clear: { ...clear, growsWith: ["size", "history"] },
   }),
+  richText: row(t.richText(), { grow: addBlock, churn: (f, n) => f.setBlock(0, { level: n }) }, {
+    ...getters("length"),
+    toString: whole((f) => f.toString()),
+    snapshot: whole((f) => f.snapshot()),
+    toJSON: whole((f) => f.toJSON()),
+    onSplice: whole((f) => f.onSplice(() => {})()),
+    insert: (f) => f.insert(middle(f), "x"),
+    "insert a block": (f) => f.insert(middle(f), "\n"),
+    delete: (f) => f.delete(middle(f), 1),
+    splice: (f) => f.splice(middle(f), 2, "yz"),
+    mark: (f, n) => f.mark(middle(f), middle(f) + 9, "color", n),
+    unmark: { before: (f) => f.mark(20, 25, "italic"), run: (f) => f.unmark(21, 24, "italic") },
+    setBlock: (f, n) => f.setBlock(middle(f), { level: n }),
+    insertEmbed: (f) => f.insertEmbed(30, "image"),
+    setEmbed: (f, n) => f.setEmbed(30, { width: n }),
+    insertTable: (f) => f.insertTable(0, 2, 2),
+    "insertTable and type in a cell": inTable((table) => table.cell(1, 1).insert(0, "x")),
+    "insertTable and add a row": inTable((table) => table.insertRows(1)),
+    tables: whole((f) => f.tables()),
+    anchor: (f) => f.anchor(middle(f), "after"),
+    resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
+    // Its redo nearly doubles once, between 400 and 1,000 writers. It is flat below, and up to 4,000.
+    clear: { ...clear, growsWith: ["size", "writers"] },
+  }),
   list: list(t.list),
+  tree,
   wholeList: list(t.wholeList),
   wholeMap: map(t.wholeMap(t.lwwRegister(), { large: true }), putValue, toggle(putValue), { get: { before: putValue, run: (f, n) => f.get(key(n)).set(0) }, set: putValue, ...removable(putValue) }),
   // At run time its root is a map, whose members the declarations do not offer.
