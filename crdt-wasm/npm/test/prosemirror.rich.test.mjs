@@ -154,7 +154,7 @@ test("an edit of others keeps the positions around it, and no plugin answers it 
 });
 
 test("a keystroke makes and compares as many nodes in a long text as in a short one", async (context) => {
-  const spies = ["copy", "sameMarkup"].map((name) => context.mock.method(Node.prototype, name).mock);
+  const spies = ["copy", "sameMarkup", "child"].map((name) => context.mock.method(Node.prototype, name).mock);
   const count = async (paragraphs) => {
     const base = replica(9);
     base.root.body.assign("words\n".repeat(paragraphs));
@@ -201,7 +201,7 @@ test("a schema that checks nothing itself gets no script from peers", () => {
   const { body } = replica(1).root;
   const links = ["javascript:a()", "\x01 jav\nascript:a()", ["javascript:a()"], "data:image/svg+xml,<svg/>", ["data:text/html", "x"], "vbscript:a"];
   const content = links.flatMap((href) => [{ text: "x", marks: { link: { href } } }, { embed: { type: "image", src: href } }]);
-  const fine = { embed: { type: "image", src: "data:image/png;base64,AA", alt: "JavaScript: a book" }, marks: { link: { href: "mailto:a@b.c" } } };
+  const fine = { embed: { type: "image", src: "data:image/png;base64,AA", alt: "JavaScript: a book" }, marks: { link: { href: "mailto:a@b.c" }, "comment:Data: 3, 4": { id: "Data: 3, 4" } } };
   body.assign([{ attrs: { type: "heading", level: "ttp://www.w3.org/1999/xhtml script" }, content: [...content, fine] }]);
   assert.deepEqual(blocksOf(nodeOf(body, basic)), [{ attrs: { type: "heading" }, content: [{ text: "xxxxxx", marks: {} }, fine] }]);
 });

@@ -45,7 +45,7 @@ export function shownLine(attrs: Attrs): Attrs {
   const lists = path.flatMap(([name]) => LISTS.get(name) ?? []);
   const list = lists.at(-1) === "unchecked" && attrs[CHECKED] ? "checked" : lists.at(-1);
   if (list) return safe({ ...others, list, indent: Math.min(lists.length - 1, INDENT_MAX) || undefined });
-  const kind = type === "heading" ? { header: isWithin(level, 6) ? level : 1 } : type === "codeBlock" ? { "code-block": language ?? "plain" } : undefined;
+  const kind = type === "heading" ? { header: isWithin(level, 6) ? level : 1 } : type === "codeBlock" ? { "code-block": typeof language === "string" && /^[\w+#.-]+$/.test(language) ? language : "plain" } : undefined;
   return safe({ ...others, indent: isWithin(indent, INDENT_MAX) ? indent : undefined, ...(kind ?? { blockquote: path.some(([name]) => name === "blockquote") || undefined }) });
 }
 
@@ -65,10 +65,17 @@ export function shownMarks(marks: Attrs): Attrs {
   return marks === NONE ? NONE : safe({ ...marks, link: (marks.link as Attrs | undefined)?.href ?? marks.link });
 }
 
+/** Quill's `getSemanticHTML` escapes neither the source of a video nor a formula. */
+function inert(type: unknown, value: Value | undefined): Value | undefined {
+  if (!hasSource(type) && type !== "formula") return value;
+  if (typeof value !== "string") return undefined;
+  return type === "formula" ? value.replace(/<(?! )/g, "< ") : value.replace(/["<>]/g, (sign) => encodeURIComponent(sign));
+}
+
 export function shownEmbed(embed: Attrs): [type: string, value: Value, formats: Attrs] | undefined {
   const { type } = embed;
-  const value = hasSource(type) ? embed.src : embed.value;
-  const fits = typeof type === "string" && value !== undefined && isSafe(type, value) && (!hasSource(type) || typeof value === "string");
+  const value = inert(type, hasSource(type) ? embed.src : embed.value);
+  const fits = typeof type === "string" && value !== undefined && isSafe(type, value);
   return fits ? [type, value, safe(only(embed, (key) => OF_EMBEDS.includes(key)))] : undefined;
 }
 

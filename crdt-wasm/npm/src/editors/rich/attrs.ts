@@ -73,12 +73,12 @@ export function storedMarks(marks: readonly Mark[]): Attrs {
   );
 }
 
-/** Leaves out marks that are unknown, unsafe, or not allowed there. */
+/** Leaves out marks that are unknown or not allowed there, and unsafe links. */
 export function shownMarks(marks: Attrs, schema: Schema, parent?: NodeType): readonly Mark[] {
   let set: readonly Mark[] = [];
   for (const [key, value] of Object.entries(marks)) {
     const type = markTypeOf(schema, key);
-    if (type && value !== false && parent?.allowsMarkType(type) !== false && isSafe(key, value)) set = created(type, typeof value === "object" ? (value as Attrs) : NONE)?.addToSet(set) ?? set;
+    if (type && value !== false && parent?.allowsMarkType(type) !== false && isSafe("href", (value as Attrs).href)) set = created(type, typeof value === "object" ? (value as Attrs) : NONE)?.addToSet(set) ?? set;
   }
   return set;
 }

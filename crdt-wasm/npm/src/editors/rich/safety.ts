@@ -1,8 +1,8 @@
 // Editors check links when a user types or pastes them. What peers write comes past those checks, so it is checked here.
 
 /** These hold words for people, which may begin like a URL. */
-const PROSE = ["alt", "title", "label"];
-const SCRIPT = /^(?:(?:java|vb|live)script:|data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[^,]*,)/i;
+const PROSE = ["alt", "title", "label", "caption", "text", "comment", "description"];
+const SCRIPT = /^(?:(?:java|vb|live)script:|data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[a-z]+\/[^,]*,)/i;
 const MARKUP = /^(?:srcdoc|(?:inner|outer)html)$/i;
 
 /** Whether a browser could run no part of the value of an attribute or mark. */

@@ -1,6 +1,6 @@
 // Keeps the latest moment of a rich text, and reads only the lines again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
-import { type Block, EMBED, equal, NESTING_MAX, NONE, withPart } from "./blocks.js";
+import { type Block, CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, withPart } from "./blocks.js";
 import { type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import { END, QUESTION, type Stored } from "./stored.js";
 
@@ -20,6 +20,9 @@ const isHolder = (line: Line) => line.runs.some((run) => tableIdOf(run) !== unde
 const sameItems = <T>(one: readonly T[], other: readonly T[], same: (a: T, b: T) => boolean = Object.is) =>
   one.length === other.length && one.every((item, at) => same(item, other[at] as T));
 const sameRun = (one: Run, other: Run) => one.text === other.text && equal(one.marks, other.marks) && equal(one.embed, other.embed);
+
+const isEmpty = ({ lines }: Flow) => lines.length === 1 && lines[0]!.text === "";
+const gridOf = ({ tracks, cells }: Table) => ({ tracks, spans: cells.map((row) => row.map((cell) => [cell?.rowspan ?? 0, cell?.colspan ?? 0] as const)) });
 
 function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly Line[]): IndexedFlow {
   const olds = flow.lines.slice(from, to);
@@ -41,6 +44,7 @@ export class Cache {
   #tables = new Map<string, readonly [Table, isOuter: boolean]>();
   #strays = new Map<string, Line>();
   #lastStray = 0;
+  #filled: string[] = [];
   #revision: Uint8Array = new Uint8Array(8);
   #root: IndexedFlow | undefined;
 
@@ -60,9 +64,15 @@ export class Cache {
       const [id, range] = [from.blockText(), [from.u32(), from.u32()] as const];
       if (!changes.get(id)?.push(range)) changes.set(id, [range]);
     }
-    const { holders } = this.#flows.get("") ?? {};
-    for (const [id, ranges] of changes) if (this.#flows.has(id)) this.#flows.set(id, this.#reread(this.flow(id), ranges));
-    if (!isKnown || changes.size > Number(changes.has("")) || this.flow("").holders !== holders) this.#placeTables(new Set(Array.from(changes.keys(), tableOfFlow)));
+    // Most edits in a cell leave all tables, rows and spans as they are.
+    let isReshaped = !isKnown;
+    for (const [id, ranges] of changes) {
+      const old = this.#flows.get(id);
+      const flow = old && this.#reread(old, ranges);
+      if (flow) this.#flows.set(id, flow);
+      isReshaped ||= !old || !flow || old.holders !== flow.holders || old.attrs !== flow.attrs || isEmpty(old) !== isEmpty(flow);
+    }
+    if (isReshaped || changes.size > Number(changes.has(""))) this.#placeTables(new Set(Array.from(changes.keys(), tableOfFlow)), isReshaped);
     const main = this.flow("");
     this.#revision = revision;
     return (this.#root = replaced(main, main.lines.length, main.lines.length, [...this.#strays.values()]));
@@ -102,7 +112,9 @@ export class Cache {
   }
 
   /** Each table shows at its first embed, so none is inside itself. */
-  #placeTables(changed: ReadonlySet<string>): void {
+  #placeTables(changed: ReadonlySet<string>, isReshaped: boolean): void {
+    // Empty cells take no bytes, so a peer could send millions.
+    let cellsLeft = CELLS_MAX;
     const [before, strays, met] = [this.#tables, this.#strays, new Set<string>()];
     [this.#tables, this.#strays] = [new Map(), new Map()];
     const fill = (id: string, depth: number) => {
@@ -117,16 +129,23 @@ export class Cache {
       return flow;
     };
     const place = (id: string | undefined, depth: number): Table | undefined => {
-      if (id === undefined || depth >= NESTING_MAX || met.has(id)) return undefined;
+      if (id === undefined || depth >= NESTING_MAX || cellsLeft <= 0 || met.has(id)) return undefined;
       met.add(id);
       const old = before.get(id);
-      const now = old && !old[1] && !changed.has(id) ? old : this.#readTable(id, old?.[0], (cell) => fill(cell, depth + 1));
+      const grid = old && !(isReshaped && changed.has(id)) ? undefined : this.#stored.grid(id);
+      const { tracks } = grid ?? old![0];
+      cellsLeft -= tracks[0].length * tracks[1].length;
+      const now = old && !old[1] && !changed.has(id) ? old : this.#readTable(id, grid ?? gridOf(old![0]), old?.[0], (cell) => fill(cell, depth + 1));
       if (now) this.#tables.set(id, now);
       return now?.[0];
     };
     fill("", 0);
-    for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) {
-      const table = place(from.blockText(), 0);
+    if (isReshaped) {
+      this.#filled = [];
+      for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) this.#filled.push(from.blockText());
+    }
+    for (const filled of this.#filled) {
+      const table = place(filled, 0);
       if (!table) continue;
       const old = strays.get(table.id);
       const id = old?.id ?? (this.#lastStray -= 2);
@@ -136,8 +155,7 @@ export class Cache {
     for (const [id, [old]] of before) this.#forget(old, this.#tables.get(id)?.[0]);
   }
 
-  #readTable(id: string, old: Table | undefined, read: (cell: string) => IndexedFlow): readonly [Table, boolean] | undefined {
-    const { tracks, spans } = this.#stored.grid(id);
+  #readTable(id: string, { tracks, spans }: ReturnType<typeof gridOf>, old: Table | undefined, read: (cell: string) => IndexedFlow): readonly [Table, boolean] | undefined {
     if (tracks.some(({ length }) => length === 0)) return undefined;
     const olds = new Map(old?.cells.flat().map((cell) => [cell?.flow, cell]));
     let isOuter = false;

@@ -79,7 +79,7 @@ export class Stored {
     for (const at of embeds.keys()) cuts.push([at], [at + 1]);
     // From the back, and what ends before what begins.
     cuts.sort((one, other) => other[0] - one[0] || other.length - one.length);
-    const open = new Map<string, Value>();
+    const open = new OpenMarks();
     let marks = NONE;
     const lines = blocks.map(([begin, attrs], line) => {
       const [end, runs] = [(blocks[line + 1]?.[0] ?? text.length + 1) - 1, [] as Run[]];
@@ -87,10 +87,9 @@ export class Stored {
         const left = cuts.length;
         while ((to = Math.min(cuts.at(-1)?.[0] ?? end, end)) <= at) {
           const [, key, value] = cuts.pop()!;
-          if (value !== undefined) open.set(key!, value);
-          else if (key !== undefined) open.delete(key);
+          if (key !== undefined) open.set(key, value);
         }
-        if (cuts.length < left) marks = open.size > 0 ? Object.freeze(Object.fromEntries([...open].sort(([one], [other]) => (one < other ? -1 : 1)))) : NONE;
+        if (cuts.length < left) marks = open.shown();
         runs.push({ text: text.slice(at, to), marks, embed: embeds.get(at) });
       }
       return lineOf(ids[begin]!, attrs, runs, ids.slice(begin + 1, end + 1));
@@ -103,6 +102,31 @@ export class Stored {
     const length = this.ask(QUESTION.length, id).u32();
     if (at > length) return `position ${at} is beyond the end of the text: its length is ${length}`;
     return action === ACTION.embed ? `no embed is at position ${at}` : "a position is in the middle of a character, between the halves of a surrogate pair";
+  }
+}
+
+/** Each run has a copy of its marks. Without a limit, nested comments would take the square of their number. */
+const MARKS_MAX = 64;
+
+/** The marks at a position, by key. Those that may overlap come last, so they never hide bold. */
+class OpenMarks {
+  readonly #all: [key: string, value: Value][] = [];
+
+  /** Begins a mark, or without a value ends it. */
+  set(key: string, value: Value | undefined): void {
+    const isBefore = (other: string) => (other.includes(":") === key.includes(":") ? other < key : key.includes(":"));
+    let [low, high] = [0, this.#all.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (isBefore(this.#all[middle]![0])) low = middle + 1;
+      else high = middle;
+    }
+    if (value === undefined) this.#all.splice(low, 1);
+    else this.#all.splice(low, 0, [key, value]);
+  }
+
+  shown(): Attrs {
+    return this.#all.length > 0 ? Object.freeze(Object.fromEntries(this.#all.slice(0, MARKS_MAX))) : NONE;
   }
 }
 

@@ -59,6 +59,18 @@ export const FORMATS = [
     },
   },
   {
+    title: "the source of a peer's video brings no markup into the export",
+    only: ["quill"],
+    content: "",
+    async play({ run }) {
+      const html = await run(() => {
+        body.insertEmbed(0, "video", { src: '/"><img src=x>' });
+        return editor.view.getSemanticHTML();
+      });
+      assert.match(html, /href="\/%22%3E%3Cimg/);
+    },
+  },
+  {
     title: "cursors show in a cell, a tick arrives, and the command undoes only the own edit",
     only: ["tiptap"],
     content: "",
