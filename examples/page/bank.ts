@@ -10,7 +10,7 @@ export interface Voters {
 
 const schema = {
   // A list, because the id of an item names the record that wrote it.
-  claims: t.red(t.list(t.struct({ name: t.lwwRegister<string>(), owner: t.lwwRegister<string>() }))),
+  claims: t.red(t.wholeList(t.struct({ name: t.lwwRegister<string>(), owner: t.lwwRegister<string>() }))),
   /** What each account has gained or lost since it was opened. */
   gains: t.red(t.map(t.counter())),
   likes: t.gCounter(),
@@ -55,9 +55,7 @@ export class Bank {
   claim(name: string, owner: string, onUnknown: () => void): Promise<End> {
     return this.#commit(onUnknown, () => {
       if (this.ownerOf(name) !== undefined) return "refused";
-      const claim = this.doc.root.claims.push();
-      claim.name.set(name);
-      claim.owner.set(owner);
+      this.doc.root.claims.push({ name, owner });
       return "done";
     });
   }

@@ -1,5 +1,6 @@
 // What everybody has to see, above all else.
 import { byId, write } from "./dom.ts";
+import { focusScene } from "./scenes.ts";
 
 function show(id: "trouble" | "note", text: string): void {
   const banner = byId(id);
@@ -15,6 +16,6 @@ export function note(text: string): void {
   show("note", text);
   byId("note-close").onclick = () => {
     byId("note").hidden = true;
-    byId("goods").focus();
+    focusScene();
   };
 }

@@ -2,6 +2,7 @@
 import { conflict } from "./conflict.ts";
 import { byId, did, el, keep, write } from "./dom.ts";
 import { type Product, type ProductName, type Stall, titleOf } from "./market.ts";
+import { onlyIn } from "./scenes.ts";
 import { money, card as texts } from "./texts.ts";
 
 /** Runs an edit under this tab's name. */
@@ -59,36 +60,34 @@ export function card(stall: Stall, name: ProductName, act: Act): () => void {
     newTag.value = "";
   });
 
+  const stepper = el(
+    "span",
+    { class: "stepper", role: "group", "aria-label": texts.stockLabel(name) },
+    button("stock", "−", texts.less(name), () => product.stock.decrement()),
+    stock,
+    button("stock", "+", texts.more(name), () => product.stock.increment()),
+  );
+  const details = el(
+    "div",
+    { class: "details" },
+    el("label", { class: "field price-field" }, texts.price, price),
+    prices.element,
+    el("div", { class: "row" }, el("span", { class: "label" }, texts.stock), stepper),
+    tags,
+    tagForm,
+    open,
+  );
+  const toCart = button("cart", texts.toCart, texts.toCartLabel(name), () => stall.root.cart.get(name).count.increment());
   const element = el(
     "article",
     { class: "card", "data-product": name, tabIndex: -1 },
     el("ul", { class: "lookers", "aria-label": texts.lookers(name), hidden: true }),
     el("p", { class: "only-here", hidden: true }, texts.onlyHere),
-    el("div", { class: "card-top" }, title, open),
-    el("label", { class: "field price-field" }, texts.price, price),
-    prices.element,
-    el(
-      "div",
-      { class: "row" },
-      el("span", { class: "label" }, texts.stock),
-      el(
-        "span",
-        { class: "stepper", role: "group", "aria-label": texts.stockLabel(name) },
-        button("stock", "−", texts.less(name), () => product.stock.decrement()),
-        stock,
-        button("stock", "+", texts.more(name), () => product.stock.increment()),
-      ),
-    ),
-    tags,
-    tagForm,
-    el(
-      "div",
-      { class: "row actions" },
-      like,
-      button("cart", texts.toCart, texts.toCartLabel(name), () => stall.root.cart.get(name).count.increment(), "primary"),
-    ),
+    el("div", { class: "card-top" }, title, onlyIn(["offline", "presence", "crash", "sync", "levels"], like), onlyIn(["cart"], toCart)),
+    onlyIn(["offline"], details),
   );
-  byId("cards").append(element);
+  // Most scenes need only one product.
+  byId("cards").append(name === "bread" ? element : onlyIn(["cart", "presence"], element));
 
   function draw(): void {
     if (document.activeElement !== title) title.value = titleOf(stall, name);

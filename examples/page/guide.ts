@@ -3,6 +3,7 @@ import type { Act } from "./card.ts";
 import { byId, did, el, keep, onDid, write } from "./dom.ts";
 import type { Here } from "./here.ts";
 import type { Stall } from "./market.ts";
+import { focusScene, replaceScene } from "./scenes.ts";
 import { guide as texts } from "./texts.ts";
 
 /** One half of a step: what to do in a tab, what counts as having done it, and a hand for who does not want to. */
@@ -14,7 +15,9 @@ interface Half {
 
 interface Step {
   readonly title: string;
-  /** What to look at; the first of them is scrolled to. */
+  /** Where it plays, if not in the first scene. */
+  readonly scene?: string;
+  /** What to look at. */
   readonly watch: string;
   /** In the tab that leads. */
   readonly here: Half;
@@ -54,7 +57,7 @@ export class Guide {
     addEventListener("keydown", ({ key }) => {
       if (key === "Escape" && this.#role) this.#close();
     });
-    addEventListener("pagehide", () => this.#role === "leads" && this.#say({ kind: "end" }));
+    for (const leaving of ["hashchange", "pagehide"]) addEventListener(leaving, () => this.#end());
     onDid((what) => {
       if (!this.#half?.done?.test(what)) return;
       if (this.#role === "follows") this.#say({ kind: "did", at: this.#at });
@@ -84,7 +87,7 @@ export class Guide {
       },
       {
         title: texts.cut.title,
-        watch: "#online, #state",
+        watch: "#online",
         here: { text: texts.cut.here, done: /^offline$/, hand: line(false) },
         there: { text: texts.cut.there },
       },
@@ -102,13 +105,14 @@ export class Guide {
       },
       {
         title: texts.seat.title,
+        scene: "seats",
         watch: "#seats",
         here: { text: texts.seat.here, done: /^seats sell$/, hand: press("seats-sell") },
         there: { text: texts.seat.there, done: /^seats sell$/, hand: press("seats-sell") },
       },
       {
         title: texts.back.title,
-        watch: `${BREAD}, #seats`,
+        watch: BREAD,
         here: { text: texts.back.here, done: /^online$/, hand: line(true) },
         there: { text: texts.back.there },
       },
@@ -164,6 +168,7 @@ export class Guide {
     const step = this.#steps[at];
     if (!step) return;
     this.#at = at;
+    replaceScene(step.scene ?? "offline");
     this.#did = { here: false, there: false };
     clearTimeout(this.#compare);
     const [half, leads, last] = [this.#half, this.#role === "leads", at + 1 === this.#steps.length];
@@ -173,7 +178,6 @@ export class Guide {
     write(byId("guide-title"), step.title);
     write(byId("guide-text"), half?.text ?? "");
     byId("guide-do").hidden = !half?.hand;
-    byId("guide-tab").hidden = !leads || at > 0;
     byId("guide-back").hidden = !leads || at === 0;
     byId("guide-next").hidden = !leads;
     write(byId("guide-next"), last ? texts.finish : texts.next);
@@ -203,11 +207,7 @@ export class Guide {
   #watch(selector: string): void {
     for (const element of document.querySelectorAll(".watch")) element.classList.remove("watch");
     if (!selector) return;
-    const watched = document.querySelectorAll(selector);
-    for (const element of watched) element.classList.add("watch");
-    const still = matchMedia("(prefers-reduced-motion: reduce)").matches;
-    const whole = watched[0]?.closest("[data-product], .panel") ?? watched[0];
-    whole?.scrollIntoView({ block: "start", behavior: still ? "auto" : "smooth" });
+    for (const element of document.querySelectorAll(selector)) element.classList.add("watch");
   }
 
   /** Looks until all that can be asked have the same bytes. */
@@ -234,12 +234,14 @@ export class Guide {
   }
 
   #close(): void {
-    if (this.#role === "leads") this.#say({ kind: "end" });
     this.#end();
-    byId("guide-start").focus({ preventScroll: true });
+    // Only the first scene has the button.
+    if (byId("guide-start").offsetParent) byId("guide-start").focus();
+    else focusScene();
   }
 
   #end(): void {
+    if (this.#role === "leads") this.#say({ kind: "end" });
     this.#role = undefined;
     clearTimeout(this.#compare);
     byId("guide").hidden = true;
@@ -251,7 +253,7 @@ export class Guide {
 /** What the replicas in Rust have, as they say. */
 async function replicas(): Promise<{ name: string; sum: string }[]> {
   try {
-    return (await (await fetch("/replicas.json")).json()) as { name: string; sum: string }[];
+    return (await (await fetch("replicas.json")).json()) as { name: string; sum: string }[];
   } catch {
     return []; // the server is gone
   }

@@ -14,9 +14,13 @@ type Press = { name: string } | { from: Account };
 export function order(voters: Voters): void {
   const bank = new Bank(voters);
   let link: Link | undefined;
+  const followSwitch = () => {
+    link?.close();
+    link = document.documentElement.dataset.offline === "true" ? undefined : connect(bank.doc, webSocket(voters.relay));
+  };
+  followSwitch();
   onDid((what) => {
-    if (what === "offline") link?.close();
-    if (what === "online") link = connect(bank.doc, webSocket(voters.relay));
+    if (what === "online" || what === "offline") followSwitch();
   });
 
   const obey = (press: Press) => {

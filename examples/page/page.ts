@@ -18,6 +18,7 @@ import { order } from "./order.ts";
 import { plans } from "./plans.ts";
 import { policies } from "./policies.ts";
 import { reads } from "./reads.ts";
+import { scenes, startIn } from "./scenes.ts";
 import { lastSeats } from "./seats.ts";
 import { type State, watchState } from "./sum.ts";
 import { switches } from "./switches.ts";
@@ -29,7 +30,7 @@ import type { Pair } from "./visit.ts";
 import { who } from "./who.ts";
 
 async function open() {
-  const settings = (await (await fetch("/settings.json")).json()) as { relay: string; document: string; voters: string[]; pair: Pair; bank: Voters };
+  const settings = (await (await fetch("settings.json")).json()) as { relay: string; document: string; voters: string[]; pair: Pair; bank: Voters };
   const disk = new Disk(indexedDb());
   const stall = await openDoc({ schema, documentId: settings.document, store: disk, voters: settings.voters });
   // For whoever opens the console: the document itself, and its presence.
@@ -66,10 +67,11 @@ async function open() {
   });
   if (!isSecureContext) banner.note(insecure);
   killable(stall, disk);
-  order(settings.bank);
   links(stall, here, settings.relay);
-  reads(settings.pair);
-  switches();
+  // These keep asking their servers.
+  startIn(["order"], () => order(settings.bank));
+  startIn(["reads"], () => reads(settings.pair));
+  startIn(["order", "reads"], switches);
   watchState(stall, (now) => {
     state = now;
     here.show({ sum: now.sum });
@@ -79,6 +81,7 @@ async function open() {
   draw();
 }
 
+scenes();
 open().catch((error: unknown) => {
   banner.trouble(trouble.notOpened(error));
   throw error;

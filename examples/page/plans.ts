@@ -16,7 +16,7 @@ export function plans(stall: Stall, act: Act): () => void {
   byId("chore-form").addEventListener("submit", (event) => {
     event.preventDefault();
     const words = input.value.trim();
-    if (words) act(() => chores.push((chore) => chore.set(words)));
+    if (words) act(() => chores.push(words));
     input.value = "";
   });
 

@@ -21,7 +21,7 @@ export function policies(): void {
 }
 
 async function tryOut(name: string): Promise<readonly [string, string]> {
-  const answer = await fetch(`/policies/${name}`, { method: "PUT", signal: AbortSignal.timeout(WITHIN_MS) });
+  const answer = await fetch(`policies/${name}`, { method: "PUT", signal: AbortSignal.timeout(WITHIN_MS) });
   if (!answer.ok) throw new Error(await answer.text());
   return answer.json();
 }

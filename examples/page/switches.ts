@@ -6,7 +6,7 @@ const NAMES = ["plug", "line", "voter-b", "voter-c"] as const;
 
 export function switches(): void {
   const ask = async (method: string, path: string) => {
-    const all: Record<string, boolean> | undefined = await fetch(`/switches${path}`, { method, cache: "no-store" })
+    const all: Record<string, boolean> | undefined = await fetch(`switches${path}`, { method, cache: "no-store" })
       .then((answer) => answer.json())
       .catch(() => undefined);
     for (const name of NAMES) byId<HTMLButtonElement>(name).disabled = !all;

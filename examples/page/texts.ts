@@ -19,6 +19,12 @@ export const names = {
   nobody: "somebody",
 };
 
+export const scenes = {
+  title: (scene: string) => `${scene} · Market stall`,
+  prev: (scene: string) => `← ${scene}`,
+  next: (scene: string) => `${scene} →`,
+};
+
 export const trouble = {
   notOpened: (error: unknown) => `The stall could not be opened: ${because(error)}`,
   notMade: (error: unknown) => `That edit was not made: ${because(error)}`,
@@ -247,7 +253,7 @@ export const guide = {
   },
   prices: {
     title: "Both write a price",
-    here: "Write another price for the bread here, and yet another in the other tab. Neither can know of the other; what is unsent is counted under “This tab”.",
+    here: "Write another price for the bread here, and yet another in the other tab. Neither can know of the other; what is unsent is counted under “Edits of this tab”.",
     there: "Write another price for the bread here as well. The other tab can’t know of it.",
   },
   tags: {

@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, card, drawn, equal, flip, note, open, picture, tidy, until } from "./stall.mjs";
+import { bytes, card, drawn, equal, flip, note, open, picture, tidy, until, visit } from "./stall.mjs";
 
 let stall;
 before(async () => {
-  stall = await open();
+  stall = await open("cart");
 });
 after(() => stall?.stop());
 afterEach(() => tidy(stall));
@@ -53,7 +53,7 @@ test("two tabs and a replica in Rust write a note apart, and all see all of them
     assert.equal((await lines(page)).bread[0], 2);
   }
   await drawn(async () => assert.match(await line(one, "bread").innerText(), new RegExp(`“in one piece” by ${name}`)));
-  await drawn(async () => assert.match(await one.locator("#news").innerText(), /Sourdough loaf: several notes were written at the same time/));
+  await drawn(async () => assert.match(await one.locator("#news").textContent(), /Sourdough loaf: several notes were written at the same time/));
   await picture(one, "notes", 1280);
   await picture(one, "notes", 360);
   await one.emulateMedia({ colorScheme: "dark" });
@@ -97,6 +97,7 @@ test("a line that is taken out while somebody writes on it keeps what was writte
   await drawn(async () => assert.equal(await focus(two), "cart-panel", "the focus is not back at the top of the page"));
   await flip(one);
   await until(() => lines(two), ({ cheese }) => cheese?.[0] === 0 && cheese[1] === "the old one");
+  await visit(two, "offline");
   await two.locator("#news").getByText("note “the old one”").waitFor();
 });
 
@@ -112,6 +113,7 @@ test("what is typed on a line that somebody else takes out does not bring it bac
 
 test("two tabs type in the plans and move one chore at once: no word is lost, no chore is doubled, and Rust has the same", async () => {
   const [other, page] = [await stall.tab(), await stall.tab()];
+  for (const tab of [other, page]) await visit(tab, "plans");
   const chores = async (tab) => (await tab.locator("#chores span").allTextContents()).join();
   for (const chore of ["sweep", "bake", "count", "rest"]) {
     await page.getByLabel("New chore").fill(chore);

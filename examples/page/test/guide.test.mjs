@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, card, drawn, equal, figure, flip, open, picture, setPrice, shown, tidy, until } from "./stall.mjs";
+import { bytes, card, drawn, equal, figure, flip, open, picture, setPrice, shown, tidy, until, visit } from "./stall.mjs";
 
 let stall;
 before(async () => {
@@ -101,7 +101,7 @@ test("it is used by keyboard, goes back, and is put away", async () => {
   await drawn(async () => assert.equal(await focus(), "guide-start", "the focus is where it came from"));
 });
 
-test("a tab that follows may leave the guide alone", async () => {
+test("a tab that follows may leave the guide alone, and another scene ends it", async () => {
   const [one, two] = [await stall.tab(), await stall.tab()];
   const name = two.getByLabel("Name");
   await name.focus();
@@ -110,5 +110,7 @@ test("a tab that follows may leave the guide alone", async () => {
   assert.ok(await name.evaluate((element) => element === document.activeElement), "somebody was in the middle of something");
   await two.getByRole("button", { name: "End the guided minute" }).click();
   await drawn(async () => assert.ok(await guide(one).isVisible()));
+  await visit(one, "cart");
+  await one.locator("#guide").waitFor({ state: "hidden" });
   await one.close();
 });

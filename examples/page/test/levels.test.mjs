@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { card, flip, open, picture, tidy, until } from "./stall.mjs";
+import { card, flip, open, picture, tidy, until, visit } from "./stall.mjs";
 
 let stall;
 before(async () => {
-  stall = await open();
+  stall = await open("levels");
 });
 after(() => stall?.stop());
 afterEach(() => tidy(stall));
@@ -46,6 +46,7 @@ test("each level says what it saw, and no level claims what it can't know withou
 
 test("each policy says what it answers when its server is cut off", async () => {
   const page = await stall.tab();
+  await visit(page, "policies");
   const [available, refused] = ["order stored here, price 10 (local)", "order refused, read refused"];
   for (const [name, expected] of Object.entries({ "PA/EL": available, "PA/EC": available, "PC/EL": refused, "PC/EC": refused })) {
     await page.getByRole("button", { name }).click();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { after, afterEach, before, test } from "node:test";
 
-import { card, open, openAt, synced, tidy, until } from "./stall.mjs";
+import { card, open, openAt, synced, tidy, until, visit } from "./stall.mjs";
 
 const address = Object.values(networkInterfaces()).flat().find(({ family, internal }) => family === "IPv4" && !internal)?.address;
 
@@ -37,8 +37,10 @@ test("under an address of the network tabs get an id lent, and two browsers are 
   await until(() => stock(apart), (count) => count === before + 1);
 
   // The two relays of "What do you see?" are there, too.
+  await visit(one, "reads");
   await one.locator("#age-badge").getByText("≤ 5 s old").waitFor();
   await one.getByRole("button", { name: "Order and move to relay B", disabled: false }).click();
   await one.getByText("Order 1 is at relay B").waitFor();
+  await visit(one, "order");
   await one.getByText("most voters answer").waitFor();
 });

@@ -10,7 +10,7 @@ let stall;
 let page;
 let tabs;
 before(async () => {
-  stall = await open();
+  stall = await open("order");
   tabs = [await stall.tab(), (page = await stall.tab())];
   for (const [at, tab] of tabs.entries()) await tab.locator("#name").fill(`Tab ${at}`);
 });

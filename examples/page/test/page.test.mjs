@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, card, drawn, figure, flip, open, picture, setPrice, shown, synced, tidy, until } from "./stall.mjs";
+import { bytes, card, drawn, figure, flip, open, setPrice, shown, synced, tidy, until, visit } from "./stall.mjs";
 
 let stall;
 before(async () => {
@@ -15,7 +15,7 @@ test("two tabs edit offline on both sides, return, and show the same", async () 
   const [one, two] = [await stall.tab(), await stall.tab()];
   const before = await shown(one, "bread");
   const name = await two.getByLabel("Name").inputValue();
-  await until(() => one.locator("#others").innerText(), (text) => text.includes(name));
+  await until(() => one.locator("#others").textContent(), (text) => text.includes(name));
   await flip(two);
   await card(one, "bread").getByRole("button", { name: "One bread less" }).click();
   await card(one, "bread").getByRole("button", { name: /^Remove the tag/ }).first().click();
@@ -27,7 +27,6 @@ test("two tabs edit offline on both sides, return, and show the same", async () 
   await drawn(async () => assert.match(await two.locator("#state").innerText(), /^Offline/));
   await drawn(async () => assert.ok(Number(await figure(two, "Unsent")) >= 5, "what is only here is counted"));
   await card(two, "bread").getByText("not sent yet").waitFor();
-  await picture(two, "offline", 1280);
 
   await flip(two);
   const same = await until(async () => [await bytes(one), await bytes(two)], ([left, right]) => left === right && left !== "");
@@ -41,8 +40,6 @@ test("two tabs edit offline on both sides, return, and show the same", async () 
   assert.equal(met.tags.length, before.tags.length - 1);
 
   await card(one, "bread").getByText("Written at the same time").waitFor();
-  await picture(one, "conflict", 1280);
-  await picture(one, "conflict", 360);
   await card(one, "bread").getByRole("button", { name: "Take the highest price for bread" }).click();
   await until(() => shown(two, "bread"), ({ prices }) => prices.length === 1 && prices[0] === 520);
   await card(two, "bread").locator(".conflict").waitFor({ state: "hidden" });
@@ -52,18 +49,19 @@ test("a tab and a replica in Rust end with the same bytes after both edited offl
   const page = await stall.tab();
   await stall.native.say("online");
   await until(async () => [await stall.native.say("bytes"), await bytes(page)], ([left, right]) => left === right);
-  const before = await shown(page, "honey");
+  const before = await shown(page, "bread");
 
   await stall.native.say("offline");
   await flip(page);
-  await stall.native.say("stock honey -4");
-  await stall.native.say("price honey 810");
-  await stall.native.say("tag honey from the north");
-  await card(page, "honey").getByRole("button", { name: "One honey more" }).click();
-  await setPrice(page, "honey", "7.90");
-  await card(page, "honey").getByLabel("New tag for honey").fill("last jars");
-  await card(page, "honey").getByLabel("New tag for honey").press("Enter");
-  await card(page, "honey").getByRole("button", { name: "Put in cart: honey" }).click();
+  await stall.native.say("stock bread -4");
+  await stall.native.say("price bread 810");
+  await stall.native.say("tag bread from the north");
+  await card(page, "bread").getByRole("button", { name: "One bread more" }).click();
+  await setPrice(page, "bread", "7.90");
+  await card(page, "bread").getByLabel("New tag for bread").fill("last loaves");
+  await card(page, "bread").getByLabel("New tag for bread").press("Enter");
+  await visit(page, "cart");
+  await card(page, "bread").getByRole("button", { name: "Put in cart: bread" }).click();
   assert.notEqual(await stall.native.say("bytes"), await bytes(page));
   const { link, unacked } = await page.evaluate(() => globalThis.stall.status.snapshot());
   assert.equal(link, "offline");
@@ -72,23 +70,25 @@ test("a tab and a replica in Rust end with the same bytes after both edited offl
   await flip(page);
   await stall.native.say("online");
   await until(async () => [await stall.native.say("bytes"), await bytes(page)], ([left, right]) => left === right);
-  const met = await shown(page, "honey");
+  const met = await shown(page, "bread");
   assert.equal(met.stock, before.stock - 3);
   assert.deepEqual(met.prices.toSorted(), [790, 810]);
-  assert.deepEqual(met.tags, ["from the north", "last jars"]);
-  assert.match(await stall.native.say("show"), /Lime honey: 15 in stock/);
+  assert.deepEqual(met.tags.toSorted(), [...before.tags, "from the north", "last loaves"].toSorted());
+  assert.match(await stall.native.say("show"), new RegExp(`Sourdough loaf: ${met.stock} in stock`));
 });
 
 test("a reload keeps everything, also what nobody else has", async () => {
   const page = await stall.tab();
   await flip(page);
-  const title = card(page, "apples").getByLabel("Title of apples");
-  await title.fill("Cox apples");
+  const title = card(page, "bread").getByLabel("Title of bread");
+  await title.fill("Rye loaf");
   await title.press("Enter");
-  await card(page, "apples").getByRole("button", { name: "One apples more" }).click();
-  await card(page, "apples").getByRole("button", { name: "Put in cart: apples" }).click();
+  await card(page, "bread").getByRole("button", { name: "One bread more" }).click();
+  await visit(page, "cart");
+  await card(page, "bread").getByRole("button", { name: "Put in cart: bread" }).click();
+  await visit(page, "seats");
   await page.getByRole("button", { name: "Add a seat" }).click();
-  const marks = () => page.locator(".only-here:visible").count();
+  const marks = () => page.locator(".only-here:not([hidden])").count();
   // Of a product, the cart and the seats.
   await until(marks, (count) => count === 3);
   await until(() => page.evaluate(() => globalThis.stall.status.snapshot()), ({ storage, unsaved }) => storage === "saved" && unsaved === 0);
@@ -96,7 +96,7 @@ test("a reload keeps everything, also what nobody else has", async () => {
   // No relay: what is there after the reload can only come from this browser.
   await stall.relay.kill();
   await page.reload();
-  await until(() => page.evaluate(() => globalThis.stall?.root.apples.title.value), (text) => text === "Cox apples");
+  await until(() => page.evaluate(() => globalThis.stall?.root.bread.title.value), (text) => text === "Rye loaf");
   assert.equal(await bytes(page), kept);
   await until(marks, (count) => count === 3);
   assert.equal(await page.evaluate(() => globalThis.stall.replicaId), id, "a later tab goes on under the id of the earlier one");
@@ -108,12 +108,12 @@ test("a relay that is killed and started again is found again, and nothing is lo
   const page = await stall.tab();
   await stall.relay.kill();
   await page.locator('#state:not([data-state="synced"])').waitFor();
-  const before = await shown(page, "cheese");
-  await card(page, "cheese").getByRole("button", { name: "Like cheese" }).click();
-  await stall.native.say("stock cheese 7");
+  const before = await shown(page, "bread");
+  await card(page, "bread").getByRole("button", { name: "Like bread" }).click();
+  await stall.native.say("stock bread 7");
   await stall.relay.start();
   await until(async () => [await stall.native.say("bytes"), await bytes(page)], ([left, right]) => left === right, 60_000);
-  const met = await shown(page, "cheese");
+  const met = await shown(page, "bread");
   assert.equal(met.likes, before.likes + 1);
   assert.equal(met.stock, before.stock + 7);
 });
@@ -124,4 +124,24 @@ test("a tag is text, whatever is in it", async () => {
   await card(page, "bread").getByText("<img src=x onerror=alert(1)>").waitFor();
   await stall.native.say("untag bread <img src=x onerror=alert(1)>");
   await card(page, "bread").getByText("<img").waitFor({ state: "detached" });
+});
+
+test("scenes follow the menu, the keys, the history and the address, and the tab stays offline among them", async () => {
+  const page = await stall.tab();
+  const shows = (title) => until(() => page.locator("#scene-title, #menu [aria-current]").allTextContents(), (all) => all.join() === `${title},${title}`);
+  await flip(page);
+  await page.getByRole("link", { name: "Type and reorder" }).click();
+  await shows("Type and reorder");
+  assert.equal(await page.evaluate(() => document.activeElement.id), "scene-title", "the new scene is read out");
+  assert.deepEqual(await page.locator(".stage > :visible").evaluateAll((all) => all.map(({ id }) => id)), ["plans"]);
+  // In a text, the key moves the caret.
+  await page.getByLabel("Shared note").press("ArrowRight");
+  await page.locator("#scene-title").press("ArrowLeft");
+  await shows("Share a cart");
+  await page.goBack();
+  await shows("Type and reorder");
+  assert.equal(await page.locator("#state").getAttribute("data-state"), "offline");
+  assert.equal(await page.getByRole("link", { name: "Open another tab" }).evaluate(({ href }) => href), `${stall.url}#/plans`);
+  await page.goto(`${stall.url}#/no"such]scene%`);
+  await shows("Edit offline");
 });

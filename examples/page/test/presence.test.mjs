@@ -6,7 +6,7 @@ import { card, drawn, flip, open, picture, tidy, until } from "./stall.mjs";
 
 let stall;
 before(async () => {
-  stall = await open();
+  stall = await open("presence");
 });
 after(() => stall?.stop());
 afterEach(() => tidy(stall));

@@ -7,7 +7,7 @@ import { open, picture, tidy, until } from "./stall.mjs";
 let stall;
 let page;
 before(async () => {
-  stall = await open();
+  stall = await open("reads");
   page = await stall.tab();
   await badge(page, "≤ 5 s old");
 });

@@ -6,7 +6,7 @@ import { bytes, drawn, equal, figure, flip, open, picture, tidy, until } from ".
 
 let stall;
 before(async () => {
-  stall = await open();
+  stall = await open("seats");
 });
 after(() => stall?.stop());
 afterEach(() => tidy(stall));

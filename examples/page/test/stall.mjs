@@ -100,8 +100,8 @@ export async function openAt(address) {
   };
 }
 
-/** All of it. `stop` ends what was started, in any case. */
-export async function open() {
+/** All of it. New tabs show this scene. `stop` ends what was started, in any case. */
+export async function open(scene = "offline") {
   const folder = mkdtempSync(join(tmpdir(), "crdt-page-"));
   const relay = await startRelay(folder);
   const server = start(MARKET, "serve", PAGE, join(folder, "data"), "--relay", relay.address, "--quiet");
@@ -143,7 +143,7 @@ export async function open() {
       page.on("request", (request) => {
         if (!request.url().startsWith(url)) errors.push(`asked a third party: ${request.url()}`);
       });
-      await page.goto(url);
+      await page.goto(`${url}#/${scene}`);
       await synced(page);
       return page;
     },
@@ -153,6 +153,13 @@ export async function open() {
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** Goes to a scene by the menu. */
+export async function visit(page, scene) {
+  // A real click waits for frames, which a tab in the background seldom draws.
+  await page.locator(`#menu a[href="#/${scene}"]`).dispatchEvent("click");
+  await page.locator(`[data-scene="${scene}"]`).waitFor();
 }
 
 /** Cuts the links of a tab, or makes them again. */
@@ -235,8 +242,6 @@ export async function drawn(assertion) {
 export async function picture(page, name, width) {
   mkdirSync(SCREENSHOTS, { recursive: true });
   await page.mouse.move(0, 0);
-  // What sticks to the upper edge would lie across the page otherwise.
-  await page.evaluate(() => scrollTo(0, 0));
   await page.setViewportSize({ width, height: width < 500 ? 780 : 900 });
   await page.screenshot({ path: join(SCREENSHOTS, `${name}-${width}.png`), fullPage: true });
 }

@@ -1,4 +1,4 @@
-//! The three voters of the panel "Who comes first?". They know no types: `examples/page/bank.ts` declares their document.
+//! The three voters of the scene "Who comes first?". They know no types: `examples/page/bank.ts` declares their document.
 //!
 //! ```text
 //!                        ╱── voter B

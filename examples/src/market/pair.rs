@@ -1,4 +1,4 @@
-//! The two relays of the panel "What do you see?". They are peers, and the voters of one small document.
+//! The two relays of the scene "What do you see?". They are peers, and the voters of one small document.
 //!
 //! ```text
 //!   tab ──► relay A ◄── slow cable ── plug ──► relay B ◄── a fan
