@@ -13,7 +13,7 @@ import WebSocket from "ws";
 const schema = {
   apples: t.pnCounter(),
   price: t.mvRegister(),
-  sold: t.map(t.counter()), // by day
+  sold: t.map(t.counter()), // by day. Not a wholeMap: if both devices begin a day, their counts must add up
 };
 const documentId = "a stall in Node";
 const relay = process.argv[2];

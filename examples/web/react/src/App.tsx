@@ -47,7 +47,9 @@ function Add() {
     event.preventDefault();
     // Lines part the names above.
     const key = name.trim().replace(/\s+/g, " ");
-    if (key) list.root.items.get(key).amount.increment();
+    const { items } = list.root;
+    if (items.has(key)) items.get(key).amount.increment();
+    else if (key) items.set(key, { amount: 1 });
     setName("");
   };
   return (

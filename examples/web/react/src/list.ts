@@ -5,7 +5,7 @@ import { indexedDb } from "crdt-wasm/store";
 /** What is on the list. The key of an item is its name: two people who write down milk mean the same milk. */
 const schema = {
   title: t.lwwRegister<string>(),
-  items: t.map(t.struct({ amount: t.counter(), bought: t.ewFlag() })),
+  items: t.wholeMap(t.struct({ amount: t.counter(), bought: t.ewFlag() })),
 };
 
 // `?relay=ws://127.0.0.1:8787` in the address links with a server, too: `crdt-relay`.
@@ -14,7 +14,7 @@ const relay = new URLSearchParams(location.search).get("relay");
 /** Kept in the browser, linked with the other tabs. No network is waited for. */
 export const list = await openDoc({
   schema,
-  documentId: "a list in React",
+  documentId: "a shopping list in React",
   store: indexedDb(),
   links: [broadcast(), ...(relay ? [webSocket(relay)] : [])],
 });
