@@ -56,7 +56,7 @@ test("a refused call names its cause, and changes nothing", () => {
     [() => mine.assign({ root: [page("fine"), page(1)] }), /title: expected a string/],
     [() => mine.assign({ root: [{ title: "n" }] }), /not title/],
     [() => mine.assign({ root: [{ id: a }, { id: a }] }), /twice/],
-    [() => mine.assign({ root: [loop] }), /twice/],
+    [() => mine.assign({ root: [loop] }), /contains itself/],
     [() => createDoc({ schema: { tree: t.tree(t.pnCounter()) } }), /cannot be used/],
   ]) {
     assert.throws(call, { name: "CrdtError", message });

@@ -4,11 +4,17 @@ import type { Path } from "./field.js";
 /** A key may be far longer than a message should be. */
 const KEY_LENGTH_MAX = 60;
 
+/** Any argument, for a message. Not every object can be turned into a string. */
+export function brief(given: unknown): string {
+  const text = typeof given === "object" && given !== null ? "an object" : String(given);
+  return text.length > KEY_LENGTH_MAX ? `${text.slice(0, KEY_LENGTH_MAX)}…` : text;
+}
+
 /** A path as a program would write it: `cart["oat milk"].notes[2]`. */
 export function spell(path: Path): string {
   const steps = path.map((step) => {
-    if (typeof step !== "string") return `[${String(step)}]`;
-    const key = step.length > KEY_LENGTH_MAX ? `${step.slice(0, KEY_LENGTH_MAX)}…` : step;
+    if (typeof step !== "string") return `[${brief(step)}]`;
+    const key = brief(step);
     return /^[A-Za-z_$][\w$]*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
   });
   return steps.join("").replace(/^\./, "");

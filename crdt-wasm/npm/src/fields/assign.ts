@@ -1,4 +1,5 @@
 // Turns plain data into edits. All of it is checked and planned before the first write, so data that is refused changes nothing.
+import { placed } from "../base/path.js";
 import type { Value } from "../base/values.js";
 import { movedId } from "../seam/moves.js";
 import type { Base } from "./base.js";
@@ -35,6 +36,8 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
     const [at, why] = [Spot.of(field), field.whyGone()];
     if (why) throw at.refusal(why, "OUT_OF_RANGE");
     if (data === undefined && at.type.kind !== "lwwRegister") throw at.refusal("undefined is no data");
+    // A base that is passed bare would be ignored, and the data would take back what others did.
+    if (!isPlainObject(options) || Object.keys(options).some((name) => name !== "base")) throw at.refusal("the second argument must be { base }");
     const now = field.current();
     // An empty register has the snapshot `undefined`. For other fields, that means no base.
     const base = "base" in options && at.type.kind === "lwwRegister" ? options.base : (options.base ?? now);
@@ -91,7 +94,12 @@ function flag(at: Spot, [base = false, now = false, next = false]: Versions): Pl
 function register(at: Spot, versions: Versions): Plan<Pick<LwwRegister<Value>, "set" | "clear">> {
   const [base, now, next] = each(versions, (data) => (at.type.kind === "mvRegister" || data === undefined ? at.array(data) : [data]));
   const values = next.map((value) => at.value(value));
-  if ([base, now].some((old) => old.length === values.length && old.every((value, nth) => keyOf(value) === keyOf(values[nth])))) return undefined;
+  try {
+    if ([base, now].some((old) => old.length === values.length && old.every((value, nth) => keyOf(value) === keyOf(values[nth])))) return undefined;
+  } catch (error) {
+    // The base is the caller's data, too.
+    throw placed(error, at.shownPath);
+  }
   const [value, rival] = values;
   if (rival !== undefined) throw at.refusal("one replica cannot write several values");
   return (field) => (value === undefined ? field.clear() : field.set(value));
@@ -214,7 +222,7 @@ function json(at: Spot, [base, now, next]: Versions): Plan<JsonValue> {
   const tag = at.value(kind ? { map: {}, list: [] }[kind] : next) as Json;
   if (!kind) return next === now ? undefined : (field) => field.replace(tag);
   const [from, here] = [base, now].map((old) => (containerOf(old) === kind ? old : undefined));
-  const write = plan(new Spot(at.core, at.type.json?.[kind] as AnyType, at.path, at.levels, at.isInList), [kind === "list" ? (from ?? here) : from, here, next]);
+  const write = plan(new Spot(at.core, at.type.json?.[kind] as AnyType, at.path, at.levels, at.isInList, at.pathInData), [kind === "list" ? (from ?? here) : from, here, next]);
   // Somebody has replaced the container that this edits.
   if (from && !here) return undefined;
   return all<JsonValue>([here ? undefined : (field) => field.replace(tag), write && ((field) => write(field.container(kind)))]);

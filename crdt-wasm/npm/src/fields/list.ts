@@ -7,6 +7,7 @@ import { Order } from "./order.js";
 import type { AssignOptions, Plain } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { attempt } from "../base/host.js";
+import { brief } from "../base/path.js";
 import { type Move, movedId } from "../seam/moves.js";
 import { answerOf, seam } from "../seam/wasm.js";
 
@@ -122,8 +123,8 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   /** Appends an item; see {@link insert}. */
   push(fill?: (item: Item<F>) => void): Item<F>;
   push(data: NonNullable<Plain<F>>): Item<F>;
-  push(fill?: unknown): Item<F> {
-    return this.insert(this.length, fill as NonNullable<Plain<F>>);
+  push(fill?: unknown, ...more: unknown[]): Item<F> {
+    return this.#insert(this.length, fill, more);
   }
 
   /**
@@ -138,8 +139,14 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
    */
   insert(index: number, fill?: (item: Item<F>) => void): Item<F>;
   insert(index: number, data: NonNullable<Plain<F>>): Item<F>;
-  insert(index: number, fill?: unknown): Item<F> {
-    const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
+  insert(index: number, fill?: unknown, ...more: unknown[]): Item<F> {
+    return this.#insert(index, fill, more);
+  }
+
+  #insert(index: number, fill: unknown, more: unknown[]): Item<F> {
+    const isData = typeof fill !== "function" && fill !== undefined && fill !== null;
+    if (isData && more.length > 0) throw this.refusal("BAD_VALUE", "push and insert take one item at a time");
+    const write = isData ? planItem(this, this.#checked(index), fill) : undefined;
     return this.core.step(() => {
       const id = this.#ownId(this.#arrange(-1, this.#checked(index)));
       const item = this.get(id);
@@ -196,7 +203,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   #checked(index: number): number {
     if (Number.isSafeInteger(index) && index >= 0) return index;
-    throw this.refusal("OUT_OF_RANGE", `${index} is no index in a list`);
+    throw this.refusal("OUT_OF_RANGE", `${brief(index)} is no index in a list`);
   }
 
   /** @internal */
@@ -210,7 +217,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
 
   /** @internal */
   override bytesOf(id: string): Uint8Array {
-    if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw this.refusal("BAD_VALUE", `"${id}" is no id of an item`);
+    if (!/^[0-9a-f]{32}:\d+$/.test(id)) throw this.refusal("BAD_VALUE", `"${brief(id)}" is no id of an item`);
     return bytesOfId(id);
   }
 

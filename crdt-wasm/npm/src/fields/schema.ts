@@ -199,6 +199,7 @@ const TAKEN = ["path", "snapshot", "subscribe"];
 export function checkSchema(schema: Schema, inMap = false, depth = 0): void {
   const wrong = (what: string) => new CrdtError("SCHEMA", what);
   if (depth > DEPTH_MAX) throw wrong(`nested deeper than ${DEPTH_MAX}`);
+  if (typeof schema !== "object" || schema === null) throw wrong("a schema is an object of field types");
   const keys = new Set<string>();
   for (const [name, field] of Object.entries(schema)) {
     if (depth > 0 && TAKEN.includes(name)) {
@@ -214,7 +215,7 @@ export function checkSchema(schema: Schema, inMap = false, depth = 0): void {
 
 function checkType(name: string, field: AnyType, inMap: boolean, depth: number): void {
   if (inMap && !(REMOVABLE as readonly string[]).includes(field.kind)) {
-    throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map`);
+    throw new CrdtError("SCHEMA", `"${name}": ${field.kind} cannot be used in a map, list or tree`);
   }
   if (field.red && inMap) throw new CrdtError("SCHEMA", `"${name}": red cannot be used in a map or list: make all of that red, or use a growMap`);
   if (field.red && hasKind(field, ["boundedCounter"])) throw new CrdtError("SCHEMA", `"${name}": a boundedCounter cannot be red`);
@@ -226,6 +227,9 @@ function checkType(name: string, field: AnyType, inMap: boolean, depth: number):
   }
   if (field.idKey !== undefined && field.item?.fields && !Object.hasOwn(field.item.fields, field.idKey)) {
     throw new CrdtError("SCHEMA", `"${name}": the idKey "${field.idKey}" is no field of the items`);
+  }
+  if ((field.item || field.whole || field.kind === "tree") && typeof field.item?.kind !== "string") {
+    throw new CrdtError("SCHEMA", `"${name}": its items need a field type, such as t.struct({ … })`);
   }
   if (field.item) checkType(name, field.item, inMap || field.kind === "map" || hasItems, depth + 1);
 }
@@ -246,7 +250,7 @@ const REMOVABLE = ["counter", "lwwRegister", "mvRegister", "ewFlag", "orSet", "m
  *   stock: t.pnCounter(),
  *   title: t.lwwRegister<string>(),
  *   tags: t.orSet<string>(),
- *   cart: t.map(t.struct({ quantity: t.counter(), note: t.mvRegister<string>() })),
+ *   cart: t.wholeMap(t.struct({ quantity: t.counter(), note: t.mvRegister<string>() })),
  * };
  * ```
  */

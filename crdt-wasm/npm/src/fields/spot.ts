@@ -1,4 +1,5 @@
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
+import type { Path } from "../base/field.js";
 import { placed, spell } from "../base/path.js";
 import { decodeValue, encodeValue, type Value } from "../base/values.js";
 import type { Base } from "./base.js";
@@ -28,6 +29,8 @@ export class Spot {
     readonly levels: number,
     /** Whether it is in a list of the data. Items are matched by guessing, so none may inherit a field that it leaves out. */
     readonly isInList: boolean,
+    /** Its path in the data, if that is not the one in the document. */
+    readonly pathInData?: () => Path,
   ) {}
 
   static of(field: Base<unknown>): Spot {
@@ -37,18 +40,29 @@ export class Spot {
   }
 
   below(name: Key, type = this.type.item ?? this.type): Spot {
-    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), this.isInList || this.type.kind === "list");
+    const pathInData = this.pathInData && (() => [...this.shownPath, name]);
+    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), this.isInList || this.type.kind === "list", pathInData);
+  }
+
+  /** The same place, under another path in errors. */
+  shownAs(pathInData: () => Path): Spot {
+    return new Spot(this.core, this.type, this.path, this.levels, this.isInList, pathInData);
+  }
+
+  get shownPath(): Path {
+    return this.pathInData?.() ?? this.path;
   }
 
   get isTooDeep(): boolean {
     return this.path.length > PLACES_MAX || this.levels + levelsOf(this.type) > LEVELS_MAX;
   }
 
-  refusal(why: string, code: CrdtErrorCode = "BAD_VALUE"): CrdtError {
-    return new CrdtError(code, `${spell(this.path) || "the document"}: ${why}`);
+  refusal(why: string, code: CrdtErrorCode = "BAD_VALUE", options: { cause?: unknown } = {}): CrdtError {
+    return new CrdtError(code, `${spell(this.shownPath) || "the document"}: ${why}`, options);
   }
 
   expected(what: string, data: unknown): CrdtError {
+    if (typeof (data as Partial<Base<unknown>> | null)?.snapshot === "function") return this.refusal(`expected ${what}, not a field: pass its snapshot()`);
     const found = data === null ? "null" : typeof data === "object" ? (data.constructor?.name ?? "Object") : typeof data;
     return this.refusal(`expected ${what}, not ${found}`);
   }
@@ -62,11 +76,19 @@ export class Spot {
       if (weight > ENTRY_BYTES_MAX) throw new CrdtError("TOO_LARGE", `with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`);
       if (typeof value === "object") value = decodeValue(bytes);
     } catch (error) {
-      throw placed(error, this.path);
+      throw placed(error, this.shownPath);
     }
     if (depthOf(value) > Math.min(VALUE_LEVELS_MAX, LEVELS_MAX - 1 - this.levels)) throw this.refusal("nested too deep");
-    if (what === "value" && this.type.check?.(value) === false) throw this.refusal("the value fails the check of the schema");
+    if (what === "value" && this.#failsCheck(value)) throw this.refusal("the value fails the check of the schema");
     return value;
+  }
+
+  #failsCheck(value: Value): boolean {
+    try {
+      return this.type.check ? !this.type.check(value) : false;
+    } catch (cause) {
+      throw this.refusal(`the check of the schema threw ${String(cause)}`, "BAD_VALUE", { cause });
+    }
   }
 
   array(data: unknown = []): readonly unknown[] {
@@ -76,7 +98,10 @@ export class Spot {
   }
 
   entries(data: unknown = {}): Map<Key, unknown> {
-    if (data instanceof Map || data instanceof TreeMap) return new Map(data as Map<Key, unknown>);
+    if (data instanceof Map || data instanceof TreeMap) {
+      for (const key of data.keys()) if (typeof key !== "string" && typeof key !== "number") throw this.expected("strings or numbers as keys", key);
+      return new Map(data as Map<Key, unknown>);
+    }
     if (!isPlainObject(data)) throw this.expected("a plain object", data);
     const isNumber = (key: string) => this.type.keys === "number" && String(Number(key)) === key;
     return new Map(Object.entries(data).map(([key, value]) => [isNumber(key) ? Number(key) : key, value]));

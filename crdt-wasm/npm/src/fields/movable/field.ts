@@ -1,5 +1,6 @@
 import type { Reader } from "../../base/bytes.js";
 import { attempt } from "../../base/host.js";
+import { brief } from "../../base/path.js";
 import type { Value } from "../../base/values.js";
 import { type Move, movedId } from "../../seam/moves.js";
 import { answerOf, seam } from "../../seam/wasm.js";
@@ -95,6 +96,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   create(parent: TreeParent, fill?: (node: Item<F>) => void, index?: number): Item<F>;
   create(parent: TreeParent, data: NonNullable<Plain<F>>, index?: number): Item<F>;
   create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
+    if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
     const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
     return this.core.step(() => {
       const id = this.#change(Action.Create, "root", parent, index) as string;
@@ -170,11 +172,11 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   #change(action: Action, node: string, parent = "root", index = 0): string | undefined {
     const why = () => {
       if (action === Action.Move && !this.has(node)) return `the node ${node} is not in the tree`;
-      if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `${parent} is no parent that takes nodes: it may have been removed`;
+      if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `${brief(parent)} is no parent that takes nodes: it may have been removed`;
       if (action === Action.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
-      return `${index} is no index there: the parent has ${this.#count(parent)} children`;
+      return `${brief(index)} is no index there: the parent has ${this.#count(parent)} children`;
     };
-    if (index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
+    if (typeof index !== "number" || index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
     return this.core.step(() => {
       this.core.admit(this);
       const [gone] = action >= Action.Remove && this.core.remembers ? this.#descendants([node]) : [[] as string[]];
@@ -188,6 +190,12 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       }
       return id;
     });
+  }
+
+  /** Refuses a node in place of its id, or `trash(node)` would quietly do nothing. No id at all is just not in the tree. */
+  #isId(id: unknown): boolean {
+    if (typeof id !== "string" && id !== undefined && id !== null) throw this.refusal("BAD_VALUE", `expected the id of a node, not ${brief(id)}`);
+    return typeof id === "string" && isId(id);
   }
 
   #bytes(parent: string): Uint8Array {
@@ -205,7 +213,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   #placeOf(id: string): { parent: string; index: number } | undefined {
-    const from = isId(id) ? this.#read(Question.Place, id) : undefined;
+    const from = this.#isId(id) ? this.#read(Question.Place, id) : undefined;
     return from && !from.done ? { parent: readParent(from), index: from.u32() } : undefined;
   }
 
@@ -250,7 +258,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** @internal */
   override bytesOf(id: string): Uint8Array {
-    if (!isId(id)) throw this.refusal("BAD_VALUE", `"${id}" is no id of a node`);
+    if (!this.#isId(id)) throw this.refusal("BAD_VALUE", `"${brief(id)}" is no id of a node`);
     return bytesOfId(id);
   }
 

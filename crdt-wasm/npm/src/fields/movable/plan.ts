@@ -32,24 +32,37 @@ function listOf(at: Spot, data: unknown): Listed[] {
   for (const top of tops.keys()) if (!TOPS.includes(top as TreeTop)) throw at.below(top).refusal("a tree has only root, bin and strays");
   const meant = TOPS.filter((top) => at.isInList || tops.get(top) !== undefined);
   const all = meant.map((top): Listed => ({ id: top, top, parent: undefined, index: 0, parts: new Map([["children", tops.get(top)]]), children: [] }));
-  const met = new Set<unknown>(TOPS);
+  const [ids, met] = [new Set<unknown>(TOPS), new Set<unknown>()];
   for (const parent of all) {
-    const here = at.below(parent.id ?? parent.index);
-    here.array(parent.parts.get("children")).forEach((node, index) => {
+    const among = at.shownAs(() => pathOfChildren(at, parent));
+    const children = parent.parts.get("children");
+    // A template may stand in many places, but not below itself.
+    if (met.has(children) && lineOf(parent.parent).some(({ parts }) => parts.get("children") === children)) throw among.refusal("a node contains itself");
+    among.array(children).forEach((node, index) => {
+      const here = among.below(index);
       const parts = here.entries(node ?? null);
       const given = parts.get("id");
       for (const name of parts.keys()) if (!["id", "data", "children"].includes(name as string)) throw here.refusal(`a node has id, data and children, not ${name}`);
       if (given !== undefined && typeof given !== "string") throw here.expected("a string as the id", given);
-      // One object may stand for many new leaves. With children it may contain itself.
-      if (met.has(given ?? node)) throw here.refusal("a node is there twice");
-      if (given !== undefined || here.array(parts.get("children")).length > 0) met.add(given ?? node);
+      if (ids.has(given)) throw here.refusal("a node is there twice");
+      if (given !== undefined) ids.add(given);
       const listed: Listed = { id: given && at.core.moves.reduce(movedId, given), top: parent.top, parent, index, parts, children: [] };
       parent.children.push(listed);
       all.push(listed);
     });
+    if (parent.children.length > 0) met.add(children);
   }
   return all;
 }
+
+/** The way from its top to a node. */
+function lineOf(node: Listed | undefined): Listed[] {
+  const line = [];
+  for (let at = node; at; at = at.parent) line.push(at);
+  return line.reverse();
+}
+
+const pathOfChildren = (tree: Spot, node: Listed) => [...tree.shownPath, ...lineOf(node).flatMap(({ parent, top, index }) => (parent ? [index, "children"] : top))];
 
 const byId = (all: Listed[]) => new Map(all.filter(({ id }) => id !== undefined).map((node) => [node.id, node]));
 
@@ -67,7 +80,8 @@ export function planTree(at: Spot, versions: Versions, plan: (at: Spot, versions
       const [is, { parts }] = [now.get(node.id), node];
       const was = base.get(node.id) ?? is;
       const isMeant = parts.get("data") !== undefined || (parts.has("data") && at.type.item?.kind === "lwwRegister");
-      const write = isMeant ? plan(at.below(node.id ?? node.index), [was?.parts.get("data"), is?.parts.get("data"), parts.get("data")]) : undefined;
+      const here = at.below(node.id ?? node.index).shownAs(() => [...pathOfChildren(at, parent), node.index, "data"]);
+      const write = isMeant ? plan(here, [was?.parts.get("data"), is?.parts.get("data"), parts.get("data")]) : undefined;
       // Somebody has removed it since.
       if (was && !is) continue;
       if (!staying.has(node.index)) steps.push((tree) => place(tree, node, parent, !is));
