@@ -18,6 +18,8 @@ export interface YjsOptions {
   dropFormats?: boolean;
   /** The schema of ProseMirror or TipTap that wrote the XML. With it, XML becomes the blocks of a rich text. */
   editorSchema?: EditorSchema;
+  /** Whether the `Y.Text` at a path becomes the blocks of a rich text. Use it where no schema says so, as with {@link readYjs}. */
+  isRich?: (path: Path) => boolean;
 }
 
 /**
@@ -40,6 +42,9 @@ export function readYjs(ydoc: Y.Doc, options: YjsOptions = {}): Record<string, u
 }
 
 function read(ydoc: Y.Doc, options: YjsOptions, schema: Schema): Record<string, unknown> {
+  // Not `instanceof`: an application may have loaded Yjs twice.
+  if (!(ydoc?.share instanceof Map)) throw new CrdtError("BAD_VALUE", "expected a Y.Doc: load stored updates into one with Y.applyUpdate");
+  if (!Array.isArray(options.omit ?? [])) throw new CrdtError("BAD_VALUE", "omit must be an array of names");
   if (ydoc.store.pendingStructs || ydoc.store.pendingDs) throw new CrdtError("BAD_VALUE", "the Y.Doc waits for updates: sync it first");
   // Asking for a type at the root fixes its class, so a copy is asked.
   const copy = new Y.Doc();
@@ -66,20 +71,22 @@ function rootOf(ydoc: Y.Doc, name: string, { editorSchema }: YjsOptions): unknow
 
 function plain(value: unknown, path: Path, options: YjsOptions, type: AnyType | undefined): unknown {
   if (value instanceof Y.XmlFragment && options.editorSchema) return blocksOfXml(value, options.editorSchema, (what) => refusal(path, what));
-  if ([Y.XmlFragment, Y.XmlText, Y.XmlHook].some((kind) => value instanceof kind)) throw refusal(path, "XML");
+  if ([Y.XmlFragment, Y.XmlText, Y.XmlHook].some((kind) => value instanceof kind)) throw refusal(path, options.editorSchema ? "XML that no editor wrote" : "XML without the option editorSchema");
   if (value instanceof Y.Doc) throw refusal(path, "a subdocument");
   if (value instanceof Y.Array) return value.map((item, index) => plain(item, [...path, index], options, type?.item));
   if (value instanceof Y.Map) return Object.fromEntries(Array.from(value, ([key, item]) => [key, plain(item, [...path, key], options, type?.fields?.[key] ?? type?.item)]));
   if (!(value instanceof Y.Text)) return value;
   if (Object.keys(value.getAttributes()).length > 0) throw refusal(path, "attributes");
-  if (type?.kind === "richText") {
+  if (type?.kind === "richText" || options.isRich?.(path)) {
     const delta: { insert: string }[] = value.toDelta();
     if (delta.some(({ insert }) => (insert as unknown) instanceof Y.AbstractType)) throw refusal(path, "a shared type inside of a text");
+    const isLost = (insert: unknown) => typeof insert !== "string" && Object.keys(insert as object).length !== 1;
+    if (delta.some(({ insert }) => isLost(insert))) throw refusal(path, "an embed that is not of Quill's form, { type: value }");
     return blocksOfDelta(delta);
   }
   for (const { insert, attributes } of value.toDelta()) {
     if (typeof insert !== "string") throw refusal(path, "an embed");
-    if (attributes && !options.dropFormats) throw refusal(path, "formatted text without the option dropFormats");
+    if (attributes && !options.dropFormats) throw refusal(path, "formatted text as plain text: use t.richText(), or the option isRich or dropFormats");
   }
   return value.toJSON();
 }

@@ -42,6 +42,27 @@ test("a seed does not depend on the order of fields or elements, and loses a key
   }
 });
 
+test("two versions of a template share their equal fields and their keys, and no edit under a key is lost", () => {
+  const book = { title: t.text(), parts: t.wholeMap(t.struct({ notes: t.wholeMap(t.text()) }), { keys: "number" }) };
+  const [a, b] = ["old", "new"].map((changed) => {
+    const initial = createSeed(book, { title: "Plans", parts: { 1: { notes: { same: "-", changed, removed: changed } } } });
+    return createDoc({ schema: book, documentId: "d", initial });
+  });
+  const [mine, theirs] = [a, b].map(({ root }) => root.parts.get(1).notes);
+  mine.assign({ same: "a-", changed: "old!" });
+  theirs.assign({ same: "-b", changed: "new?", removed: "new" });
+  meet(a, b);
+  const { changed, ...rest } = theirs.snapshot();
+  assert.deepEqual([b.snapshot().title, rest], ["Plans", { same: "a-b" }]);
+  assert.match(changed, /^(old!new\?|new\?old!)$/);
+  assert.deepEqual(a.snapshot(), b.snapshot());
+  assert.throws(() => createSeed(book, { parts: { 1: { notes: { k: 7 } } } }), { message: /^parts\[1\].notes.k: expected a string/ });
+  assert.throws(() => plantSeed(a, { title: "Plans" }), { code: "BAD_BYTES" });
+
+  const large = createSeed(book, { parts: new Map(Array.from({ length: 65 }, (_, key) => [key, {}])) });
+  assert.equal(Object.keys(createDoc({ schema: book, initial: large }).inspect().seen).length, 1, "a large map has one writer");
+});
+
 test("a copy under a new name has all fields and ids, however many have written", async () => {
   for (const writers of [1, 300]) {
     const first = make(createSeed(schema, data));
@@ -93,4 +114,15 @@ test("an import refuses what it would lose, unless it is told to leave that out"
   source.on("update", (update) => Y.applyUpdate(behind, update));
   source.getText("body").insert(1, "x");
   assert.throws(() => readYjs(behind), { message: /waits for updates/ });
+});
+
+test("formatted text can be reshaped on its way from Yjs, and no part of an embed is dropped", () => {
+  const [ydoc, pages, options] = [new Y.Doc(), t.tree(t.richText()), { isRich: ([name]) => name === "quill" }];
+  ydoc.getText("quill").insert(0, "Hi", { bold: true });
+  const initial = createSeed({ pages }, { pages: { root: [{ data: readYjs(ydoc, options).quill }] } });
+  assert.deepEqual(createDoc({ schema: { pages }, initial }).snapshot().pages.root[0].data[0].content, [{ text: "Hi", marks: { bold: true } }]);
+  ydoc.getText("quill").insertEmbed(0, { type: "mention", id: 7 });
+  assert.throws(() => readYjs(ydoc, options), { message: /^quill: cannot import an embed/ });
+  assert.throws(() => readYjs(Y.encodeStateAsUpdate(ydoc)), { code: "BAD_VALUE", message: /expected a Y.Doc/ });
+  assert.throws(() => readYjs(ydoc, { omit: "quills" }), { code: "BAD_VALUE" });
 });

@@ -1,6 +1,11 @@
 // Content for new documents. Its bytes name no document, so any document takes them.
 import { type Bytes, hex, utf8 } from "../base/bytes.js";
-import type { Data, Schema } from "../fields/schema.js";
+import { CrdtError } from "../base/errors.js";
+import type { Base } from "../fields/base.js";
+import { type Data, hasKind, type Schema } from "../fields/schema.js";
+import { Spot } from "../fields/spot.js";
+import type { Key } from "../fields/tree.js";
+import type { WholeMap } from "../fields/wholemap.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 
@@ -8,6 +13,15 @@ import { createDoc, type Doc } from "./doc.js";
 const HEAD_BYTES = 17;
 /** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
 const LOW_BYTES = 5;
+/** A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them. */
+const KEYS_MAX = 64;
+
+/** Each part of a seed has a writer of its own. So what two different seeds have in common counts once. */
+interface Part {
+  write(root: Base<unknown>): unknown;
+  /** What is written into this part. */
+  readonly inside: readonly Part[];
+}
 
 /**
  * Makes starter content that counts once, however many replicas add it. Pass it to {@link plantSeed}.
@@ -16,21 +30,57 @@ const LOW_BYTES = 5;
  * @throws what `assign` throws.
  */
 export function createSeed<const S extends Schema>(schema: S, data: Data<S>): Bytes {
-  // The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots.
-  const draft = written(schema, data, new Uint8Array(16).fill(1));
-  return written(schema, data, answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES));
+  return stateOf(schema, undefined, (doc) => {
+    const parts = partsOf(Spot.of(doc.inside.core.root), data);
+    const add = ({ write, inside }: Part, around?: Bytes) => {
+      const state = written(schema, around, write);
+      doc.merge(state);
+      for (const part of inside) add(part, state);
+    };
+    for (const part of parts) add(part);
+  });
 }
 
-function written<S extends Schema>(schema: S, data: Data<S>, writer: Uint8Array): Bytes {
+/** Fields of the root and keys of whole maps are parts. A key is apart from its value, so seeds share it even if their values differ. */
+function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
+  const { fields, kind, whole } = at.type;
+  const fieldIn = (root: Base<unknown>) => at.path.reduce((field: Base<unknown>, name) => field.child(name as Key), root);
+  const assigning = (some: unknown): Part[] => [{ write: (root) => fieldIn(root).assign(some), inside: [] }];
+  if (data === undefined) return assigning(data);
+  if (fields && (at.path.length === 0 || hasKind(at.type, ["map"]))) {
+    // `assign` knows what to do with unknown names, and with `undefined`.
+    const isField = (name: Key, value: unknown) => Object.hasOwn(fields, name) && value !== undefined;
+    return [...at.entries(data)].flatMap(([name, value]) => (isField(name, value) ? partsOf(at.below(name, fields[name]), value, room) : assigning({ [name]: value })));
+  }
+  const entries = kind === "map" && whole ? at.entries(data) : undefined;
+  if (!entries || entries.size > room) return assigning(data);
+  return Array.from(entries, ([key, value]) => ({
+    write: (root) => (fieldIn(root) as WholeMap<unknown, unknown, Key>).set(key),
+    inside: partsOf(at.below(key), value, room / entries.size),
+  }));
+}
+
+/** The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
+function written(schema: Schema, around: Bytes | undefined, write: Part["write"]): Bytes {
+  const by = (writer: Uint8Array) =>
+    stateOf(schema, around, (doc) => {
+      const { machine, core } = doc.inside;
+      machine.adopt(writer, 1);
+      doc.edit(() => {
+        // At time zero, so the bytes do not depend on the clock, and any other write wins.
+        ok(seam.begin(machine.doc, 0, 0));
+        write(core.root);
+      });
+    });
+  const draft = by(new Uint8Array(16).fill(1));
+  return by(answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES));
+}
+
+function stateOf(schema: Schema, initial: Bytes | undefined, fill: (doc: Doc<Schema>) => void): Bytes {
   const doc = createDoc({ schema });
   try {
-    const { machine } = doc.inside;
-    machine.adopt(writer, 1);
-    doc.edit(() => {
-      // At time zero, so the bytes do not depend on the clock, and any other write wins.
-      ok(seam.begin(machine.doc, 0, 0));
-      doc.assign(data);
-    });
+    if (initial) doc.merge(initial);
+    fill(doc);
     return withoutName(doc.encode());
   } finally {
     doc.dispose();
@@ -43,6 +93,7 @@ function written<S extends Schema>(schema: S, data: Data<S>, writer: Uint8Array)
  * @returns whether it was added.
  */
 export function plantSeed<S extends Schema>(doc: Doc<S>, seed: Uint8Array): boolean {
+  if (!ArrayBuffer.isView(seed)) throw new CrdtError("BAD_BYTES", "a seed is the Uint8Array that createSeed makes of plain data");
   return Object.keys(doc.inspect().seen).length === 0 && doc.merge(seed).grew;
 }
 
