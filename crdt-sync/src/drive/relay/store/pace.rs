@@ -8,7 +8,7 @@ use crate::terms::ScopeId;
 /// While so many documents change within `LOAD_WINDOW`, flushes begin at least `GATHER` apart. A lone writer never waits.
 const LOAD_DOCUMENTS: usize = 16;
 const LOAD_WINDOW: Duration = Duration::from_millis(50);
-const GATHER: Duration = Duration::from_millis(5);
+const GATHER: Duration = Duration::from_millis(10);
 
 pub(super) struct Pace {
     window: Instant,
