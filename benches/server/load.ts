@@ -7,17 +7,19 @@ import type { Server } from "./server.ts";
 import { sleep, until } from "./wait.ts";
 
 /** One process can't play more. */
-export const [TYPISTS_MAX, ROOM_TYPISTS] = [1_000, 5];
+export const [TYPISTS_MAX, SOCKETS_MAX, ROOM_TYPISTS] = [1_000, 1_000, 5];
 const AT_ONCE = 100;
 
 const device = ({ system, port }: Server) => DEVICES[system](`ws://127.0.0.1:${port}`, Socket as unknown as typeof WebSocket);
 const letter = () => String.fromCharCode(97 + Math.floor(26 * Math.random()));
 
-/** Each client has a socket of its own. */
-async function enter(server: Server, names: string[]): Promise<Client[]> {
+/** The clients take the sockets in turn. */
+async function enter(server: Server, names: string[], sockets = names.length): Promise<Client[]> {
   const clients: Client[] = [];
+  const devices: ReturnType<typeof device>[] = [];
+  const open = (name: string, at: number) => (devices[(clients.length + at) % sockets] ??= device(server))(name);
   while (clients.length < names.length) {
-    const group = names.slice(clients.length, clients.length + AT_ONCE).map((name) => device(server)(name));
+    const group = names.slice(clients.length, clients.length + AT_ONCE).map(open);
     await until(() => group.every((client) => client.isSynced()), `clients of ${server.system} are synced`);
     clients.push(...group);
   }
@@ -38,7 +40,7 @@ async function type(typists: Client[], seconds: number): Promise<void> {
 
 /** One client in each document. They stay until they `leave`, which returns the texts. */
 export async function documents(server: Server, count: number, seconds: number) {
-  const clients = await enter(server, Array.from({ length: count }, (_, at) => String(at)));
+  const clients = await enter(server, Array.from({ length: count }, (_, at) => String(at)), SOCKETS_MAX);
   await type(clients, 1);
   const [before, typists] = [await server.settled(), clients.slice(0, TYPISTS_MAX)];
   await type(typists, seconds);

@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { chromium } from "playwright-core";
 
 import { PAGE_DOCUMENTS, visit, VISITS } from "./browser.ts";
-import { documents, idle, room, ROOM_TYPISTS, TYPISTS_MAX, verify } from "./load.ts";
+import { documents, idle, room, ROOM_TYPISTS, SOCKETS_MAX, TYPISTS_MAX, verify } from "./load.ts";
 import manifest from "./package.json";
 import { Server } from "./server.ts";
 import { type Figures, table } from "./table.ts";
@@ -70,10 +70,11 @@ ${table(results[0], results[1])}
 
 ## Method
 
-* Each document has one client with a socket of its own, and gets a first letter. Then ${many(Math.min(count, TYPISTS_MAX))} clients type a letter a second for ${seconds} s.
+* Each document has one client, on one of ${many(Math.min(count, SOCKETS_MAX))} sockets, and gets a first letter. Then ${many(Math.min(count, TYPISTS_MAX))} clients type a letter a second for ${seconds} s.
 * The relay stores each edit before it acknowledges it. Hocuspocus stores up to 10 s later. Nobody sends presence.
 * Both servers are then idle for the same ${idleSeconds} s, with their clients connected. The relay has had its turn first, so it was quiet for longer.
-* The disk is measured after a shutdown, less what an empty store takes. After a restart, new clients have read every text and found it whole.
+* The disk is measured after a shutdown, less what an empty store takes. The relay's includes 8 MiB that it keeps in reserve for a full disk.
+* After a restart, new clients have read every text and found it whole.
 * The browser's time is the median of ${VISITS} new pages, from when their code is loaded.
 ${crowd > 0 ? `* The room is one document with ${many(crowd)} clients, of which ${ROOM_TYPISTS} type. All of them have got every edit.\n` : ""}`;
 console.log(report);
