@@ -12,7 +12,7 @@ const APPLICATIONS = [
   {
     name: "crdt-wasm/slim",
     code: `import { createDoc, init, t } from "${dist}/slim.js"; globalThis.app = { createDoc, init, t };`,
-    wasm: [`${dist}/crdt.wasm`],
+    wasm: [`${dist}/packed.wasm`],
   },
   { name: "crdt-wasm", code: `import { createDoc, t } from "${dist}/index.js"; globalThis.app = { createDoc, t };` },
   { name: "yjs", code: `import * as Y from "yjs"; globalThis.app = { Doc: Y.Doc, a: Y.applyUpdate, e: Y.encodeStateAsUpdate };` },

@@ -120,6 +120,7 @@ pub(crate) fn build(fast: bool) -> Outcome {
     std::fs::create_dir_all(&for_tests).map_err(|error| Failure::file(&for_tests, &error))?;
     run::run(wasm_tools(["meter"]).arg(&optimised).arg(for_tests.join("metered.wasm")))?;
     let unpacker = compile_unpacker()?;
+    run::run(wasm_tools(["pack"]).arg(&unpacker).arg(&optimised).arg(folder.join("packed.wasm")))?;
     for (wasm, script) in [(optimised, "inline.js"), (for_node(), "inline-node.js")] {
         run::run(wasm_tools(["inline"]).arg(&unpacker).arg(wasm).arg(folder.join(script)))?;
     }
@@ -257,7 +258,7 @@ fn optimise(from: &Path, to: &Path) -> Outcome {
 /// Measures what a page loads with each entry, if it also uses all stores and links.
 pub(crate) fn check_size() -> Outcome {
     weigh("default", &[bundle("index")?])?;
-    weigh("slim", &[dist().join("crdt.wasm"), bundle("slim")?])
+    weigh("slim", &[dist().join("packed.wasm"), bundle("slim")?])
 }
 
 fn bundle(entry: &str) -> Result<PathBuf, Failure> {

@@ -21,7 +21,7 @@ export const PAGES = {
   default: { code: `import { openDoc, t } from "crdt-wasm"; ${OURS}` },
   slim: {
     code: `import { init, openDoc, t } from "crdt-wasm/slim"; await init("crdt.wasm"); ${OURS}`,
-    wasm: { "crdt.wasm": "../../crdt-wasm/npm/dist/crdt.wasm" },
+    wasm: { "crdt.wasm": "../../crdt-wasm/npm/dist/packed.wasm" },
   },
   yjs: {
     code: `

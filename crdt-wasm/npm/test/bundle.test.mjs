@@ -11,7 +11,7 @@ import { build } from "esbuild";
 
 import packed from "../dist/inline.js";
 import forNode from "../dist/inline-node.js";
-import { unpack } from "../dist/seam/unpack.js";
+import { unpack, unpacked } from "../dist/seam/unpack.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));
@@ -19,7 +19,7 @@ after(() => rmSync(out, { recursive: true }));
 
 async function bundle(name, contents, platform = "browser") {
   const outfile = join(out, `${name}.mjs`);
-  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, platform, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "@codemirror/*", "prosemirror-*", "@tiptap/*", "node:*"], logLevel: "error" });
+  await build({ stdin: { contents, resolveDir: join(here, "test") }, bundle: true, platform, minify: true, format: "esm", target: "es2022", outfile, external: ["react", "yjs", "@codemirror/*", "prosemirror-*", "@tiptap/*", "node:*"], logLevel: "error" });
   return outfile;
 }
 
@@ -43,6 +43,7 @@ test("a bundle for Node has the wasm for Node inside, and runs as it is", async 
 
 test("the default entry unpacks to the very bytes of the wasm file", () => {
   assert.ok(readFileSync(join(here, "dist/crdt.wasm")).equals(unpack(...packed)));
+  assert.ok(readFileSync(join(here, "dist/crdt.wasm")).equals(unpacked(new WebAssembly.Module(readFileSync(join(here, "dist/packed.wasm"))))));
   assert.doesNotMatch(packed[2], /[^ -~]|["'`\\$<]/);
 });
 
@@ -54,10 +55,23 @@ test("the slim entry with the wasm beside it runs", async () => {
   assert.equal(run(outfile), '{"n":2,"m":{"k":["x"]}}');
 });
 
+test("the slim entry takes both files in every form", () => {
+  const reply = (type) => `await init(new Response(bytes, { headers: { "content-type": "${type}" } }))`;
+  const forms = ["initSync(bytes)", "await init(WebAssembly.compile(bytes))", reply("application/wasm"), reply("text/plain")];
+  for (const file of ["crdt.wasm", "packed.wasm"]) {
+    for (const form of forms) {
+      const program = `import { createDoc, init, initSync, t } from "crdt-wasm/slim"; import fs from "node:fs"; import assert from "node:assert";
+        await assert.rejects(init(new Response("", { status: 404 })), /404/);
+        const bytes = fs.readFileSync("dist/${file}"); ${form}; ${USE}`;
+      assert.equal(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: here, encoding: "utf8" }).trim(), '{"n":2,"m":{"k":["x"]}}', `${file}: ${form}`);
+    }
+  }
+});
+
 test("all that a page can load of the package is at most 400 kB with brotli", async () => {
   const weigh = (file) => brotliCompressSync(readFileSync(file)).length;
-  const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror", "prosemirror-rich", "tiptap", "quill"].map((name) => `export * as "${name}" from "crdt-wasm/${name}";`);
-  for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/crdt.wasm"))]]) {
+  const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror", "prosemirror-rich", "tiptap", "quill", "versions", "yjs"].map((name) => `export * as "${name}" from "crdt-wasm/${name}";`);
+  for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/packed.wasm"))]]) {
     const bytes = beside + weigh(await bundle("all", `export * from "${entry}"; ${others.join(" ")}`));
     console.log(`brotli: ${bytes} bytes with ${entry}`);
     assert.ok(bytes <= 400_000, `${bytes} bytes with ${entry}`);

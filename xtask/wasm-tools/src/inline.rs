@@ -1,4 +1,4 @@
-//! Writes the wasm as text inside a script, for the default entry of the npm package. `crdt-wasm/unpacker.rs` reads it back.
+//! Writes the wasm as text for pages, inside a script or inside its own unpacker. `crdt-wasm/unpacker.rs` reads it back.
 //!
 //! Code repeats its instructions far more often than it repeats their operands. So each kind of operand goes into a column of
 //! its own, and gzip and brotli find much longer repeats (Ernst et al., "Code Compression", PLDI 1997).
@@ -9,6 +9,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::error::Error;
 
+use wasm_encoder::{CustomSection, Section as _};
 use wasmparser::{FunctionBody, Operator, Parser, Payload};
 
 /// The columns in their order in the text.
@@ -42,6 +43,18 @@ const FINAL_DIGITS: usize = 64;
 
 /// Returns a module that exports the arguments of `unpack`.
 pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Error>> {
+    Ok(format!("export default [{unpacker:?}, {}, \"{}\"];\n", wasm.len(), text(wasm)?))
+}
+
+/// Returns the unpacker with a custom section: the length of the wasm in four bytes, and the text.
+pub(crate) fn packed(unpacker: &[u8], wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
+    let data = [&u32::try_from(wasm.len())?.to_le_bytes(), text(wasm)?.as_bytes()].concat();
+    let mut packed = unpacker.to_vec();
+    CustomSection { name: "packed".into(), data: data.into() }.append_to(&mut packed);
+    Ok(packed)
+}
+
+fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     let (mut code, mut functions) = (0..0, Vec::new());
     for payload in Parser::new(0).parse_all(wasm) {
         match payload? {
@@ -76,7 +89,7 @@ pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Err
     columns.bytes(Column::Outline, &wasm[code.end..]);
     let texts = columns.0.map(|numbers| spell(&numbers));
     let lengths = spell(&texts.each_ref().map(String::len)[..texts.len() - 1]);
-    Ok(format!("export default [{unpacker:?}, {}, \"{lengths}{}\"];\n", wasm.len(), texts.concat()))
+    Ok(lengths + &texts.concat())
 }
 
 struct Function<'w> {

@@ -4,6 +4,7 @@
 //! wasm-tools bindgen IN.wasm FOLDER     writes raw.js, raw.d.ts and crdt.wasm there, and says what the wasm imports
 //! wasm-tools arrange IN.wasm OUT.wasm   writes the same code so that it compresses better
 //! wasm-tools inline UNPACKER IN OUT.js  writes the wasm as a script, with the wasm that unpacks it
+//! wasm-tools pack UNPACKER IN OUT.wasm  writes the same as one wasm
 //! wasm-tools meter IN.wasm OUT.wasm     writes the same code so that it counts its instructions
 //! wasm-tools size FILE…                 how long the files are together: as they are, with gzip -9, with brotli 11
 //! ```
@@ -35,10 +36,11 @@ fn main() -> ExitCode {
         ["bindgen", input, folder] => bindgen(Path::new(input), Path::new(folder)),
         ["arrange", input, output] => arrange(Path::new(input), Path::new(output)),
         ["inline", unpacker, input, output] => inline(Path::new(unpacker), Path::new(input), Path::new(output)),
+        ["pack", unpacker, input, output] => pack(Path::new(unpacker), Path::new(input), Path::new(output)),
         ["meter", input, output] => meter(Path::new(input), Path::new(output)),
         ["size", files @ ..] if !files.is_empty() => size(files),
         _ => Err(
-            "usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | inline UNPACKER IN OUT | meter IN OUT | size FILE…"
+            "usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | (inline | pack) UNPACKER IN OUT | meter IN OUT | size FILE…"
                 .into(),
         ),
     };
@@ -91,6 +93,10 @@ fn arrange(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
 
 fn inline(unpacker: &Path, input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
     Ok(fs::write(output, inline::module(&fs::read(unpacker)?, &fs::read(input)?)?)?)
+}
+
+fn pack(unpacker: &Path, input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
+    Ok(fs::write(output, inline::packed(&fs::read(unpacker)?, &fs::read(input)?)?)?)
 }
 
 fn meter(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {

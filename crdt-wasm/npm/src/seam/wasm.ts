@@ -3,7 +3,9 @@ import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
 import { soon } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import * as raw from "../raw.js";
+import { compile, compileSync } from "./compile.js";
 import { largeRoom, room } from "./room.js";
+import { unpacked } from "./unpack.js";
 
 /** The codes with which Rust refuses. Those that only TypeScript gives are not among them. */
 const CODES: Readonly<Record<number, CrdtErrorCode>> = {
@@ -149,7 +151,7 @@ function blocked(cause: unknown): unknown {
 export function startSync(source: () => WasmSource): void {
   if (ready) return;
   try {
-    raw.initSync({ module: source() });
+    raw.initSync({ module: unpacked(compileSync(source())) });
   } catch (cause) {
     throw blocked(cause);
   }
@@ -160,7 +162,7 @@ export function startSync(source: () => WasmSource): void {
 export async function start(source: unknown): Promise<void> {
   if (ready) return;
   try {
-    await raw.default({ module_or_path: await source });
+    await raw.default({ module_or_path: unpacked(await compile(await source)) });
   } catch (cause) {
     throw blocked(cause);
   }

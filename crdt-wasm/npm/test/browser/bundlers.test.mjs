@@ -1,6 +1,6 @@
 // A new project with the tarball, and a bundler without any setting: both entries, in a real browser.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createServer as createSite } from "node:http";
 import { extname, join } from "node:path";
 import { after, before, test } from "node:test";
@@ -58,6 +58,7 @@ test("Vite, built", async () => {
   const { root } = project;
   const input = Object.fromEntries(NAMES.map((name) => [name, join(root, `${name}.html`)]));
   await build({ ...vite(root), build: { rollupOptions: { input } } });
+  assert.match(readdirSync(join(root, "dist/assets")).find((name) => name.endsWith(".wasm")), /^packed/);
   const server = await preview({ ...vite(root), preview: { port: 0, host: "127.0.0.1" } });
   await answers(server.resolvedUrls.local[0]);
   await server.close();

@@ -13,7 +13,7 @@ const WORKER = `
   import { messagePort } from "/dist/connect.js";
   import { createDoc, init, t } from "/dist/slim.js";
   onmessage = async ({ ports }) => {
-    await init("/dist/crdt.wasm");
+    await init("/dist/packed.wasm");
     self.doc = createDoc({ schema: { body: t.text() }, documentId: "worker" });
     doc.root.body.insert(0, "grüß 🌍");
     doc.connect(messagePort(ports[0]));
