@@ -85,6 +85,8 @@ const tree = row(t.tree(t.struct({ title: t.lwwRegister() })), { grow: (f, n) =>
   ...Object.fromEntries(["has", "children", "parentOf", "indexOf", "topOf", "canMove", "move", "restore", "remove", "emptyBin"].map((name) => [name, onNode((f, id, other) => f[name](id, other))])),
   get: onNode((f, id, _, n) => f.get(id).title.set(-n)),
   create: (f, n) => f.create("root", { title: n }, 5),
+  "move among many siblings": { before: (f) => f.create("root").id, run: (f, _, id) => f.move(id, "root", 5) },
+  "indexOf among many siblings": { before: (f) => f.create("root").id, run: (f, _, id) => f.indexOf(id) },
   trash: { before: (f) => f.create("root").id, run: (f, _, id) => f.trash(id) },
   clear,
 });
@@ -167,6 +169,7 @@ export const TABLE = {
     get: (f) => f.get("title"),
     delete: (f) => f.delete("title"),
     setIn: (f, n) => f.setIn(["items", 5, "title"], n),
+    "setIn of a new object": (f, n) => f.setIn(["items", 5, key(n)], { tags: [n] }),
     deleteIn: (f) => f.deleteIn(["items", 5]),
     clear,
   }),

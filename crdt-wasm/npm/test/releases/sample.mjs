@@ -68,6 +68,22 @@ export const FIELDS = {
     },
   },
   json: { edit: (json, round) => json.assign({ round, shared: { [round]: [null, { a: 0.25 }, []] } }) },
+  tree: {
+    of: (t) => t.lwwRegister(),
+    edit(tree, round) {
+      const [a, b, c] = Array.from("abc", (letter) => tree.create("root", letter + round).id);
+      tree.move(a, b);
+      tree.trash(c);
+    },
+  },
+  richText: {
+    edit(text, round) {
+      text.insert(0, `round ${round}\n`);
+      text.mark(0, 5, "bold");
+      text.setBlock(0, { level: round });
+      text.insertTable(text.length, 1, 2).cell(0, 1).insert(0, "cell");
+    },
+  },
   // Only a commit edits it.
   red: { of: (t) => t.lwwMap(), edit() {} },
 };
