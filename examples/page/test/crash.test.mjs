@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, card, drawn, figure, open, picture, synced, tidy, until } from "./stall.mjs";
+import { bytes, card, drawn, figure, open, synced, tidy, until } from "./stall.mjs";
 
 let stall;
 before(async () => {
@@ -35,7 +35,6 @@ test("what was not saved is gone everywhere, and all that was is back", async ()
 
   const note = await page.locator("#note").innerText();
   assert.match(note, new RegExp(`All ${acknowledged} edits that it had saved are here\\. 2 edits that were not saved yet are gone`));
-  await picture(page, "killed", 1280);
   assert.deepEqual([await bytes(page), await bytes(witness)], [kept, kept]);
   await drawn(async () => assert.equal(await figure(page, "Unsaved"), "0"));
   await page.getByRole("button", { name: "Got it" }).click();

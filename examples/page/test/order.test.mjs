@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { open, picture, until } from "./stall.mjs";
+import { open, until } from "./stall.mjs";
 
 const LONG_MS = 60_000;
 
@@ -67,7 +67,6 @@ test("without a majority likes go on and transfers do not; the voter that was ki
   assert.deepEqual(await pressIn(page, "Miller pays", "#transfer-said", true), Array(2).fill("No majority. Nothing has changed."));
   await page.getByRole("button", { name: "Like the bank" }).click();
   await show("#bank-likes", /^1$/);
-  await picture(page, "order", 1280);
 
   await set("Voter C runs", false);
   await set("Line from A to B and C", true);
