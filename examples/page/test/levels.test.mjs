@@ -2,13 +2,14 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { card, flip, open, picture, tidy, until, visit } from "./stall.mjs";
+import { card, flip, open, openAt, picture, tidy, until, visit } from "./stall.mjs";
 
 let stall;
+let site;
 before(async () => {
   stall = await open("levels");
 });
-after(() => stall?.stop());
+after(() => Promise.all([site?.stop(), stall?.stop()]));
 afterEach(() => tidy(stall));
 
 /** Reads at all levels: for each what it saw, how old that was, and what it cost. */
@@ -21,7 +22,9 @@ async function look(page) {
 }
 
 test("each level says what it saw, and no level claims what it can't know without a line", async () => {
-  const [page, other] = [await stall.tab(), await stall.tab()];
+  // Only the relay of the demo itself lets Warehouse and Kiosk vote.
+  site = await openAt("127.0.0.1");
+  const [page, other] = [await stall.tab(stall.browser, site.url), await stall.tab(stall.browser, site.url)];
   await card(page, "bread").getByRole("button", { name: "Like bread" }).click();
   // Each level has a second to confirm its read. On a busy machine, any of them may miss that.
   const linked = await until(() => look(page), (levels) => Object.values(levels).every(([saw]) => /^\d+ likes?$/.test(saw)));

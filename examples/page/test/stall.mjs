@@ -86,7 +86,7 @@ async function startNative(relay, document) {
   };
 }
 
-/** The page and a relay of its own under an address of this machine that is no loopback. */
+/** The page and a relay of its own under an address of this machine. */
 export async function openAt(address) {
   const folder = mkdtempSync(join(tmpdir(), "crdt-page-"));
   const server = start(MARKET, "serve", PAGE, join(folder, "data"), "--listen", address, "--quiet");
@@ -134,16 +134,16 @@ export async function open(scene = "offline") {
     /** One more replica in Rust. */
     another: () => startNative(relay.address, document),
     /** A new tab that has caught up. */
-    async tab(of = browser) {
+    async tab(of = browser, site = url) {
       const page = await of.newPage();
       page.on("console", (message) => {
         // A relay that is not there is what some tests are about; the browser prints it.
         if (message.type() === "error" && !message.text().includes("WebSocket connection")) errors.push(message.text());
       });
       page.on("request", (request) => {
-        if (!request.url().startsWith(url)) errors.push(`asked a third party: ${request.url()}`);
+        if (!request.url().startsWith(site)) errors.push(`asked a third party: ${request.url()}`);
       });
-      await page.goto(`${url}#/${scene}`);
+      await page.goto(`${site}#/${scene}`);
       await synced(page);
       return page;
     },
