@@ -203,6 +203,12 @@ impl<S: DotStore> Replica<S> {
         self.identity.stands(&self.config)
     }
 
+    /// Whether it has accepted a commit, and does not know yet what came of it.
+    #[cfg(feature = "relay")]
+    pub(crate) fn awaits_decision(&self) -> bool {
+        self.order.open_slot(&self.view()).is_some()
+    }
+
     /// Supplies ids that this replica can lend to browser tabs. Generate them for this call, with the random generator of
     /// the system.
     pub fn offer_ids(&mut self, fresh: impl IntoIterator<Item = ReplicaId>) {

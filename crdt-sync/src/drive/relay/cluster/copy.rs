@@ -118,7 +118,8 @@ impl Relay {
         let look = node.core.driver().call(move |_| {
             core.ask(|replica, _, now| {
                 let has_vote = !replica.stands() || replica.health(now).voters.is_some_and(|voters| voters.votes);
-                (replica.received().clone(), has_vote, replica.shown_with())
+                // Only the lost disk may have known that a commit was decided. Reads lack it until it is decided again.
+                (replica.received().clone(), has_vote && !replica.awaits_decision(), replica.shown_with())
             })
         });
         let (received, has_vote, ticket) = look.await?.ok()?;
