@@ -2,8 +2,10 @@ import { useEffect, useMemo, useState, useSyncExternalStore } from "react";
 
 import { CrdtError } from "./base/errors.js";
 import type { Field } from "./base/field.js";
+import type { Value } from "./base/values.js";
 import type { Achieved, Answer, Level, ReadOptions } from "./calls/level.js";
 import type { StoredDoc } from "./document/doc.js";
+import type { Presence } from "./document/presence.js";
 import type { Documents } from "./documents.js";
 import type { Schema } from "./fields/schema.js";
 
@@ -112,6 +114,20 @@ export function useDocument<const S extends Schema>(documents: Documents, { sche
     };
   }, [wanted]);
   return last?.wanted === wanted ? last.opened : OPENING;
+}
+
+/** Keeps a presence open while the component is shown. It is `undefined` at first, and without a document. `useField` reads it. */
+export function usePresence<P extends Value = Value>(doc: { presence<Q extends Value>(): Presence<Q> } | undefined): Presence<P> | undefined {
+  const [last, setLast] = useState<{ doc: unknown; presence: Presence<P> | undefined }>();
+  useEffect(() => {
+    const presence = doc?.presence<P>();
+    setLast({ doc, presence });
+    return () => {
+      setLast(undefined);
+      presence?.close();
+    };
+  }, [doc]);
+  return last?.doc === doc ? last?.presence : undefined;
 }
 
 /** Anything that answers reads at a level: a document. */

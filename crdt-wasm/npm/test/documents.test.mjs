@@ -187,3 +187,33 @@ test("a document whose edits can't be stored stays open, and the status says so"
   assert.deepEqual([documents.status.snapshot().storage, await documents.logout()], ["failed", { done: false, unsent: ["a"] }]);
   assert.equal((await documents.open({ schema, documentId: "a" })).doc.snapshot().body, "precious");
 });
+
+test("a pause ends all links, outlasts a restart, and holds edits back until it ends", async (context) => {
+  const options = { store: memoryStore(), server: serve(context, () => "open") };
+  const { links, bodyOf } = options.server;
+  const first = await start(context, options);
+  await (await first.open({ schema, documentId: "open" })).whenSynced(soon);
+  first.pause();
+  assert.equal(links.now, 0);
+  await write(first, "closed");
+  await first.dispose();
+
+  const second = await start(context, options);
+  (await second.open({ schema, documentId: "open" })).doc.root.body.update("typed");
+  second.reconnect();
+  await assert.rejects(second.whenSynced({ within: 50 }), { code: "NOT_YET" });
+  const { paused, server, unsent } = second.status.snapshot();
+  assert.deepEqual([paused, server, unsent, links.ever], [true, "offline", ["closed", "open"], 1]);
+  second.resume();
+  await until(() => second.status.snapshot().server === "synced");
+  assert.deepEqual([await bodyOf("closed"), await bodyOf("open")], ["in closed", "typed"]);
+});
+
+test("onOpen sees each replica once, and nobody gets one that it has failed on", async (context) => {
+  const seen = [];
+  const documents = await start(context, { onOpen: (doc) => assert.ok(seen.push(doc) > 1, "the first fails") });
+  const [first, ...others] = await Promise.allSettled([0, 1, 2].map(() => documents.open({ schema, documentId: "a" })));
+  assert.equal(first.reason.message, "the first fails");
+  assert.equal(seen.length, 2);
+  assert.ok(others.every(({ value }) => value.doc === seen[1]));
+});

@@ -13,6 +13,8 @@ const schema = {
   inUse: t.orSet<string>(),
   /** Documents that are known to have unsent edits. */
   unsent: t.orSet<string>(),
+  /** Whether the user works offline by choice. */
+  paused: t.ewFlag(),
   /** Names the time from the first opening to the logout. So a late tab cannot pass a logout on to the next user. */
   login: t.lwwRegister<string>(),
   ended: t.gSet<string>(),

@@ -9,6 +9,7 @@ import type { Status } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog, reread } from "./catalog.js";
+import { gated } from "./gate.js";
 import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
@@ -19,6 +20,8 @@ export interface DocumentsOptions extends VoterOptions {
   store: Store;
   /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
   server?: Hub | ((documentId: string) => Hub);
+  /** Called each time `open` has loaded a document, before anybody can edit it: the place for `signIn`. If it throws, `open` does. */
+  onOpen?: (doc: StoredDoc<Schema>) => void;
 }
 
 /** Whether all documents are stored and synced. */
@@ -27,6 +30,8 @@ export interface DocumentsStatus {
   readonly state: "open" | "loggedOut" | "disposed";
   /** The worst state among the open documents and those with unsent edits. It is `synced` if there are none. */
   readonly server: Status["server"];
+  /** Whether {@link Documents.pause} holds. Then `server` is `offline`. */
+  readonly paused: boolean;
   readonly storage: "saving" | "saved" | "failed";
   /** The documents with edits that the server is not known to have, sorted. */
   readonly unsent: readonly string[];
@@ -78,16 +83,17 @@ export class Documents {
 
   /** @internal */
   constructor(options: DocumentsOptions, catalog: Catalog) {
-    const { known, inUse, unsent, login } = catalog.root;
+    const { known, inUse, unsent, paused, login } = catalog.root;
     [this.#options, this.#catalog, this.#login, this.#unchecked] = [options, catalog, login.value ?? "", new Set(inUse)];
     const subscribe = (listener: () => void) => this.#listeners.add(listener);
     this.status = { snapshot: () => this.#look(), subscribe };
     this.ids = { snapshot: () => (this.#state === "open" ? known.snapshot() : this.#ids), subscribe };
     this.#sender = new Sender(
-      () => (this.#state === "open" && options.server ? unsent.snapshot().filter((id) => !this.#open.has(id)) : []),
+      () => (this.#state === "open" && options.server && !paused.value ? unsent.snapshot().filter((id) => !this.#open.has(id)) : []),
       (id) => this.#turns.take(id, (wanted) => this.#visit(id, wanted)),
       this.#changed,
     );
+    paused.subscribe(() => this.#sender.wake());
     catalog.subscribe(this.#changed);
     catalog.status.subscribe(this.#changed);
     page.addEventListener?.("online", this.reconnect);
@@ -104,14 +110,18 @@ export class Documents {
       checkName(id);
       checkSchema(schema);
       if (this.#open.get(id)?.doc.inside.core.closed) await this.#close(id);
+      const wasOpen = this.#open.has(id);
       const shared = this.#open.get(id) ?? (await this.#share(id, schema));
       const handle = shared.handle();
       try {
         this.#alive();
         if (shared.doc.inside.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
+        if (!wasOpen) this.#options.onOpen?.(shared.doc);
         if (initial) shared.doc.merge(initial);
       } catch (error) {
         handle.close().catch(() => {});
+        // In this turn, or the next call would get a document that `onOpen` has failed on.
+        if (!wasOpen) await this.#close(id).catch(() => {});
         throw error;
       }
       return handle as DocHandle<S>;
@@ -173,6 +183,18 @@ export class Documents {
     this.#sender.wake();
   };
 
+  /** Works offline until {@link resume}: in all tabs, and also after a reload. Tabs still sync with each other. */
+  pause(): void {
+    this.#alive();
+    this.#catalog.root.paused.set(true);
+  }
+
+  /** Ends a {@link pause}, and sends what was edited meanwhile. */
+  resume(): void {
+    this.#alive();
+    this.#catalog.root.paused.set(false);
+  }
+
   /** Closes all documents, and keeps their data. @throws as `doc.dispose`. */
   dispose(): Promise<void> {
     return this.#end("disposed");
@@ -186,7 +208,8 @@ export class Documents {
 
   #serverOf(id: string): Hub | undefined {
     const { server } = this.#options;
-    return typeof server === "function" ? server(id) : server;
+    const hub = typeof server === "function" ? server(id) : server;
+    return hub && gated(hub, this.#catalog.root.paused);
   }
 
   /** Opens a document, and notes that in the catalog. */
@@ -281,8 +304,10 @@ export class Documents {
     const states = new Set<string>(statuses.flatMap(({ server, storage }) => [server, storage]));
     for (const id of [...unsent, ...this.#unchecked]) if (!this.#open.has(id)) states.add("syncing").add(this.#sender.obstacleOf(id) ?? "syncing");
     const worst = <T extends string>(...order: T[]) => order.find((state) => states.has(state));
-    const server = this.#options.server ? (worst("refused", "offline", "connecting", "syncing") ?? "synced") : "none";
-    const next: DocumentsStatus = { state: "open", server, storage: worst("failed", "saving") ?? "saved", unsent };
+    const paused = this.#catalog.root.paused.value;
+    const reach = paused ? "offline" : (worst("refused", "offline", "connecting", "syncing") ?? "synced");
+    const server = this.#options.server ? reach : "none";
+    const next: DocumentsStatus = { state: "open", server, paused, storage: worst("failed", "saving") ?? "saved", unsent };
     if (JSON.stringify(next) !== JSON.stringify(this.#status)) this.#status = Object.freeze(next);
     return this.#status;
   }
