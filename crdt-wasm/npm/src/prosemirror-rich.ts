@@ -1,10 +1,12 @@
 /** Binds ProseMirror to a rich text. */
 import type { Node, Schema } from "prosemirror-model";
+import { positionsAt } from "./editors/rich/positions.js";
 import { Renderer } from "./editors/rich/render.js";
 import { checkField } from "./editors/rich/session.js";
 import type { RichTextField } from "./fields/rich/field.js";
 
 export { richCursors } from "./editors/rich/cursors.js";
+export { type Difference, differencesOf } from "./editors/rich/differences.js";
 export { blocksOf } from "./editors/rich/flatten.js";
 export { redo, richCollab, undo } from "./editors/rich/plugin.js";
 export type { RichOptions } from "./editors/rich/session.js";
@@ -14,4 +16,13 @@ export type { User } from "./editors/selections.js";
 export function nodeOf(field: RichTextField, schema: Schema): Node {
   checkField(field);
   return Renderer.of(schema).flow(field.cache.now());
+}
+
+/**
+ * Makes a function from offsets in a rich text as it is now, such as those of `authorsOf`, to positions in its {@link nodeOf}.
+ * That gives `undefined` in a block which the schema hides.
+ */
+export function positionsOf(field: RichTextField, schema: Schema): (offset: number) => number | undefined {
+  const doc = nodeOf(field, schema);
+  return positionsAt(field.cache.now(), doc);
 }

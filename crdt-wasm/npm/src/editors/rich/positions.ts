@@ -1,6 +1,6 @@
 // Positions in a rendered document, and offsets in the flows of its moment.
 import type { Node } from "prosemirror-model";
-import { type Flow, lineAt, offsetOf } from "../../fields/rich/lines.js";
+import { type Flow, type Line, lineAt, offsetOf } from "../../fields/rich/lines.js";
 import { sources } from "./render.js";
 
 export function flowIn(root: Flow, id: string): Flow | undefined {
@@ -32,15 +32,40 @@ export function offsetAt(root: Flow, doc: Node, pos: number, isLate = false): { 
   return { flow, offset: start + (last ? last.at + last.text.length : 0) };
 }
 
+type Leaf = readonly [node: Node, pos: number];
+
 export function positionAt({ lines }: Flow, doc: Node, offset: number): number | undefined {
   const [line, at] = lineAt(lines, offset);
-  let found: number | undefined;
+  return positionIn(leavesOf(doc, lines[line]).get(lines[line]!), at);
+}
+
+/** As {@link positionAt}, for many offsets: it goes through the document once. */
+export function positionsAt({ lines }: Flow, doc: Node): (offset: number) => number | undefined {
+  const leaves = leavesOf(doc);
+  return (offset) => {
+    const [line, at] = lineAt(lines, offset);
+    return positionIn(leaves.get(lines[line]!), at);
+  };
+}
+
+/** The nodes that show each line, or only this one. */
+function leavesOf(doc: Node, only?: Line): Map<Line, Leaf[]> {
+  const leaves = new Map<Line, Leaf[]>();
   doc.descendants((node, pos) => {
-    const source = sources.get(node);
-    if (source && source.line === lines[line] && (found === undefined || (node.isTextblock && source.pieces[0]!.at <= at))) {
-      found = node.isTextblock ? source.pieces.reduce((sum, piece) => sum + Math.max(0, Math.min(at - piece.at, piece.text.length)), pos + 1) : pos;
-    }
+    const line = sources.get(node)?.line;
+    if (line && line === (only ?? line) && !leaves.get(line)?.push([node, pos])) leaves.set(line, [[node, pos]]);
     return !node.isTextblock;
   });
+  return leaves;
+}
+
+function positionIn(leaves: readonly Leaf[] | undefined, at: number): number | undefined {
+  let found: number | undefined;
+  for (const [node, pos] of leaves ?? []) {
+    const { pieces } = sources.get(node)!;
+    if (found === undefined || (node.isTextblock && pieces[0]!.at <= at)) {
+      found = node.isTextblock ? pieces.reduce((sum, piece) => sum + Math.max(0, Math.min(at - piece.at, piece.text.length)), pos + 1) : pos;
+    }
+  }
   return found;
 }
