@@ -9,6 +9,7 @@
 //! [`goods`] is the data, the same as `examples/page/market.ts` declares. [`hand`] edits it now and then, [`terminal`] when it
 //! is told to, and [`site`] serves the page. A [`pair`] of further relays, with a slow [`cable`] between them, shows
 //! sessions and bounded age. The [`bank`] has three more, each a [`voter`] in a process of its own, and shows commits.
+//! [`workspace`] puts the team workspace in front of all that.
 
 pub mod bank;
 pub mod cable;
@@ -23,3 +24,4 @@ pub mod sum;
 mod switches;
 pub mod terminal;
 pub mod voter;
+pub mod workspace;

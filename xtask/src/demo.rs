@@ -1,6 +1,6 @@
-//! `cargo xtask demo`: a market stall that everybody edits at once. It builds the browser package and the page, starts a
-//! relay and two native replicas that edit now and then, and prints the address to open. `--check` drives the same
-//! page in a browser without a window, and succeeds only if tabs and a native replica end with the same bytes. With
+//! `cargo xtask demo`: a team workspace, and under `/scenes/` a market stall that tabs and native replicas edit at once. It
+//! builds the browser package and both pages, starts a relay, and prints the address to open. `--check` drives the same
+//! pages in browsers without a window, and succeeds only if all end with the same data. With
 //! `--listen ADDRESS`, one that this machine has on a network, a phone there can open the page, too.
 //!
 //! `--headless` is the part without a browser: replicas in processes of their own, each with a durable store, linked over
@@ -10,7 +10,7 @@
 //! `--nats` plays the stall over a `nats-server`, which is killed and loses its store.
 
 use crate::run::{self, Failure, Outcome};
-use crate::{engine, page, wasm};
+use crate::{engine, page, wasm, workspace};
 
 /// Always the same, if it is free: a browser keeps data by address.
 const PORT: &str = "8088";
@@ -19,25 +19,32 @@ pub(crate) fn demo(arguments: &[String]) -> Outcome {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match arguments.as_slice() {
         [] => match wasm::missing() {
-            None => stall(&[]),
+            None => serve(&[]),
             Some(missing) => {
                 println!("The page can't be built: {missing}. This is the part without a browser:");
                 replicas(&["--headless"])
             }
         },
-        ["--check"] => page::check(),
+        ["--check"] => workspace::check().and_then(|()| page::check()),
         ["--nats"] => nats(),
-        listen @ ["--listen", _address] => stall(listen),
+        listen @ ["--listen", _address] => serve(listen),
         ["--endless", options @ ..] => replicas(options),
         options => replicas(options),
     }
 }
 
-fn stall(options: &[&str]) -> Outcome {
-    page::build(true)?;
-    let mut command = run::cargo(["run", "--locked", "--release", "--package", "crdt-examples", "--bin", "market"]);
+fn serve(options: &[&str]) -> Outcome {
+    // The server is not optimised, as it mostly waits. It compiles while the pages wait for npm, or use one core.
+    let market = |verb| run::cargo([verb, "--locked", "--package", "crdt-examples", "--bin", "market"]);
+    std::thread::scope(|scope| {
+        let server = scope.spawn(|| run::run(&mut market("build")));
+        page::build(true)?;
+        workspace::build()?;
+        server.join().expect("building does not panic")
+    })?;
+    let mut command = market("run");
     command.args(["--", "serve"]).arg(page::folder()).arg(run::target_dir().join("market"));
-    run::run(command.args(["--port", PORT]).args(options))
+    run::run(command.arg("--workspace").arg(workspace::folder()).args(["--port", PORT]).args(options))
 }
 
 fn nats() -> Outcome {

@@ -34,6 +34,7 @@ mod tools;
 mod wasm;
 mod watchdog;
 mod web;
+mod workspace;
 
 use run::{Failure, Outcome};
 use std::process::ExitCode;
@@ -41,8 +42,8 @@ use std::process::ExitCode;
 const USAGE: &str = "\
 usage: cargo xtask COMMAND
 
-  demo [--check]                 a market stall in browser tabs and native replicas: prints the address of its page; check:
-                                 drives the page in a browser without a window, with native replicas, and exits
+  demo [--check]                 a team workspace, and scenes at a market stall: prints the address to open; check:
+                                 drives both in browsers without a window, with native replicas, and exits
   demo --headless | --endless    replicas in processes of their own, with durable stores, over loopback TCP; headless: a
                                  script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on

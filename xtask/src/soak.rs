@@ -64,6 +64,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("installation", dist::install),
         Step::new("benches compile", test::benches),
         Step::new("the whole demo page", || page::check().map(|()| Verdict::Passed)),
+        Step::new("the whole team workspace", || crate::workspace::check().map(|()| Verdict::Passed)),
         Step::new("wasm: golden bytes", web::golden),
         Step::new("wasm: other engines", web::engines),
         Step::new("wasm: a slow line", web::slow_line),

@@ -5,7 +5,7 @@ use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, select};
 use crate::watchdog::watch;
-use crate::{ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, web};
+use crate::{ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, web, workspace};
 use std::process::Command;
 
 /// How many cases the suites try here.
@@ -71,6 +71,7 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("wasm: package in Firefox", move || web::package_in_firefox(programs)),
         Step::new("relay: both stores", move || web::stores(programs, None)),
         Step::new("browser", move || page::browser(programs)),
+        Step::new("team workspace", move || workspace::browsers(programs)),
         Step::new("new user: readme", new_user::readme).ahead(),
         Step::new("new user: two processes", new_user::sync_readme).ahead(),
         Step::new("new user: product surface", new_user::product_surface).ahead(),

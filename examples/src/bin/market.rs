@@ -17,7 +17,7 @@ use crdt_examples::market::bank::Bank;
 use crdt_examples::market::goods::{Stall, first_morning};
 use crdt_examples::market::hand::{Work, id_text, introduce, work};
 use crdt_examples::market::pair::Pair;
-use crdt_examples::market::{site, terminal, voter};
+use crdt_examples::market::{site, terminal, voter, workspace};
 use crdt_examples::random::Random;
 use crdt_sync::drive::relay::{DocumentAccess, Relay, RelayConfig};
 use crdt_sync::drive::{Node, websocket};
@@ -25,13 +25,14 @@ use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 
 const USAGE: &str = "\
-usage: market serve PAGE DATA [--port N] [--listen IP] [--relay ADDRESS] [--quiet]
+usage: market serve PAGE DATA [--port N] [--listen IP] [--relay ADDRESS] [--quiet] [--workspace FOLDER]
        market terminal RELAY DOCUMENT
        market nats                       (needs the feature `nats`, and nats-server)
 
 serve: PAGE is the folder of the built page, DATA that of what is kept; with --relay it uses the one that listens there
 instead of starting its own, and with --quiet nobody edits by themselves. Without --listen only this machine gets in;
-with the address that it has on a network, whoever is there.";
+with the address that it has on a network, whoever is there. With --workspace it serves the built team workspace, and
+the page under /scenes/.";
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -64,12 +65,14 @@ struct Options {
     host: IpAddr,
     relay: Option<String>,
     quiet: bool,
+    workspace: Option<PathBuf>,
 }
 
 impl Options {
     fn read(page: &str, data: &str, options: &[&str]) -> Option<Self> {
         let host = IpAddr::from([127, 0, 0, 1]);
-        let mut read = Self { page: page.into(), data: data.into(), port: 0, host, relay: None, quiet: false };
+        let mut read =
+            Self { page: page.into(), data: data.into(), port: 0, host, relay: None, quiet: false, workspace: None };
         let mut options = options.iter();
         while let Some(option) = options.next() {
             match *option {
@@ -79,6 +82,7 @@ impl Options {
                     read.host = options.next()?.parse().ok().filter(|host: &IpAddr| !host.is_unspecified())?
                 }
                 "--relay" => read.relay = Some((*options.next()?).to_owned()),
+                "--workspace" => read.workspace = Some(options.next()?.into()),
                 "--quiet" => read.quiet = true,
                 _ => return None,
             }
@@ -97,8 +101,11 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
         None => {
             let mut config = RelayConfig::default();
             config.data = options.data.join("relay");
-            // Also on an address where others than this machine get in: this one document, for whoever knows its name.
+            // Also on an address where others than this machine get in: these documents, for whoever knows their names.
             config.documents.insert(document.clone(), DocumentAccess::default());
+            if options.workspace.is_some() {
+                workspace::admit(&mut config, &document);
+            }
             config.others = Some(false);
             let relay = Relay::new(config)?;
             let listener = TcpListener::bind((options.host, 0)).await?;
@@ -146,7 +153,10 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
 
     // The page. What is shown last is the one address that people need.
     let listener = listen(options.host, options.port).await?;
-    let site = site::site(&options.page, &address, &document, &names, natives, &pair, bank.into())?;
+    let mut site = site::site(&options.page, &address, &document, &names, natives, &pair, bank.into())?;
+    if let Some(folder) = &options.workspace {
+        site = workspace::site(folder, &address, &document, site)?;
+    }
     println!("relay     ws://{address}  document {document}");
     println!("page      http://{}/", listener.local_addr()?);
     axum::serve(listener, site).with_graceful_shutdown(interrupted()).await?;

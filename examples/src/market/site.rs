@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use axum::Router;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::response::IntoResponse;
 use axum::routing::get;
 use crdt_core::ReplicaId;
 use crdt_sync::drive::Node;
@@ -26,7 +27,7 @@ const FILES: [(&str, &str, &str); 4] = [
     ("/icon.svg", "icon.svg", "image/svg+xml"),
 ];
 
-const JSON: &str = "application/json";
+pub(super) const JSON: &str = "application/json";
 
 /// The files of a folder, read once.
 ///
@@ -71,12 +72,12 @@ pub fn site(
     }))
 }
 
-fn route(
+pub(super) fn route<B: IntoResponse + Send + 'static>(
     site: Router,
     path: &str,
     kind: &'static str,
     policy: &str,
-    body: impl Fn() -> String + Clone + Send + Sync + 'static,
+    body: impl Fn() -> B + Clone + Send + Sync + 'static,
 ) -> Router {
     let headers = [
         (CONTENT_TYPE, kind.to_owned()),

@@ -25,7 +25,7 @@ before(async () => {
 after(() => relay?.stop());
 
 test("lock files name no place but our own", () => {
-  for (const folder of ["board", "node", "note", "react"]) {
+  for (const folder of ["board", "node", "note", "react", "workspace"]) {
     const { packages } = JSON.parse(readFileSync(join(examples, folder, "package-lock.json"), "utf8"));
     const places = Object.values(packages).flatMap(({ resolved }) => resolved ?? []);
     assert.deepEqual(places, ["file:../../../crdt-wasm/npm"]);

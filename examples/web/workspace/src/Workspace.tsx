@@ -1,0 +1,47 @@
+import { useDocument, useField } from "crdt-wasm/react";
+import { Menu, X } from "lucide-react";
+import { useEffect, useState } from "react";
+
+import { type WorkspaceDoc, workspaceSchema } from "./data/schema";
+import { useSession } from "./data/session";
+import { STARTER_WORKSPACE, useStarter } from "./data/starter";
+import { allNodes } from "./data/tree";
+import { Page } from "./page/Page";
+import { linkTo, useRoute } from "./route";
+import { Connection } from "./shell/Connection";
+import { Sidebar } from "./shell/Sidebar";
+import { IconButton } from "./ui/IconButton";
+import { Pending } from "./ui/Pending";
+import "./shell/shell.css";
+
+export function Workspace() {
+  const { documents, settings } = useSession();
+  const { doc, error } = useDocument(documents, { schema: workspaceSchema, documentId: settings.workspace });
+  return doc ? <Shell workspace={doc} /> : <Pending error={error} />;
+}
+
+function Shell({ workspace }: { workspace: WorkspaceDoc }) {
+  const isWaiting = useStarter(workspace, workspaceSchema, STARTER_WORKSPACE);
+  const { pages, addresses } = useField(workspace);
+  const { key, isHome } = useRoute(addresses);
+  const node = key === undefined ? undefined : allNodes(pages).find(({ data }) => data.key === key);
+  const [showsPages, setShowsPages] = useState(false);
+
+  const first = pages.root[0]?.data.key;
+  useEffect(() => {
+    if (isHome && first) location.replace(linkTo(first));
+  }, [isHome, first]);
+
+  const missing = isHome ? "There are no pages yet. Create one in the list of pages." : "This device knows of no page at this address.";
+  return (
+    <div className="shell" data-shows-pages={showsPages}>
+      <header className="top">
+        <IconButton icon={showsPages ? X : Menu} label="List of pages" aria-expanded={showsPages} onClick={() => setShowsPages(!showsPages)} />
+        <span className="where">{node?.data.title}</span>
+        <Connection />
+      </header>
+      <Sidebar pages={workspace.root.pages} current={node?.id} onLeave={() => setShowsPages(false)} />
+      <main>{node ? <Page key={key} workspace={workspace} node={node} /> : <p className="blank">{isWaiting ? "Loading…" : missing}</p>}</main>
+    </div>
+  );
+}

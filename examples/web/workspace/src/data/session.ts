@@ -1,0 +1,48 @@
+import { webSocket } from "crdt-wasm/connect";
+import { type Documents, openDocuments } from "crdt-wasm/documents";
+import { indexedDb } from "crdt-wasm/store";
+import { signIn } from "crdt-wasm/versions";
+import { createContext, use } from "react";
+
+/** What settings.json holds; see the README. */
+interface Settings {
+  relay: string;
+  workspace: string;
+  token?: string;
+  scenes?: string;
+}
+
+interface Session {
+  user: string;
+  settings: Settings;
+  documents: Documents;
+}
+
+const USER = "workspace user";
+
+export const store = indexedDb();
+export const storedUser = () => localStorage.getItem(USER);
+export const storeUser = (user: string) => localStorage.setItem(USER, user);
+export const documentIdOf = ({ workspace }: Settings, key = "") => `${workspace}/${key}`;
+
+export const SessionContext = createContext<Session | undefined>(undefined);
+export const useSession = () => use(SessionContext)!;
+
+/** Opens the user's documents. `onLogout` is called when any tab logs out, with a promise that the data is deleted. */
+export async function startSession(user: string, onLogout: (deleted: Promise<unknown>) => void): Promise<Session> {
+  const response = await fetch("settings.json");
+  if (!response.ok) throw new Error(`settings.json: status ${response.status}`);
+  const settings: Settings = await response.json();
+  const documents = await openDocuments({
+    store,
+    server: webSocket(settings.relay, { token: settings.token }),
+    onOpen: (doc) => signIn(doc, user),
+  });
+  const stop = documents.status.subscribe(() => {
+    if (documents.status.snapshot().state !== "loggedOut") return;
+    stop();
+    localStorage.removeItem(USER);
+    onLogout(documents.logout());
+  });
+  return { user, settings, documents };
+}

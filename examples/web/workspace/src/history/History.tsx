@@ -1,0 +1,71 @@
+import type { Version } from "crdt-wasm/versions";
+import { Clock } from "lucide-react";
+import { useEffect, useState } from "react";
+
+import type { PageDoc } from "../data/schema";
+import { Dialog } from "../ui/Dialog";
+import { LineForm } from "../ui/LineForm";
+import { messageOf, Pending } from "../ui/Pending";
+import { Time } from "../ui/Time";
+import { useAction } from "../ui/useAction";
+import { Past } from "./Past";
+import { type PageVersions, useVersions } from "./versions";
+import "./history.css";
+
+export function History({ doc, isBoard }: { doc: PageDoc; isBoard: boolean }) {
+  const { versions, error } = useVersions(doc);
+  const [isOpen, setOpen] = useState(false);
+  const close = () => setOpen(false);
+  return (
+    <>
+      <button className="outlined" onClick={() => setOpen(true)}><Clock />History</button>
+      {error !== undefined && <p className="problem" role="alert">No versions are being saved: {messageOf(error)}</p>}
+      {isOpen && (
+        <Dialog title="History" className="history" onClose={close}>
+          {versions ? <Timeline versions={versions} isBoard={isBoard} onRestored={close} /> : <Pending error={error} />}
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; isBoard: boolean; onRestored: () => void }) {
+  /** The newest first, and the index of the one that is shown. */
+  const [{ list, at }, setShown] = useState({ list: [] as Version[], at: 0 });
+  const { run, isBusy, problem } = useAction();
+  const refresh = async () => setShown({ list: (await versions.list()).toReversed(), at: 0 });
+  const save = (name?: string) => versions.save(name).finally(refresh);
+  useEffect(() => void run(save), [versions]);
+
+  const restore = async (id: number) => {
+    // The present is kept, too. To make room for it, the version itself may be dropped.
+    const bytes = await versions.encode(id);
+    await versions.save();
+    await versions.restore(bytes);
+    onRestored();
+  };
+  const chosen = list.at(at);
+  return (
+    <>
+      <div className="versions">
+        <LineForm label="Name the present version" placeholder="Name the present" action="Save" maxLength={80} onSubmit={save} />
+        <ol>
+          {list.map(({ id, name, time, authors }, index) => (
+            <li key={id}>
+              <button aria-current={index === at} onClick={() => setShown({ list, at: index })}>
+                <b>{name ?? "Automatic version"}</b>
+                <small><Time ms={time} />{authors.length > 0 && ` · ${authors.join(", ")}`}</small>
+              </button>
+            </li>
+          ))}
+        </ol>
+      </div>
+      {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <Pending />}
+      <div className="choices">
+        {problem || <p className="hint">Versions stay on this device. A restore changes the page and its comments for everybody.</p>}
+        <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => versions.delete(chosen!.id).then(refresh))}>Delete</button>
+        <button className="primary" disabled={isBusy || !chosen} onClick={() => run(() => restore(chosen!.id))}>Restore this version</button>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,38 @@
+// The two ways to serve the workspace. `cargo xtask` builds what they need, and names it in the environment.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+
+import { createServer, preview } from "vite";
+
+const root = join(import.meta.dirname, "..");
+
+/** As `cargo xtask demo` does. Returns the address. */
+export async function startDemo(context) {
+  const data = mkdtempSync(join(tmpdir(), "crdt-workspace-"));
+  const { MARKET, PAGE } = process.env;
+  const server = spawn(MARKET, ["serve", PAGE, data, "--quiet", "--workspace", join(root, "dist")]);
+  server.stderr.pipe(process.stderr);
+  const closed = once(server, "close");
+  context.after(async () => {
+    server.kill("SIGKILL");
+    await closed;
+    rmSync(data, { recursive: true, force: true });
+  });
+  for await (const line of createInterface({ input: server.stdout })) if (line.startsWith("page")) return line.split(" ").at(-1);
+  throw new Error("the demo has ended");
+}
+
+/** As `npm run dev` or `npm run preview` does, with other settings. Returns the address. */
+export async function startVite(context, command, settings) {
+  const answer = ({ middlewares }) => void middlewares.use("/settings.json", (_, response) => response.end(JSON.stringify(settings)));
+  const address = { host: "127.0.0.1", port: 0 };
+  const plugins = [{ name: "settings", configureServer: answer, configurePreviewServer: answer }];
+  const config = { root, plugins, logLevel: "error", server: address, preview: address };
+  const server = command === "dev" ? await (await createServer(config)).listen() : await preview(config);
+  context.after(() => server.close());
+  return server.resolvedUrls.local[0];
+}
