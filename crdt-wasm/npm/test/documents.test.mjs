@@ -217,3 +217,12 @@ test("onOpen sees each replica once, and nobody gets one that it has failed on",
   assert.equal(seen.length, 2);
   assert.ok(others.every(({ value }) => value.doc === seen[1]));
 });
+
+test("whenSynced needs no options, and mistaken calls leave nothing behind", async (context) => {
+  await assert.rejects(openDocuments(), { code: "BAD_VALUE" });
+  const documents = await start(context, { server: serve(context, () => "open") });
+  await assert.rejects(documents.open({ schema, documentId: "a", initial: { body: "x" } }), { code: "BAD_VALUE" });
+  await (await documents.open({ schema, documentId: "b" })).whenSynced();
+  await documents.whenSynced();
+  assert.deepEqual(documents.ids.snapshot(), ["b"]);
+});

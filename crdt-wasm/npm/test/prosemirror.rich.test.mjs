@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { blocksOf, nodeOf, redo, richCollab, undo } from "crdt-wasm/prosemirror-rich";
+import { blocksOfDelta } from "crdt-wasm/quill";
 import { Node, Schema } from "prosemirror-model";
 import { EditorState, Plugin } from "prosemirror-state";
 import { cellAround, tableEditing } from "prosemirror-tables";
@@ -214,4 +215,9 @@ test("a schema with a title works, and one with content in an inline node is ref
   assert.equal(`${view.doc.root.body}`, "head\nbody");
   const withNote = new Schema({ nodes: { ...nodes, note: { inline: true, content: "text*" } } });
   assert.throws(() => EditorState.create({ schema: withNote, plugins: [richCollab(view.doc.root.body)] }), { code: "SCHEMA" });
+});
+
+test("a list from Quill nests no deeper than Quill can", () => {
+  const indented = (indent) => blocksOfDelta([{ insert: "\n", attributes: { list: "bullet", indent } }]);
+  assert.deepEqual(indented(1e10), indented(8));
 });

@@ -1,3 +1,4 @@
+import { isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Field } from "../base/field.js";
 import { attempt, disposable, soon } from "../base/host.js";
@@ -10,7 +11,7 @@ import { checkSchema, type Schema } from "../fields/schema.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog, reread } from "./catalog.js";
 import { gated } from "./gate.js";
-import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
+import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 
@@ -53,7 +54,7 @@ const page = globalThis as { addEventListener?: Listen; removeEventListener?: Li
  * @throws as `openDoc`.
  */
 export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
-  if (typeof options.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
+  if (typeof options?.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
   const { server } = options;
   if (server && typeof server !== "function" && typeof server.start !== "function") throw new CrdtError("BAD_VALUE", "server must be a hub, such as webSocket(url)");
   return new Documents(options, await openCatalog(options.store));
@@ -109,6 +110,7 @@ export class Documents {
       this.#alive();
       checkName(id);
       checkSchema(schema);
+      if (initial && !isBytes(initial)) throw new CrdtError("BAD_VALUE", "initial must be bytes, such as those of createSeed or copyOf");
       if (this.#open.get(id)?.doc.inside.core.closed) await this.#close(id);
       const wasOpen = this.#open.has(id);
       const shared = this.#open.get(id) ?? (await this.#share(id, schema));
@@ -171,7 +173,7 @@ export class Documents {
   }
 
   /** Waits until all open documents are synced, and the server has the edits of all closed ones. @throws as {@link DocHandle.whenSynced}. */
-  async whenSynced(options: Within): Promise<void> {
+  async whenSynced(options: Within = SYNC_WAIT): Promise<void> {
     this.#alive();
     this.#sender.wake();
     await this.#catalog.inside.asks.until(() => this.#state === "open" && isSynced(this.#look()), options, this.status);

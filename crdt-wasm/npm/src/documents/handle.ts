@@ -10,13 +10,16 @@ export interface DocHandle<S extends Schema> {
   /** Resolves when this handle has ended: it was closed, or some tab has deleted the document or logged out. */
   readonly closed: Promise<void>;
   /**
-   * Waits until the document has what the server has, and the server has all edits from here.
+   * Waits until the document has what the server has, and the server has all edits from here: by default for 30 seconds.
    * @throws `NOT_YET` if that did not happen in time, `UNAUTHORIZED` if the server refuses, and `UNAVAILABLE` without a server.
    */
-  whenSynced(options: Within): Promise<void>;
+  whenSynced(options?: Within): Promise<void>;
   /** Ends this use. Edits that the server lacks are sent later. @throws `STORAGE` if edits can't be stored. Then the replica stays open. */
   close(): Promise<void>;
 }
+
+/** @internal */
+export const SYNC_WAIT: Within = { within: 30_000 };
 
 /** @internal @throws if it is no use to wait. */
 export function isSynced({ server }: { readonly server: string }): boolean {
@@ -81,7 +84,7 @@ export class Shared {
     return {
       doc,
       closed,
-      whenSynced: async (options) => void (await doc.until(() => isSynced(doc.status.snapshot()), options)),
+      whenSynced: async (options = SYNC_WAIT) => void (await doc.until(() => isSynced(doc.status.snapshot()), options)),
       close: async () => {
         end();
         if (this.#handles.delete(end)) await this.released();

@@ -25,7 +25,7 @@ const isWithin = (value: unknown, most: number) => Number.isInteger(value) && (v
 
 export function storedLine({ header, blockquote, list, indent, align, "code-block": code, ...others }: Attrs): Attrs {
   const [type, item] = list === "bullet" || list === "ordered" ? [`${list}List`, "listItem"] : ["taskList", "taskItem"];
-  const outer = Array.from({ length: Number(indent ?? 0) }, (): Wrapper[] => [[type, "more"], [item, "more"]]).flat();
+  const outer = Array.from({ length: Math.min(Number(indent ?? 0), INDENT_MAX) }, (): Wrapper[] => [[type, "more"], [item, "more"]]).flat();
   return present({
     ...others,
     type: header ? "heading" : code ? "codeBlock" : undefined,
