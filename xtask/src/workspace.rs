@@ -31,9 +31,9 @@ pub(crate) fn browsers(programs: Programs) -> Result<Verdict, Failure> {
     run_tests(programs, &["together"])
 }
 
-/// The same, the looks, and a large workspace. Leaves pictures in `target/screenshots`.
+/// The same, two tabs, the looks, and a large workspace. Leaves pictures in `target/screenshots`.
 pub(crate) fn check() -> Outcome {
-    match run_tests(Programs::Build, &["together", "looks", "large"])? {
+    match run_tests(Programs::Build, &["together", "tabs", "looks", "large"])? {
         Verdict::Skipped(missing) => Err(Failure::new(missing)),
         _ => Ok(()),
     }

@@ -194,7 +194,7 @@ test("a pause ends all links, outlasts a restart, and holds edits back until it 
   const first = await start(context, options);
   await (await first.open({ schema, documentId: "open" })).whenSynced(soon);
   first.pause();
-  assert.equal(links.now, 0);
+  await until(() => links.now === 0);
   await write(first, "closed");
   await first.dispose();
 

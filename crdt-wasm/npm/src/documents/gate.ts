@@ -1,4 +1,5 @@
 import type { Field } from "../base/field.js";
+import { soon } from "../base/host.js";
 import type { Hub } from "../document/port.js";
 
 /** The same hub, except that it is offline while a flag is set. */
@@ -7,7 +8,9 @@ export function gated(hub: Hub, paused: Pick<Field<boolean>, "snapshot" | "subsc
     server: hub.server ?? false,
     start(documentId, host) {
       let stop: (() => void) | undefined;
+      let hasEnded = false;
       const follow = () => {
+        if (hasEnded) return;
         if (paused.snapshot()) {
           stop?.();
           stop = undefined;
@@ -15,14 +18,23 @@ export function gated(hub: Hub, paused: Pick<Field<boolean>, "snapshot" | "subsc
         } else if (!stop) {
           host.status({ state: "connecting" });
           stop = hub.start(documentId, host);
+          if (hasEnded) stop();
         }
       };
-      follow();
-      const forget = paused.subscribe(follow);
-      return () => {
+      // What a hub reports calls listeners, which may set the flag or end the link before `start` has returned.
+      const forget = paused.subscribe(() => soon(follow));
+      const end = () => {
+        hasEnded = true;
         forget();
         stop?.();
       };
+      try {
+        follow();
+      } catch (error) {
+        end();
+        throw error;
+      }
+      return end;
     },
   };
 }

@@ -48,7 +48,12 @@ export class Selections {
   constructor(text: Text, presence: Presence<Value>, user: Shown, inFlow: (id: string) => Anchored = () => text) {
     this.#inFlow = inFlow;
     [this.#text, this.#presence, this.#user, this.#path] = [text, presence, user, JSON.stringify(text.path)];
-    if (!shown.has(presence)) this.#set({});
+    try {
+      if (!shown.has(presence)) this.#set({});
+    } catch (error) {
+      // An editor starts its plugins anew when one is removed, as TipTap's React does on its way out. The document may have ended by then.
+      if (!CrdtError.is(error) || error.code !== "DISPOSED") throw error;
+    }
   }
 
   get textLength(): number | undefined {

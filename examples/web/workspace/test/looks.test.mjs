@@ -29,7 +29,9 @@ test("all screens fit, and axe finds no barrier", async (context) => {
   await ada.find("Changes");
   await ada.inspect("history");
 
-  await ada.click("Close", "Roadmap", "Online", "Actions for Test on phones");
+  await ada.click("Close", "Roadmap");
+  await ada.find("Test on phones");
+  await ada.click("Online", "Actions for Test on phones");
   await ada.inspect("board");
   await ada.click("Move right", "History");
   await ada.sees(".past mark", ["moved from Doing"]);

@@ -64,11 +64,11 @@ test("Chromium and Firefox share a workspace", async (context) => {
 
   await step("the history shows changes and authors, and restores for both", async () => {
     await ada.click("History");
-    await ada.enter("Name the present version", MARKUP);
+    await ada.enter("Name a new version", MARKUP);
     await ada.sees(".versions [aria-current=true] b", [MARKUP]);
     await ada.click("Close");
     await bob.select("team");
-    await bob.page.keyboard.sendCharacter("crew");
+    await bob.type("crew");
     await ada.sees(".tiptap", /your crew does/);
     await ada.click("History");
     await ada.sees(".past .ProseMirror :is(del, ins)", ["team", "crew"]);

@@ -13,8 +13,7 @@ const WIDE = { width: 1280, height: 720 };
 const NARROW = { width: 375, height: 720 };
 
 export function startChromium() {
-  const hasMouse = "--blink-settings=primaryHoverType=2";
-  const args = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-component-update", "--disable-lcd-text", "--font-render-hinting=none", hasMouse];
+  const args = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-component-update", "--disable-lcd-text", "--font-render-hinting=none"];
   return launch({ executablePath: process.env.CHROME, args, timeout: 120_000 });
 }
 
@@ -76,7 +75,7 @@ export class User {
   /** Replaces the text of an input, and presses Enter. */
   async enter(name, text) {
     await this.pressOn(name, "Control+a");
-    await this.page.keyboard.sendCharacter(text);
+    await this.page.evaluate((all) => document.execCommand("insertText", false, all), text);
     await this.press("Enter");
   }
 

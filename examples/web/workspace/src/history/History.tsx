@@ -48,7 +48,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
   return (
     <>
       <div className="versions">
-        <LineForm label="Name the present version" placeholder="Name the present" action="Save" maxLength={80} onSubmit={save} />
+        <LineForm label="Name a new version" action="Save" maxLength={80} onSubmit={save} />
         <ol>
           {list.map(({ id, name, time, authors }, index) => (
             <li key={id}>

@@ -52,7 +52,7 @@ function Arrival({ doc, pageKey }: { doc: PageDoc; pageKey: string }) {
   useStarter(doc, pageSchema, STARTER_PAGES.get(pageKey));
   const notice = useField(doc.status, ({ server, overQuota, lastSyncedMs }) => {
     if (overQuota) return "This page is too large for the server. Your edits stay on this device until you delete something.";
-    if (server === "offline" && lastSyncedMs === null) return "This is what your device has of the page. The rest arrives when you are online.";
+    if (server === "offline" && lastSyncedMs === null) return "You see the copy on this device. Edits of others arrive when you are back online.";
     return undefined;
   });
   return notice && <p className="notice">{notice}</p>;

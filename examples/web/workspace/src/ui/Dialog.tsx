@@ -1,5 +1,6 @@
 import { X } from "lucide-react";
 import type { ReactNode } from "react";
+import { createPortal } from "react-dom";
 
 import { IconButton } from "./IconButton";
 
@@ -10,11 +11,13 @@ function show(dialog: HTMLDialogElement) {
 }
 
 export function Dialog({ title, className, onClose, children }: { title: string; className?: string; onClose: () => void; children: ReactNode }) {
-  return (
+  // Its owner may be hidden when the window narrows.
+  return createPortal(
     <dialog ref={show} className={className} aria-label={title} onCancel={onClose}>
       <h2>{title}</h2>
       {children}
       <IconButton icon={X} label="Close" onClick={onClose} />
-    </dialog>
+    </dialog>,
+    document.body,
   );
 }
