@@ -116,7 +116,7 @@ export function useDocument<const S extends Schema>(documents: Documents, { sche
   return last?.wanted === wanted ? last.opened : OPENING;
 }
 
-/** Keeps a presence open while the component is shown. It is `undefined` at first, and without a document. `useField` reads it. */
+/** Keeps a presence open while the component is shown. It is `undefined` at first, and without a document. Read it in a child, with `useField`. */
 export function usePresence<P extends Value = Value>(doc: { presence<Q extends Value>(): Presence<Q> } | undefined): Presence<P> | undefined {
   const [last, setLast] = useState<{ doc: unknown; presence: Presence<P> | undefined }>();
   useEffect(() => {

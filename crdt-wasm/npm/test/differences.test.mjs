@@ -42,3 +42,9 @@ test("offsets become positions, also in a wrapper and behind a table", () => {
     assert.equal(doc.textBetween(positionOf(offset), positionOf(offset + 3)), word);
   }
 });
+
+test("another image is no format, and an empty block has one", () => {
+  const doc = (src, type) => schema.node("doc", null, [schema.node("paragraph", null, schema.node("image", { src })), schema.node(type)]);
+  const found = differencesOf(doc("a.png", "paragraph"), doc("b.png", "heading"));
+  assert.deepEqual(found.map(({ kind, from }) => `${kind} ${from}`), ["removed 1", "added 1", "formatted 4"]);
+});

@@ -211,7 +211,7 @@ test("a pause ends all links, outlasts a restart, and holds edits back until it 
 
 test("onOpen sees each replica once, and nobody gets one that it has failed on", async (context) => {
   const seen = [];
-  const documents = await start(context, { onOpen: (doc) => assert.ok(seen.push(doc) > 1, "the first fails") });
+  const documents = await start(context, { onOpen: async (doc) => assert.ok(seen.push(doc) > 1, "the first fails") });
   const [first, ...others] = await Promise.allSettled([0, 1, 2].map(() => documents.open({ schema, documentId: "a" })));
   assert.equal(first.reason.message, "the first fails");
   assert.equal(seen.length, 2);
@@ -225,4 +225,16 @@ test("whenSynced needs no options, and mistaken calls leave nothing behind", asy
   await (await documents.open({ schema, documentId: "b" })).whenSynced();
   await documents.whenSynced();
   assert.deepEqual(documents.ids.snapshot(), ["b"]);
+});
+
+test("a hub that cannot start after a pause is refused, and can be tried again", async (context) => {
+  const server = serve(context, () => "open");
+  const documents = await start(context, { server });
+  documents.pause();
+  const handle = await documents.open({ schema, documentId: "a" });
+  context.mock.method(server, "start", () => assert.fail("no socket"), { times: 1 });
+  documents.resume();
+  await until(() => documents.status.snapshot().server === "refused");
+  documents.reconnect();
+  await handle.whenSynced(soon);
 });

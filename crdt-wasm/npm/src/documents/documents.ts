@@ -21,8 +21,11 @@ export interface DocumentsOptions extends VoterOptions {
   store: Store;
   /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
   server?: Hub | ((documentId: string) => Hub);
-  /** Called each time `open` has loaded a document, before anybody can edit it: the place for `signIn`. If it throws, `open` does. */
-  onOpen?: (doc: StoredDoc<Schema>) => void;
+  /**
+   * Called each time `open` has loaded a document, before anybody can edit it: the place for `signIn`. `open` waits for it, and fails
+   * with it. So it must not wait for a call about the same document.
+   */
+  onOpen?: (doc: StoredDoc<Schema>) => unknown;
 }
 
 /** Whether all documents are stored and synced. */
@@ -118,7 +121,8 @@ export class Documents {
       try {
         this.#alive();
         if (shared.doc.inside.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
-        if (!wasOpen) this.#options.onOpen?.(shared.doc);
+        if (!wasOpen) await this.#options.onOpen?.(shared.doc);
+        this.#alive();
         if (initial) shared.doc.merge(initial);
       } catch (error) {
         handle.close().catch(() => {});
@@ -185,7 +189,7 @@ export class Documents {
     this.#sender.wake();
   };
 
-  /** Works offline until {@link resume}: in all tabs, and also after a reload. Tabs still sync with each other. */
+  /** Ends the links to the server until {@link resume}: in all tabs, and also after a reload. Tabs still sync, and HTTP calls go on. */
   pause(): void {
     this.#alive();
     this.#catalog.root.paused.set(true);

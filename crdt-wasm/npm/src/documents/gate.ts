@@ -21,8 +21,15 @@ export function gated(hub: Hub, paused: Pick<Field<boolean>, "snapshot" | "subsc
           if (hasEnded) stop();
         }
       };
+      const followOrReport = () => {
+        try {
+          follow();
+        } catch (cause) {
+          host.status({ state: "refused", cause });
+        }
+      };
       // What a hub reports calls listeners, which may set the flag or end the link before `start` has returned.
-      const forget = paused.subscribe(() => soon(follow));
+      const forget = paused.subscribe(() => soon(followOrReport));
       const end = () => {
         hasEnded = true;
         forget();

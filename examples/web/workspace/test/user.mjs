@@ -46,7 +46,7 @@ export class User {
     const look = (wanted) => {
       const scope = document.querySelector(":popover-open, dialog[open]") ?? document;
       const controls = scope.querySelectorAll("a, :enabled, [role=textbox]");
-      const namesOf = (control) => [control.ariaLabel, control.title, ...Array.from((control.labels?.[0] ?? control).childNodes, (child) => child.textContent)];
+      const namesOf = (control) => [control.ariaLabel, control.title, ...Array.from((control.closest("label") ?? control).childNodes, (child) => child.textContent)];
       return Array.from(controls).find((control) => namesOf(control).includes(wanted));
     };
     return eventually(async () => (await this.page.evaluateHandle(look, name)).asElement() ?? assert.fail(`there is no "${name}" ${this.errors}`));

@@ -19,7 +19,11 @@ interface Spelled {
   text: string;
   readonly positions: number[];
   readonly formats: string[];
+  /** The nodes without content, by their indexes in the text. */
+  readonly leaves: Map<number, Node>;
 }
+
+const isBlockStart = ({ positions }: Spelled, at: number) => positions[at - 1] !== positions[at]! - 1;
 
 /** Compares two documents by words, for example two versions from `nodeOf`. Text that was moved counts as removed and added. */
 export function differencesOf(before: Node, after: Node): Difference[] {
@@ -29,17 +33,25 @@ export function differencesOf(before: Node, after: Node): Difference[] {
     if (start < end) differences.push({ kind, from: now.positions[start]!, to: now.positions[end - 1]! + 1, text: now.text.slice(start, end) });
   };
   let [was, is] = [0, 0];
-  for (const { kept, removed, added } of stretches(old.text, now.text)) {
-    let start = is;
-    for (const end = is + kept; is < end; was++, is++) {
-      if (now.text[is] !== "\n" && old.formats[was] !== now.formats[is]) continue;
-      note("formatted", start, is);
-      start = is + 1;
-    }
-    note("formatted", start, is);
+  const replace = (removed: number, added: number) => {
     const at = now.positions[is] ?? after.content.size;
     if (removed > 0) differences.push({ kind: "removed", from: at, to: at, text: old.text.slice(was, was + removed) });
     note("added", is, is + added);
+  };
+  for (const { kept, removed, added } of stretches(old.text, now.text)) {
+    let start = is;
+    for (const end = is + kept; is < end; was++, is++) {
+      const [former, leaf] = [old.leaves.get(was), now.leaves.get(is)];
+      const isReplaced = leaf && !former?.hasMarkup(leaf.type, leaf.attrs, former.marks);
+      // The end of a block counts only if the block has nothing else.
+      const counts = now.text[is] !== "\n" || (isBlockStart(old, was) && isBlockStart(now, is));
+      if (!isReplaced && counts && old.formats[was] !== now.formats[is]) continue;
+      note("formatted", start, is);
+      if (isReplaced) replace(1, 1);
+      start = is + 1;
+    }
+    note("formatted", start, is);
+    replace(removed, added);
     was += removed;
     is += added;
   }
@@ -64,7 +76,7 @@ function* stretches(before: string, after: string): Generator<{ kept: number; re
   yield { kept: before.length - done, removed: 0, added: 0 };
 }
 
-function spell(parent: Node, start = 0, around = "", into: Spelled = { text: "", positions: [], formats: [] }): Spelled {
+function spell(parent: Node, start = 0, around = "", into: Spelled = { text: "", positions: [], formats: [], leaves: new Map() }): Spelled {
   const add = (text: string, position: number, format: string) => {
     into.text += text;
     for (let at = 0; at < text.length; at++) {
@@ -75,6 +87,7 @@ function spell(parent: Node, start = 0, around = "", into: Spelled = { text: "",
   parent.forEach((node, offset) => {
     // Overlapping marks of one type have no fixed order.
     const format = around + JSON.stringify([node.type.name, node.attrs, node.marks.map((mark) => JSON.stringify(mark)).sort()]);
+    if (node.isLeaf && !node.isText) into.leaves.set(into.text.length, node);
     if (node.isLeaf) add(node.text ?? EMBED, start + offset, format);
     else spell(node, start + offset + 1, format, into);
   });
