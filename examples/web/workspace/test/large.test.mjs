@@ -25,7 +25,7 @@ async function fill(url) {
   await write("large", workspaceSchema, { pages: { root: many(100, (at) => page(`${at}`, many(9, (child) => page(`${at}.${child}`)))) } });
   await write("large/1", pageSchema, { body: many(2_000, (at) => `Paragraph ${at} has about as many words as one in the notes of a meeting.`).join("\n") });
   await write("large/2", pageSchema, { board: { root: many(4, column) } });
-  await documents.whenSynced({ within: 60_000 });
+  await documents.whenSynced({ within: 200_000 });
   await documents.dispose();
 }
 

@@ -31,7 +31,8 @@ export async function startVite(context, command, settings) {
   const answer = ({ middlewares }) => void middlewares.use("/settings.json", (_, response) => response.end(JSON.stringify(settings)));
   const address = { host: "127.0.0.1", port: 0 };
   const plugins = [{ name: "settings", configureServer: answer, configurePreviewServer: answer }];
-  const config = { root, plugins, logLevel: "error", server: address, preview: address };
+  // Vite would not notice that the package was built again.
+  const config = { root, plugins, optimizeDeps: { force: true }, logLevel: "error", server: address, preview: address };
   const server = command === "dev" ? await (await createServer(config)).listen() : await preview(config);
   context.after(() => server.close());
   return server.resolvedUrls.local[0];

@@ -44,6 +44,9 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
     await versions.restore(bytes);
     onRestored();
   };
+  const remove = async ({ id, name }: Version) => {
+    if (confirm(`Delete ${name ? `“${name}”` : "this version"} for good?`)) await versions.delete(id).then(refresh);
+  };
   const chosen = list.at(at);
   return (
     <>
@@ -63,7 +66,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
       {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <Pending />}
       <div className="choices">
         {problem || <p className="hint">Versions stay on this device. A restore changes the page and its comments for everybody.</p>}
-        <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => versions.delete(chosen!.id).then(refresh))}>Delete</button>
+        <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => remove(chosen!))}>Delete</button>
         <button className="primary" disabled={isBusy || !chosen} onClick={() => run(() => restore(chosen!.id))}>Restore this version</button>
       </div>
     </>
