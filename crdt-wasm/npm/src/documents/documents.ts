@@ -1,3 +1,4 @@
+import { isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Field } from "../base/field.js";
 import { attempt, disposable, soon } from "../base/host.js";
@@ -9,7 +10,8 @@ import type { Status } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, openCatalog, reread } from "./catalog.js";
-import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared } from "./handle.js";
+import { gated } from "./gate.js";
+import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
 import { Turns } from "./turns.js";
 
@@ -19,6 +21,11 @@ export interface DocumentsOptions extends VoterOptions {
   store: Store;
   /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
   server?: Hub | ((documentId: string) => Hub);
+  /**
+   * Called each time `open` has loaded a document, before anybody can edit it: the place for `signIn`. `open` waits for it, and fails
+   * with it. So it must not wait for a call about the same document.
+   */
+  onOpen?: (doc: StoredDoc<Schema>) => unknown;
 }
 
 /** Whether all documents are stored and synced. */
@@ -27,6 +34,8 @@ export interface DocumentsStatus {
   readonly state: "open" | "loggedOut" | "disposed";
   /** The worst state among the open documents and those with unsent edits. It is `synced` if there are none. */
   readonly server: Status["server"];
+  /** Whether {@link Documents.pause} holds. Then `server` is `offline`. */
+  readonly paused: boolean;
   readonly storage: "saving" | "saved" | "failed";
   /** The documents with edits that the server is not known to have, sorted. */
   readonly unsent: readonly string[];
@@ -48,7 +57,7 @@ const page = globalThis as { addEventListener?: Listen; removeEventListener?: Li
  * @throws as `openDoc`.
  */
 export async function openDocuments(options: DocumentsOptions): Promise<Documents> {
-  if (typeof options.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
+  if (typeof options?.store?.delete !== "function") throw new CrdtError("BAD_VALUE", "openDocuments needs a store with the method delete");
   const { server } = options;
   if (server && typeof server !== "function" && typeof server.start !== "function") throw new CrdtError("BAD_VALUE", "server must be a hub, such as webSocket(url)");
   return new Documents(options, await openCatalog(options.store));
@@ -78,16 +87,17 @@ export class Documents {
 
   /** @internal */
   constructor(options: DocumentsOptions, catalog: Catalog) {
-    const { known, inUse, unsent, login } = catalog.root;
+    const { known, inUse, unsent, paused, login } = catalog.root;
     [this.#options, this.#catalog, this.#login, this.#unchecked] = [options, catalog, login.value ?? "", new Set(inUse)];
     const subscribe = (listener: () => void) => this.#listeners.add(listener);
     this.status = { snapshot: () => this.#look(), subscribe };
     this.ids = { snapshot: () => (this.#state === "open" ? known.snapshot() : this.#ids), subscribe };
     this.#sender = new Sender(
-      () => (this.#state === "open" && options.server ? unsent.snapshot().filter((id) => !this.#open.has(id)) : []),
+      () => (this.#state === "open" && options.server && !paused.value ? unsent.snapshot().filter((id) => !this.#open.has(id)) : []),
       (id) => this.#turns.take(id, (wanted) => this.#visit(id, wanted)),
       this.#changed,
     );
+    paused.subscribe(() => this.#sender.wake());
     catalog.subscribe(this.#changed);
     catalog.status.subscribe(this.#changed);
     page.addEventListener?.("online", this.reconnect);
@@ -103,15 +113,21 @@ export class Documents {
       this.#alive();
       checkName(id);
       checkSchema(schema);
+      if (initial && !isBytes(initial)) throw new CrdtError("BAD_VALUE", "initial must be bytes, such as those of createSeed or copyOf");
       if (this.#open.get(id)?.doc.inside.core.closed) await this.#close(id);
+      const wasOpen = this.#open.has(id);
       const shared = this.#open.get(id) ?? (await this.#share(id, schema));
       const handle = shared.handle();
       try {
         this.#alive();
         if (shared.doc.inside.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
+        if (!wasOpen) await this.#options.onOpen?.(shared.doc);
+        this.#alive();
         if (initial) shared.doc.merge(initial);
       } catch (error) {
         handle.close().catch(() => {});
+        // In this turn, or the next call would get a document that `onOpen` has failed on.
+        if (!wasOpen) await this.#close(id).catch(() => {});
         throw error;
       }
       return handle as DocHandle<S>;
@@ -161,7 +177,7 @@ export class Documents {
   }
 
   /** Waits until all open documents are synced, and the server has the edits of all closed ones. @throws as {@link DocHandle.whenSynced}. */
-  async whenSynced(options: Within): Promise<void> {
+  async whenSynced(options: Within = SYNC_WAIT): Promise<void> {
     this.#alive();
     this.#sender.wake();
     await this.#catalog.inside.asks.until(() => this.#state === "open" && isSynced(this.#look()), options, this.status);
@@ -172,6 +188,18 @@ export class Documents {
     for (const { doc } of this.#open.values()) attempt(() => doc.reconnect());
     this.#sender.wake();
   };
+
+  /** Ends the links to the server until {@link resume}: in all tabs, and also after a reload. Tabs still sync, and HTTP calls go on. */
+  pause(): void {
+    this.#alive();
+    this.#catalog.root.paused.set(true);
+  }
+
+  /** Ends a {@link pause}, and sends what was edited meanwhile. */
+  resume(): void {
+    this.#alive();
+    this.#catalog.root.paused.set(false);
+  }
 
   /** Closes all documents, and keeps their data. @throws as `doc.dispose`. */
   dispose(): Promise<void> {
@@ -186,7 +214,8 @@ export class Documents {
 
   #serverOf(id: string): Hub | undefined {
     const { server } = this.#options;
-    return typeof server === "function" ? server(id) : server;
+    const hub = typeof server === "function" ? server(id) : server;
+    return hub && gated(hub, this.#catalog.root.paused);
   }
 
   /** Opens a document, and notes that in the catalog. */
@@ -281,8 +310,10 @@ export class Documents {
     const states = new Set<string>(statuses.flatMap(({ server, storage }) => [server, storage]));
     for (const id of [...unsent, ...this.#unchecked]) if (!this.#open.has(id)) states.add("syncing").add(this.#sender.obstacleOf(id) ?? "syncing");
     const worst = <T extends string>(...order: T[]) => order.find((state) => states.has(state));
-    const server = this.#options.server ? (worst("refused", "offline", "connecting", "syncing") ?? "synced") : "none";
-    const next: DocumentsStatus = { state: "open", server, storage: worst("failed", "saving") ?? "saved", unsent };
+    const paused = this.#catalog.root.paused.value;
+    const reach = paused ? "offline" : (worst("refused", "offline", "connecting", "syncing") ?? "synced");
+    const server = this.#options.server ? reach : "none";
+    const next: DocumentsStatus = { state: "open", server, paused, storage: worst("failed", "saving") ?? "saved", unsent };
     if (JSON.stringify(next) !== JSON.stringify(this.#status)) this.#status = Object.freeze(next);
     return this.#status;
   }
