@@ -15,7 +15,7 @@ const PLAIN: [&str; 3] = ["index.html", "style.css", "icon.svg"];
 const BYTES_MAX: u64 = 25_000;
 
 /// The test files that `cargo xtask test` runs. `demo --check` and `soak` run all of them.
-const QUICK_TESTS: [&str; 5] = ["page", "crash", "listen", "order", "texts"];
+const QUICK_TESTS: [&str; 3] = ["page", "listen", "levels"];
 
 /// Prints how many bytes of brotli files are together.
 const WEIGH: &str = "const { readFileSync } = require('fs'), { brotliCompressSync } = require('zlib');
