@@ -45,7 +45,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if let [first, rest @ ..] = arguments
         && first == "tree"
     {
-        return run::run(&mut web("tree.mjs", rest)?);
+        return bundled("tree", rest);
     }
     if let [first, rest @ ..] = arguments
         && first == "journeys"
@@ -58,7 +58,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         return server(rest);
     }
     if arguments == ["rich"] {
-        return rich();
+        return bundled("rich", &[]);
     }
     if arguments == ["scale"] {
         return scale();
@@ -88,9 +88,10 @@ fn journeys(trace: &[String]) -> Outcome {
     figures::write()
 }
 
-fn rich() -> Outcome {
-    let mut measure = web("node_modules/.cache/rich.mjs", &[])?;
-    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", "bundle:rich"]))?;
+/// Runs the program in this folder of `benches/web`.
+fn bundled(name: &str, arguments: &[String]) -> Outcome {
+    let mut measure = web(&format!("node_modules/.cache/{name}.mjs"), arguments)?;
+    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", &format!("bundle:{name}")]))?;
     run::run(&mut measure)
 }
 
