@@ -7,6 +7,7 @@
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a program that people start by hand")]
 
 use std::error::Error;
+use std::hash::{BuildHasher as _, RandomState};
 use std::io::{stdin, stdout};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -95,6 +96,9 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
     std::fs::create_dir_all(&options.data)?;
     let document = document(&options.data)?;
 
+    // Only servers may vote, so the replicas here show this. Pages never get it.
+    let token = format!("{:016x}", RandomState::new().hash_one(&document));
+
     // The relay: a replica that knows no types, and keeps what everybody sends.
     let (relay, address) = match options.relay {
         Some(address) => (None, address),
@@ -106,6 +110,7 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
             if options.workspace.is_some() {
                 workspace::admit(&mut config, &document);
             }
+            config.servers.push(token.clone());
             config.others = Some(false);
             let relay = Relay::new(config)?;
             let listener = TcpListener::bind((options.host, 0)).await?;
@@ -134,7 +139,10 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
         if kind == Work::Warehouse && node.received().is_empty() {
             node.try_edit(first_morning)?.await?;
         }
-        let link = websocket::connect(&node, address.as_str());
+        let link = match relay {
+            Some(_) => websocket::connect_with_token(&node, address.as_str(), &token),
+            None => websocket::connect(&node, address.as_str()),
+        };
         introduce(&node, kind.name()).await?;
         if !options.quiet {
             tokio::spawn(work(node.clone(), kind, Random::new(seed(kind))));
