@@ -166,7 +166,8 @@ test("a keystroke makes and compares as many nodes in a long text as in a short 
       there.doc.merge(here.doc.deltaSince(there.doc.version()));
     }
     assert.match(there.state.doc.textContent, /woxrds/);
-    return spies.map((spy) => spy.callCount());
+    // To split or join, ProseMirror itself copies the list of blocks.
+    return spies.map((spy) => spy.calls.filter(({ stack }) => !stack.stack.includes("at addRange ")).length);
   };
   assert.deepEqual(await count(200), await count(20));
 });
