@@ -66,12 +66,25 @@ pub fn archive_remove(doc: u32, stored: &[u8], id: f64, limits: &[u8], wall: f64
 
 /// Erases from all versions what the document does not hold at a place.
 #[wasm_bindgen]
-pub fn archive_erase(doc: u32, stored: &[u8], handle: u32) -> Vec<u8> {
+pub fn archive_erase(doc: u32, stored: &[u8], handle: u32, force: u32) -> Vec<u8> {
     with_archive(doc, stored, &mut |doc, archive, out| {
+        if archive.erase_unknown(doc.replica.state()) > 0 && force == 0 {
+            return Err(Code::OutOfRange);
+        }
         archive.erase(doc.replica.state(), &doc.handles.path(handle)?);
         out.bytes(&archive.encode());
         Ok(())
     })
+}
+
+/// Drops the records that are kept for peers, as they may hold deleted data.
+#[wasm_bindgen]
+pub fn forget_log(doc: u32) -> f64 {
+    done(with(doc, |doc| {
+        doc.replica.forget_log(doc.now);
+        doc.settle();
+        Ok(())
+    }))
 }
 
 /// Lists the versions.

@@ -139,6 +139,11 @@ impl<S: DotStore> Archive<S> {
         self.retain(&|version| version.id != id)
     }
 
+    /// Removes all versions. Their ids are not used again. Returns whether there were any.
+    pub fn clear(&mut self) -> bool {
+        self.retain(&|_| false)
+    }
+
     /// Removes the automatic versions that are too old, as [`save`](Self::save) does. Returns whether there were any.
     pub fn expire(&mut self, now_ms: u64, keep: Retention) -> bool {
         self.retain(&|version| version.name.is_some() || now_ms.saturating_sub(version.time_ms) <= keep.age_ms_max)

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::Archive;
+use super::archive::{Archive, Pool};
 use crate::edit::history::{Task, is_hidden};
 use crate::small::BTreeMap;
 use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step, Undoing};
@@ -14,13 +14,22 @@ impl<S: DotStore> Archive<S> {
     ///
     /// Undo histories, logs, backups, forks and other archives may still have copies.
     pub fn erase(&mut self, state: &Causal<S>, path: &[Step]) -> u64 {
+        let is_same = |steps: (&Step, &Step)| match steps {
+            (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
+            (step, other) => step == other,
+        };
+        self.erase_where(state, &|whole| path.len() <= whole.len() && path.iter().zip(whole).all(is_same))
+    }
+
+    /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
+    pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
         let (present, mut count) = (Present::of(state), 0);
         for pool in &mut self.pools {
             let (store, clashes) = (&pool.entries.held.store, pool.entries.clashes_with(state));
             let mut erased = DotSet::new();
             store.visit(&mut |dots, place| {
                 let first = store.entry(dots.first(), &place);
-                if !is_erasable::<S>(&first, path) {
+                if !is_erasable::<S>(&first, is_meant) {
                     return;
                 }
                 let is_gone = is_hidden::<S>(first, &state.held.store);
@@ -32,11 +41,29 @@ impl<S: DotStore> Archive<S> {
                     }
                 }
             });
-            count += erased.len();
-            pool.versions.iter_mut().for_each(|version| version.summary.live.subtract(&erased));
-            pool.drop_unused();
+            count += pool.erase(&erased);
         }
         count
+    }
+
+    /// Erases the entries that `state` has never held, at any path, and returns their number. Their edits have not arrived, or were
+    /// [reissued](crate::Checkpoint) since. So [`erase`](Self::erase) can't tell whether they were deleted.
+    pub fn erase_unknown(&mut self, state: &Causal<S>) -> u64 {
+        let mut count = 0;
+        for pool in &mut self.pools {
+            let mut unknown = pool.entries.clashes_with(state);
+            unknown.union_with(&pool.entries.seen.difference(&state.seen));
+            count += pool.erase(&unknown);
+        }
+        count
+    }
+}
+
+impl<S: DotStore> Pool<S> {
+    fn erase(&mut self, dots: &DotSet) -> u64 {
+        self.versions.iter_mut().for_each(|version| version.summary.live.subtract(dots));
+        self.drop_unused();
+        dots.len()
     }
 }
 
@@ -80,13 +107,9 @@ fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
     (path, kinds.pop().unwrap_or(S::KIND))
 }
 
-/// Whether an entry lies below a path. Running totals are left alone, as nobody can delete them in the state.
-fn is_erasable<S: DotStore>(entry: &S::Entry, below: &[Step]) -> bool {
+/// Running totals are left alone, as nobody can delete them in the state.
+fn is_erasable<S: DotStore>(entry: &S::Entry, is_meant: &dyn Fn(&[Step]) -> bool) -> bool {
     let (path, kind) = place_of::<S>(entry);
-    let is_same = |steps: (&Step, &Step)| match steps {
-        (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
-        (step, other) => step == other,
-    };
     let is_total = matches!(kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter);
-    !is_total && below.len() <= path.len() && below.iter().zip(&path).all(is_same)
+    !is_total && is_meant(&path)
 }

@@ -44,7 +44,7 @@
 //! | `crdt_relay_refused` | counter | `reason` |
 //! | `crdt_relay_requests` | counter | `status` |
 //! | `crdt_relay_webhooks` | counter | `outcome`: delivered, failed |
-//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded` | counter | |
+//! | `crdt_relay_stores_failed`, `crdt_relay_flushes`, `crdt_relay_forwarded`, `crdt_relay_versions_failed` | counter | |
 
 mod access;
 mod allowance;
@@ -77,6 +77,7 @@ mod shared;
 mod shelf;
 mod signed;
 mod store;
+mod versions;
 mod visit;
 mod vitals;
 mod voters;
@@ -105,6 +106,7 @@ pub use documents::Guest;
 pub use engine::RelayEngine;
 pub use kept::KeptDocument;
 pub use shared::RelayPostgres;
+pub use versions::{Audience, RelayVersions};
 pub use webhook::RelayWebhook;
 
 use self::access::Rules;
@@ -202,7 +204,7 @@ impl Relay {
                 (Arc::new(Shelf::new(config.data.clone(), config.documents_max).map_err(file)?), None)
             }
         };
-        shelf.annexes.follow(config);
+        shelf.follow(config);
         let rooms = Arc::clone(&shelf.annexes.rooms);
         let (open_max, peers, electorate) = (
             config.documents_open_max,
@@ -273,7 +275,7 @@ impl Relay {
             );
         }
         self.peers.set(new.config.peers.clone());
-        self.shelf.annexes.follow(&new.config);
+        self.shelf.follow(&new.config);
         self.settings.send_replace(new);
         Ok(())
     }
@@ -488,6 +490,7 @@ fn describe() {
     describe_counter!("crdt_relay_documents_copied", Unit::Count, "Documents that were synced in the background.");
     describe_counter!("crdt_relay_flushes", Unit::Count, "Flushes of the store, which all documents share.");
     describe_counter!("crdt_relay_requests", Unit::Count, "Answered HTTP requests.");
+    describe_counter!("crdt_relay_versions_failed", Unit::Count, "Automatic versions that could not be saved.");
     describe_counter!("crdt_relay_webhooks", Unit::Count, "Attempts to deliver a webhook.");
     describe_counter!(
         "crdt_relay_forwarded",

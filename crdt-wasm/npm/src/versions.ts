@@ -1,3 +1,5 @@
 // Past versions of a document, and who wrote what.
 export { authorsOf, type Passage, signIn } from "./versions/authors.js";
-export { openVersions, type Retention, type Version, type Versions, type VersionsOptions } from "./versions/versions.js";
+export { openVersions, type Retention, type VersionsOptions } from "./versions/local.js";
+export { relayVersions, type RelayVersionsOptions } from "./versions/relay.js";
+export type { Version, Versions } from "./versions/versions.js";

@@ -5,6 +5,7 @@ import { afterEach, test } from "node:test";
 import { createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { portPair } from "crdt-wasm/testing";
+import { openVersions } from "crdt-wasm/versions";
 
 import { hex, until } from "./help.mjs";
 
@@ -341,3 +342,31 @@ test("editors, items, undo, receipts and sessions follow a move", async () => {
   history.undo();
   assert.deepEqual(unread.snapshot(), { title: "tea" });
 });
+
+for (const letters of [2, 50]) {
+  test(`a version whose edits have moved is restored and erased by force, after ${letters} foreign letters`, async () => {
+    const [store, archive] = [soleStore(), { store: memoryStore() }];
+    const [first, server] = await begin(store);
+    await usurp(server, first.replicaId, { letters });
+    first.root.todo.push({ title: "hunter2" });
+    await work(first);
+    // Saved edits keep their id, unless the store is put back to the time before.
+    const rows = await (await store.open("d")).load();
+    const { id } = await (await openVersions(first, archive)).save();
+    const older = changed(soleStore(), () => ({ id: Buffer.from(first.replicaId, "hex") }));
+    for (const piece of rows) await (await older.open("d")).append(piece);
+    const owner = await open(older);
+    const [{ todo, body, sold }, versions] = [owner.root, await openVersions(owner, archive)];
+    await sync(owner, server);
+    assert.deepEqual(verdicts(owner), ["reissued"]);
+    owner.edit(() => [todo.at(0).title.clear(), body.clear(), sold.increment()]);
+    assert.deepEqual(await versions.restore(id, { force: true }), { skipped: [["sold"]] });
+    await sync(owner, server);
+    assert.deepEqual(server.snapshot(), { body: "old work", theirs: "", sold: 104, todo: [{ title: "hunter2" }] });
+    todo.at(0).title.clear();
+    if (letters === 2) await assert.rejects(versions.erase(todo), { code: "OUT_OF_RANGE", message: /force/ });
+    await versions.erase(todo, { force: true });
+    const left = Buffer.from(await versions.encode(id));
+    assert.deepEqual([left.includes("hunter2"), left.includes("old ")], [false, true]);
+  });
+}

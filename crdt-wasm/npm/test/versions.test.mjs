@@ -9,9 +9,10 @@ import { copyOf, createDoc, openDoc, t } from "crdt-wasm";
 import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
+import { portPair } from "crdt-wasm/testing";
 import { authorsOf, openVersions, signIn } from "crdt-wasm/versions";
 
-import { meet } from "./help.mjs";
+import { meet, until } from "./help.mjs";
 
 const schema = { body: t.text(), pages: t.tree(t.text()), settings: t.json(), likes: t.pnCounter(), owner: t.red(t.lwwRegister()) };
 const options = { schema, documentId: "d" };
@@ -120,6 +121,23 @@ test("what is erased is in no file, and no undo brings it back", async (context)
   await (await openVersions(again, { store })).restore(id);
   assert.deepEqual([again.snapshot().body, again.snapshot().settings], ["key: ", { old: true }]);
   await again.dispose();
+});
+
+test("what is erased is sent to no peer that was away", async (context) => {
+  const doc = await openDoc({ ...options, store: memoryStore() });
+  const [{ body }, versions] = [doc.root, await openVersions(doc, { store: memoryStore() })];
+  const [other, [near, far], sent] = [createDoc(options), portPair(), []];
+  context.after(() => [doc, other].map((each) => each.dispose()));
+  body.insert(0, "more than the log has".repeat(500));
+  other.merge(await doc.encode());
+  body.insert(0, "hunter2");
+  await versions.save();
+  body.splice(0, 7, "!");
+  await versions.erase(body);
+  doc.connect({ ...near, send: (frame) => (sent.push(Buffer.from(frame)), near.send(frame)) });
+  other.connect(far);
+  await until(() => other.snapshot().body === body.toString());
+  assert.equal(Buffer.concat(sent).includes("hunter2"), false);
 });
 
 test("a logout deletes the versions, too", async (context) => {

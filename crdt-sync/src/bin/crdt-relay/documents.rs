@@ -98,12 +98,19 @@ pub(crate) fn salvage(config: &RelayConfig, called: &str, damaged: &str) -> Outc
 }
 
 pub(crate) fn backup(config: &RelayConfig, to: &str) -> Outcome {
-    let BackedUp { written, left_out, .. } = config.backup_intact(to)?;
+    let BackedUp { written, left_out, damaged_versions, .. } = config.backup_intact(to)?;
     say!("{written} documents written to {to}")?;
     for (id, error) in &left_out {
         say!("{id} was left out: {error}")?;
     }
-    if left_out.is_empty() { Ok(()) } else { Err(format!("the backup lacks {} documents", left_out.len()).into()) }
+    for id in &damaged_versions {
+        say!("the versions of {id} were left out, as they are damaged")?;
+    }
+    match (left_out.len(), damaged_versions.len()) {
+        (0, 0) => Ok(()),
+        (0, count) => Err(format!("the backup lacks the versions of {count} documents").into()),
+        (count, _) => Err(format!("the backup lacks {count} documents").into()),
+    }
 }
 
 pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) -> Outcome {

@@ -3,6 +3,7 @@
 //! ```text
 //! connection.rs ─► route ─► caller.rs ─► request.rs ─► document.rs ─► read.rs, patch.rs
 //!                    │      who may      reads it      carries it out
+//!                    ├────► versions/request.rs ─► document.rs ─► versions.rs
 //!                    └────► list.rs, backup.rs, status.rs
 //! ```
 
@@ -21,6 +22,7 @@ mod schema;
 mod status;
 mod stream;
 mod values;
+mod versions;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -35,6 +37,7 @@ use tokio::sync::Semaphore;
 use self::caller::Caller;
 use self::query::Query;
 use self::reply::Reply;
+use self::versions::request::Part;
 use super::blocking::Blocking;
 use super::clients::Seat;
 use super::{Relay, Settings, Tokens, door};
@@ -84,6 +87,7 @@ enum Route<'p> {
     /// Its type and its text. It has no data, and needs no token.
     File(&'static str, &'static str),
     Document(&'p str),
+    Versions(&'p str, Part),
     List,
     Backup,
     Status,
@@ -100,8 +104,10 @@ impl<'p> Route<'p> {
             "/v1/backup" => Self::Backup,
             "/v1/status" => Self::Status,
             _ => match path.strip_prefix("/v1/documents/").filter(|name| !name.is_empty()) {
-                Some(name) if name.contains('/') => return Err(Reply::bad("write a slash in a name as %2F")),
-                Some(name) => Self::Document(name),
+                Some(name) => match name.split_once('/') {
+                    Some((name, rest)) => Self::Versions(name, Part::of(rest)?),
+                    None => Self::Document(name),
+                },
                 None => return Err(Reply::problem(404, "no_route", "there is no such path; see /v1/openapi.json")),
             },
         })
@@ -110,6 +116,7 @@ impl<'p> Route<'p> {
     fn methods(&self) -> &'static str {
         match self {
             Self::Document(_) => "GET, HEAD, PATCH, DELETE",
+            Self::Versions(_, part) => part.methods(),
             Self::Backup => "GET",
             _ => "GET, HEAD",
         }
@@ -164,6 +171,9 @@ impl Relay {
                 let mut caller = caller()?;
                 let request = request::read(&mut caller, name, query, &head, body).await?;
                 Ok(self.about_document(request).await.into_response())
+            }
+            Route::Versions(name, part) => {
+                Ok(self.route_versions(caller, (name, part), query, &head, body).await.into_response())
             }
             Route::List => Ok(self.list(&caller()?, query).await.into_response()),
             Route::Backup => {

@@ -23,6 +23,8 @@ pub struct BackedUp {
     pub written: usize,
     /// The documents that it lacks, and why they could not be read.
     pub left_out: BTreeMap<ScopeId, StorageError>,
+    /// The documents that it has without their saved versions, as those are damaged.
+    pub damaged_versions: Vec<ScopeId>,
 }
 
 /// The result of [`RelayConfig::restore`].
@@ -55,20 +57,38 @@ pub struct Rebuilt {
 pub(super) struct Moved {
     pub(super) entries: Vec<Vec<u8>>,
     pub(super) claims: Option<Vec<u8>>,
+    pub(super) versions: Option<Vec<u8>>,
+}
+
+/// Damaged versions move as no bytes. So they cost the document nothing, and are still told as damage where they arrive.
+pub(super) fn or_damage(versions: Stored<Option<Vec<u8>>>) -> Stored<Option<Vec<u8>>> {
+    match versions {
+        Err(StorageFault::Damaged(_)) => Ok(Some(Vec::new())),
+        versions => versions,
+    }
 }
 
 impl Moved {
+    pub(super) fn has_damaged_versions(&self) -> bool {
+        self.versions.as_ref().is_some_and(Vec::is_empty)
+    }
+
     fn read(from: &Tables<'_>, tails: &Tails, document: ScopeId) -> Stored<Self> {
-        Ok(Self { entries: from.replay(document, tails)?.content().encode(), claims: from.claims(document)? })
+        Ok(Self {
+            entries: from.replay(document, tails)?.content().encode(),
+            claims: from.claims(document)?,
+            versions: or_damage(from.versions(document))?,
+        })
     }
 
     fn of_files(files: &Files) -> Result<Self, StorageError> {
         let claims = files.whole_claims()?;
-        Ok(Self { entries: Content::without_log(RedbStorage::look(&files.store)?).encode(), claims })
+        Ok(Self { entries: Content::without_log(RedbStorage::look(&files.store)?).encode(), claims, versions: None })
     }
 
     pub(super) fn write(&self, to: &mut Tables<'_>, document: ScopeId) -> Stored<()> {
         to.create(document, &self.entries, Trust::COPIED)?;
+        to.set_versions(document, self.versions.as_deref())?;
         to.set_claims(document, self.claims.as_deref())
     }
 }
@@ -78,10 +98,11 @@ impl RelayConfig {
     /// was acknowledged before the call. The file appears under its name only when it is complete.
     ///
     /// # Errors
-    /// If a file of that name exists or can't be written, or a document is damaged.
+    /// If a file of that name exists or can't be written, or a document or its versions are damaged.
     pub fn backup(&self, to: impl AsRef<Path>) -> Result<usize, StorageError> {
-        let (new, BackedUp { written, left_out }) = self.copy_beside(to.as_ref())?;
+        let (new, BackedUp { written, left_out, damaged_versions }) = self.copy_beside(to.as_ref())?;
         left_out.into_values().next().map_or(Ok(()), Err)?;
+        damaged_versions.first().map_or(Ok(()), |document| Err(super::store::damaged_versions(*document)))?;
         new.take_name(to.as_ref()).map(|()| written).map_err(at(to.as_ref()))
     }
 
@@ -103,7 +124,8 @@ impl RelayConfig {
             return Ok(file::make(to, |connection| postgres.back_up(Tables::write(connection)?))?);
         }
         let made = file::make(to, |connection| {
-            let (mut backup, mut unread) = (Tables::write(connection)?, BTreeMap::new());
+            let (mut backup, mut unread, mut damaged_versions) =
+                (Tables::write(connection)?, BTreeMap::new(), Vec::new());
             // These first: one that the relay migrates meanwhile is in the store by then.
             for document in files::list(&self.data).map_err(at(&self.data))? {
                 match Moved::of_files(&Files::of(&self.data, document)) {
@@ -120,7 +142,10 @@ impl RelayConfig {
                             backup.remove(document, to).map_err(at(to))?;
                         }
                         match Moved::read(store, tails, document) {
-                            Ok(copy) => copy.write(&mut backup, document).map_err(at(to))?,
+                            Ok(copy) => {
+                                damaged_versions.extend(copy.has_damaged_versions().then_some(document));
+                                copy.write(&mut backup, document).map_err(at(to))?;
+                            }
                             Err(fault) => _ = unread.insert(document, at(&path)(fault)),
                         }
                     }
@@ -132,7 +157,7 @@ impl RelayConfig {
             }
             let count = backup.state.documents as usize;
             backup.commit()?;
-            Ok::<_, StorageError>(BackedUp { written: count, left_out: unread })
+            Ok::<_, StorageError>(BackedUp { written: count, left_out: unread, damaged_versions })
         });
         made.map_err(at(to))
     }
@@ -264,7 +289,8 @@ fn rebuild(path: &Path) -> Stored<Rebuilt> {
                     Content::default()
                 }
             };
-            Moved { entries: content.encode(), claims: old.claims(document).unwrap_or(None) }
+            let versions = or_damage(old.versions(document))?;
+            Moved { entries: content.encode(), claims: old.claims(document).unwrap_or(None), versions }
                 .write(&mut new, document)?;
         }
         old.tombstones().0.into_iter().try_for_each(|document| match new.head(document)? {

@@ -71,6 +71,8 @@ pub struct RelayConfig {
     pub wildcards: bool,
     /// The HTTP API and the status page. Default: off.
     pub api: Option<RelayApi>,
+    /// Past versions of documents. Default: none are kept.
+    pub versions: Option<super::RelayVersions>,
     /// Where changes of documents are reported. Default: nowhere.
     pub webhook: Option<RelayWebhook>,
     /// How to verify tokens that your own server signs. Such a token expires, and names the documents that it opens.
@@ -462,6 +464,7 @@ impl Default for RelayConfig {
             others: None,
             wildcards: false,
             api: None,
+            versions: None,
             webhook: None,
             signed_tokens: None,
             hook: None,

@@ -15,6 +15,7 @@ use super::engine::{DocumentRide, Engine};
 use super::peers::{FOR_CLIENTS, FOR_VOTE, Peers};
 use super::presence::Presence;
 use super::shelf::Shelf;
+use super::versions::chronicle::Chronicle;
 use super::vitals::Vitals;
 use super::voters::Electorate;
 use crate::drive::core::disk::Done;
@@ -26,7 +27,10 @@ use crate::terms::StorageFault;
 use crate::terms::{NodeError, ScopeId};
 
 /// Opens the store of a document; none if too many are kept.
-type Opener = dyn Fn(ScopeId) -> Result<Option<RelayNode>, NodeError> + Send + Sync;
+type Opener = dyn Fn(ScopeId) -> Result<Option<Started>, NodeError> + Send + Sync;
+
+/// A node, and its versions if its store can keep some.
+type Started = (RelayNode, Option<Arc<Chronicle>>);
 
 /// Where many edit at once, each edit as a message of its own to each client would cost all of them more than the edit. A
 /// picture that moves 20 times a second still moves.
@@ -76,6 +80,7 @@ struct Opened {
     links: (Option<Who>, Vec<Service>),
     ride: DocumentRide,
     vitals: Vitals,
+    chronicle: Option<Arc<Chronicle>>,
     cluster: Arc<Cluster>,
     /// How many dots it had when it was opened.
     dots: u64,
@@ -97,7 +102,7 @@ pub(super) enum Who {
 impl Opened {
     fn new(
         document: ScopeId,
-        (node, vitals): (RelayNode, Vitals),
+        ((node, chronicle), vitals): (Started, Vitals),
         room: OwnedSemaphorePermit,
         engine: &Engine,
         peers: &Peers,
@@ -109,6 +114,7 @@ impl Opened {
             node: Arc::new(node),
             room,
             vitals,
+            chronicle,
             cluster: Arc::clone(&peers.cluster),
             left: None,
             clients: Arc::default(),
@@ -130,7 +136,12 @@ impl Opened {
         if who != Who::Copier && (needed == Some(Who::Relay) || self.links.0.is_none()) {
             self.link(needed, peers);
         }
-        Guest { node: Arc::clone(&self.node), vitals: self.vitals.clone(), _held: held }
+        Guest {
+            node: Arc::clone(&self.node),
+            vitals: self.vitals.clone(),
+            chronicle: self.chronicle.clone(),
+            _held: held,
+        }
     }
 
     /// As whom this relay has to be in the same document at others, at this moment.
@@ -185,6 +196,7 @@ impl Opened {
 pub struct Guest {
     node: Arc<RelayNode>,
     vitals: Vitals,
+    pub(super) chronicle: Option<Arc<Chronicle>>,
     /// It is not closed while somebody holds this.
     _held: Option<Arc<()>>,
 }
@@ -224,13 +236,14 @@ impl Documents {
             config.timing.announce_after = Duration::ZERO;
             let tenure = store.tenure.clone();
             let node = Node::<Document>::start(&workers, Box::new(store), config)?;
-            if let Some(tenure) = tenure {
+            if let Some(tenure) = &tenure {
                 let report = reporter(Arc::downgrade(&node.core.driver()));
                 tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
             }
             electorate.join(&node, way)?;
             node.core.observe(Presence::default())?;
-            Ok(Some(node))
+            let chronicle = Chronicle::open(&shelf, tenure, document, &node);
+            Ok(Some((node, Some(chronicle))))
         };
         Self::with(Arc::new(opener), open_max, peers, engine)
     }
@@ -324,6 +337,7 @@ impl Documents {
                 continue;
             };
             opened.vitals.refresh(&opened.node);
+            opened.chronicle.iter().for_each(|chronicle| chronicle.tick(&opened.node));
             let weight = opened.vitals.known().bytes as u64;
             bytes += weight;
             left.extend(opened.left.filter(|_| !opened.ride.has_unsent()).map(|since| (since, document, weight)));
@@ -449,7 +463,7 @@ impl Table {
         }
         let Some(room) = self.room().await else { return Ok(None) };
         let opener = Arc::clone(&self.opener);
-        let open = move || opener(scope)?.map(|node| Vitals::of(&node).map(|vitals| (node, vitals))).transpose();
+        let open = move || opener(scope)?.map(|new| Vitals::of(&new.0).map(|vitals| (new, vitals))).transpose();
         let opened = self.opening.run(open).await.map_err(|panic| NodeError::StoreFailed(panic.to_string()))??;
         let Some(node) = opened else { return Ok(None) };
         let opened = place.insert(Opened::new(scope, node, room, &self.engine, &self.peers));
@@ -499,6 +513,9 @@ async fn end(opened: Opened) -> (OwnedSemaphorePermit, Result<(), NodeError>) {
     if let Err(error) = &outcome {
         super::store_failed(opened.document, error);
     }
+    if let Some(chronicle) = &opened.chronicle {
+        chronicle.close(&opened.node, outcome.is_ok()).await;
+    }
     if dots != Some(opened.dots) {
         opened.cluster.note_change(opened.document);
     }
@@ -515,8 +532,8 @@ mod tests {
     use crate::storage::MemoryStorage;
     use crate::terms::Config;
 
-    fn in_memory(scope: ScopeId) -> Result<Option<RelayNode>, NodeError> {
-        Node::open(MemoryStorage::new(), Config::new(scope)).map(Some)
+    fn in_memory(scope: ScopeId) -> Result<Option<Started>, NodeError> {
+        Node::open(MemoryStorage::new(), Config::new(scope)).map(|node| Some((node, None)))
     }
 
     fn scope(name: &str) -> ScopeId {

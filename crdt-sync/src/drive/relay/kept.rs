@@ -100,10 +100,7 @@ impl RelayConfig {
     pub fn check_documents(&self, documents: &[KeptDocument]) -> Result<Vec<Result<(), StorageError>>, StorageError> {
         if let Some(postgres) = &self.postgres {
             let tables = postgres.tables()?;
-            return Ok(documents
-                .iter()
-                .map(|document| Ok(replayed(&tables.copy(document.id)?.entries).map(drop)?))
-                .collect());
+            return Ok(documents.iter().map(|document| Ok(tables.check(document.id)?)).collect());
         }
         // These first: one that the relay migrates meanwhile is in the store by then.
         let of_files: Vec<_> = documents.iter().map(|document| document.own_file().map(RedbStorage::check)).collect();
@@ -113,7 +110,8 @@ impl RelayConfig {
         let path = file::path_in(&self.data);
         file::check_newest(&path).map_err(at(&path))?;
         look(&path, |store, tails| {
-            let check = |id| store.replay(id, tails).and(store.claims(id)).map(drop).map_err(at(&path));
+            let check =
+                |id| store.replay(id, tails).and(store.claims(id)).and(store.versions(id)).map(drop).map_err(at(&path));
             Ok(documents
                 .iter()
                 .zip(of_files)
@@ -171,20 +169,22 @@ impl KeptDocument {
         Ok(replica.state().encode())
     }
 
-    /// Reads the whole document and verifies its checksums.
+    /// Reads the whole document with its versions, and verifies their checksums.
     ///
     /// # Errors
     /// If it is damaged.
     pub fn check(&self) -> Result<(), StorageError> {
         if let Some(postgres) = &self.postgres {
-            return self.load_from(postgres).map(drop);
+            return Ok(postgres.tables()?.check(self.id)?);
         }
         if let Some(file) = self.own_file() {
             return RedbStorage::check(file);
         }
         let path = self.store();
         file::check_newest(&path).map_err(at(&path))?;
-        look(&path, |store, tails| Ok(store.replay(self.id, tails).and(store.claims(self.id)).map(drop)?))
+        look(&path, |store, tails| {
+            Ok(store.replay(self.id, tails).and(store.claims(self.id)).and(store.versions(self.id)).map(drop)?)
+        })
     }
 
     /// Replaces a damaged document by an empty one, and keeps what is left of it in another file; see
@@ -260,6 +260,7 @@ impl KeptDocument {
                 _ => store
                     .remove(self.id, &path)
                     .and_then(|()| store.set_claims(self.id, None))
+                    .and_then(|()| store.set_versions(self.id, None))
                     .and_then(|()| store.note_dropped(self.id)),
             })
         };

@@ -48,6 +48,9 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
             return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
         }
     }
+    if let Some(why) = config.versions.as_ref().and_then(super::RelayVersions::mistake) {
+        return Some(why.to_owned());
+    }
     if let Some(Err(why)) = config.webhook.as_ref().map(super::RelayWebhook::keys) {
         return Some(why.to_owned());
     }

@@ -17,6 +17,7 @@ use super::store::files::{self, Files};
 use super::store::postgres::{Database, Leased, Owner, Tenure};
 use super::store::sqlite::{Sqlite, file, room};
 use super::store::{Archive, Done, Stored, wait};
+use super::versions::Versions;
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::storage::parts::remove_if_there;
@@ -42,6 +43,9 @@ pub(super) struct Shelf {
     unmigrated: Watch<BTreeSet<ScopeId>>,
     migrating: Mutex<()>,
     pub(super) annexes: Arc<Annexes>,
+    pub(super) versions: Arc<Versions>,
+    /// Whether the archive overwrites the pages that it frees, so that data can be erased later.
+    overwrites: Arc<AtomicBool>,
 }
 
 impl Shelf {
@@ -63,7 +67,15 @@ impl Shelf {
             promised: Arc::default(),
             migrating: Mutex::default(),
             annexes: Arc::default(),
+            versions: Arc::default(),
+            overwrites: Arc::default(),
         }
+    }
+
+    pub(super) fn follow(&self, config: &super::RelayConfig) {
+        self.annexes.follow(config);
+        self.versions.settings.update(|settings| *settings = config.versions);
+        self.overwrites.store(config.versions.is_some(), Ordering::SeqCst);
     }
 
     pub(super) fn database(&self) -> Option<&Database> {
@@ -82,7 +94,7 @@ impl Shelf {
     }
 
     /// What was read under one lease must not be written under the next.
-    fn archive_of(&self, tenure: Option<&Tenure>) -> Stored<Arc<dyn Archive>> {
+    pub(super) fn archive_of(&self, tenure: Option<&Tenure>) -> Stored<Arc<dyn Archive>> {
         tenure.map_or_else(|| self.archive(), |tenure| Ok(tenure.archive.clone()))
     }
 
@@ -107,7 +119,7 @@ impl Shelf {
         match &*archive {
             Some(open) => Ok(Arc::clone(open)),
             None if self.is_closed.load(Ordering::SeqCst) => Err(std::io::Error::other("the relay is closed").into()),
-            None => Ok(Arc::clone(archive.insert(Arc::new(Sqlite::open(&self.path)?)))),
+            None => Ok(Arc::clone(archive.insert(Arc::new(Sqlite::open(&self.path, Arc::clone(&self.overwrites))?)))),
         }
     }
 
@@ -180,6 +192,14 @@ impl Shelf {
         self.named(wait(|done| archive.bury(document, due, done)))?;
         // Free pages and the write-ahead log still have its bytes.
         if self.path.exists() { self.named(room::shrink(&self.path)) } else { Ok(()) }
+    }
+
+    /// Leaves no bytes in the data folder of what a document's entries and versions have replaced.
+    pub(super) fn scrub(&self, document: ScopeId) -> Result<(), StorageError> {
+        if self.shared.is_none() {
+            Files::of(&self.folder, document).delete_migrated()?;
+        }
+        self.ask(|archive| archive.scrub(document))
     }
 
     /// The store of a document; none if it would be one too many, or is buried.

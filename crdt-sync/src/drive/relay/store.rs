@@ -60,6 +60,15 @@ pub(super) trait Archive: Send + Sync {
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>);
 
+    /// The saved versions of a document, as bytes. They are deleted with it.
+    fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>>;
+
+    /// Replaces them, for the owner of the document. It blocks its thread instead of other documents. No bytes stand for damage.
+    fn set_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()>;
+
+    /// Takes replaced entries and versions out of the files, as far as this relay manages those.
+    fn scrub(&self, document: ScopeId) -> Stored<()>;
+
     /// The documents whose names begin with `prefix`, ordered by the bytes of name and id. The name is the one in the claims, or
     /// else the empty one.
     fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>>;
@@ -157,4 +166,9 @@ pub(super) fn reason(fault: &StorageFault) -> String {
 
 fn damaged(document: ScopeId, what: impl std::fmt::Display) -> StorageFault {
     StorageFault::Damaged(format!("document {document}: {what}; `crdt-relay documents rescue` sets it aside"))
+}
+
+pub(super) fn damaged_versions(document: ScopeId) -> StorageFault {
+    let advice = "`DELETE /v1/documents/NAME/versions?all=true` gives them up";
+    StorageFault::Damaged(format!("the saved versions of document {document}, but not its data; {advice}"))
 }

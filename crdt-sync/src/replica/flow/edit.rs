@@ -171,6 +171,12 @@ impl<S: DotStore> Replica<S> {
         self.commit(now);
     }
 
+    /// Drops all records of the log, which may hold data that was deleted since. Peers get what they lack from the state.
+    pub fn forget_log(&mut self, now: Now) {
+        self.commit(now);
+        self.journal.forget_log();
+    }
+
     pub(super) fn check_editable(&self) -> Result<(), EditError> {
         if self.journal.has_failed() {
             return Err(EditError::Failed);

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use crdt_core::{COUNTER_MAX, Delta, Dot, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{COUNTER_MAX, Causal, Delta, Dot, DotSet, DotStore, ReplicaId, Writer};
 
 use super::edit::{Refusal, fits, own_of};
 use super::receive::News;
@@ -14,6 +14,37 @@ use crate::terms::{EditError, Now, OverQuota, Own};
 use crate::wire::{Payload, Record};
 
 impl<S: DotStore> Replica<S> {
+    /// Makes an empty replica a fork of another document's state, within the quota. A repetition changes nothing.
+    pub(crate) fn begin_as<E: From<OverQuota>>(
+        &mut self,
+        state: Causal<S>,
+        now: Now,
+        refuse: fn(&str) -> E,
+    ) -> Result<Result<(), E>, EditError> {
+        self.check_editable()?;
+        if !self.state.seen().is_empty() {
+            return Ok(if self.state.summary() == state.summary() {
+                Ok(())
+            } else {
+                Err(refuse("a document of that name exists"))
+            });
+        }
+        // A voter has one id in all documents. It would take these edits for a sign that it has lost its store.
+        let voters = self.config.voters.iter().flat_map(|voters| voters.ids().iter().copied());
+        if voters.chain([self.id()]).any(|id| state.seen().last(id) > 0) {
+            return Ok(Err(refuse("the version has edits that a voter made under its own id; patch its data instead")));
+        }
+        let delta = state.into_delta();
+        if let Err(over) = self.check_quota(&delta) {
+            return Ok(Err(over.into()));
+        }
+        match self.merge_outside(&delta, &DotSet::new(), now) {
+            Ok(true) => Ok(Ok(())),
+            Ok(false) => Err(EditError::Failed),
+            Err(error) => Ok(Err(refuse(&error.to_string()))),
+        }
+    }
+
     /// Like [`try_edit`](Self::try_edit), within the quota. Returns the last dot: it takes one even if nothing changes.
     /// `fresh` is a new random id.
     pub(crate) fn edit_as_guest<E: From<OverQuota>>(

@@ -155,6 +155,10 @@ impl<S: DotStore> Journal<S> {
         batch.log_put.retain(|record| !batch.log_drop.contains(&record.own));
     }
 
+    pub(crate) fn forget_log(&mut self) {
+        self.pending.batch.log_drop.extend(self.log.withdraw(&self.received));
+    }
+
     /// Raises the bound on timestamps if it is reached. Returns whether the batch needs a [`Meta`].
     pub(crate) fn prepare_meta(&mut self, now: Now) -> bool {
         let issued = self.clock.last();

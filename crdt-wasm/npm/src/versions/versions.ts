@@ -1,22 +1,19 @@
-import { type Bytes, isBytes, type Reader, Writer } from "../base/bytes.js";
+import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Field, Path } from "../base/field.js";
-import { encodeValue, readValue, type Value } from "../base/values.js";
 import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
 import { copyOf } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
-import { readChanges } from "../fields/changes.js";
-import type { AnyType, Schema } from "../fields/schema.js";
-import { answerOf, bytesOf, seam } from "../seam/wasm.js";
-import { changeArchive, inTurn, readArchive } from "../store/archive.js";
-import type { Store } from "../store/store.js";
+import type { Schema } from "../fields/schema.js";
+import { answerOf, ok, seam } from "../seam/wasm.js";
+import { restoreEntries, restoreValues } from "./restore.js";
 
 /** A saved version of a document. */
 export interface Version {
-  /** Its number in this store. Later versions have higher ones. */
+  /** Its number in this store or relay. Later versions have higher ones. */
   readonly id: number;
-  /** A version without a name is automatic: it may be dropped to keep the {@link Retention}. */
+  /** A version without a name is automatic: it may be dropped to keep the limits. */
   readonly name: string | undefined;
   /** When it was saved, as by `Date.now()`. */
   readonly time: number;
@@ -24,44 +21,13 @@ export interface Version {
   readonly authors: readonly string[];
 }
 
-/** Limits for the versions of one document. To keep them, the oldest automatic versions are dropped. Named ones never are. */
-export interface Retention {
-  /** The default is 100. */
-  count?: number;
-  /** The default is no limit. */
-  days?: number;
-  /** The default is 20 MB, and the most is 200 MB. What versions have in common counts once. */
-  bytes?: number;
-}
-
-/** What {@link openVersions} takes. */
-export interface VersionsOptions {
-  /** Where they are kept. If `openDocuments` has this store, they are deleted with their document. */
-  store: Store;
-  keep?: Retention;
-}
-
-const DAY_MS = 86_400_000;
-
-/**
- * Opens the versions of a document, and drops those that are too old. They stay on this device. There is nothing to close.
- *
- * ```ts
- * const versions = await openVersions(doc, { store, keep: { days: 30 } });
- * const sent = await versions.save("Sent");
- * await versions.restore(sent.id);
- * ```
- */
-export async function openVersions<S extends Schema>(doc: Doc<S>, { store, keep = {} }: VersionsOptions): Promise<Versions<S>> {
-  const { count = 100, days = Infinity, bytes = 20e6 } = keep;
-  if (typeof store?.open !== "function") throw new CrdtError("BAD_VALUE", "openVersions needs a store");
-  if (!(count >= 1 && days > 0 && bytes > 0 && bytes <= 200e6)) throw new CrdtError("OUT_OF_RANGE", "count, days and bytes must be above 0, and bytes at most 200 MB");
-  const limits = new Writer(24);
-  for (const limit of [count, days * DAY_MS, bytes]) limits.float(limit);
-  const versions = new Versions(doc, store, limits.done());
-  const expired = days < Infinity && (await versions.list()).find(({ name, time }) => name === undefined && Date.now() - time > days * DAY_MS);
-  if (expired) await versions.delete(expired.id);
-  return versions;
+/** @internal Where versions are kept. */
+export interface Archive {
+  save(name: string | undefined): Promise<Version>;
+  list(): Promise<readonly Version[]>;
+  encode(id: number): Promise<Bytes>;
+  delete(id: number): Promise<boolean>;
+  erase(place: Base<unknown>, force: boolean): Promise<void>;
 }
 
 /**
@@ -72,14 +38,12 @@ export async function openVersions<S extends Schema>(doc: Doc<S>, { store, keep 
  */
 export class Versions<S extends Schema> {
   readonly #doc: Doc<S>;
-  readonly #store: Store;
-  readonly #limits: Uint8Array;
+  readonly #archive: Archive;
 
   /** @internal */
-  constructor(doc: Doc<S>, store: Store, limits: Uint8Array) {
+  constructor(doc: Doc<S>, archive: Archive) {
     this.#doc = doc;
-    this.#store = store;
-    this.#limits = limits;
+    this.#archive = archive;
   }
 
   /**
@@ -88,26 +52,17 @@ export class Versions<S extends Schema> {
    */
   async save(name?: string): Promise<Version> {
     if (name !== undefined && typeof name !== "string") throw new CrdtError("BAD_VALUE", "the name of a version is a string");
-    const [named, copy] = [encodeValue(name ?? null).slice(), copyOf(this.#doc)];
-    // Its turn is taken now, so that a later erasure finds it.
-    const saved = this.#inTurn(async () => {
-      const state = await copy;
-      return this.#change((doc, archive) => seam.archive_save(doc, archive, state, named, this.#limits, Date.now()));
-    });
-    const [from] = await Promise.all([saved, copy]).catch(saying("TOO_LARGE", "this version and the named ones exceed the limits: delete one, or raise `keep`"));
-    return readVersions(from).at(-1) as Version;
+    return this.#archive.save(name);
   }
 
-  /** All versions, the oldest first, also those that other tabs have saved. */
+  /** All versions, the oldest first, also those that others have saved. */
   async list(): Promise<readonly Version[]> {
-    return readVersions(answerOf(await this.#read(seam.archive_list)));
+    return this.#archive.list();
   }
 
   /** The bytes of a version: to send to somebody, or as `initial` for a stored fork. @throws `OUT_OF_RANGE` if there is no such version. */
   async encode(id: number): Promise<Bytes> {
-    const state = bytesOf(await this.#read((doc, archive) => seam.archive_view(doc, archive, checked(id))));
-    if (state.length === 0) throw new CrdtError("OUT_OF_RANGE", `there is no version ${id}: it may have been dropped`);
-    return state.slice();
+    return this.#archive.encode(checked(id));
   }
 
   /**
@@ -137,43 +92,43 @@ export class Versions<S extends Schema> {
    * whole document can undo it.
    *
    * `gCounter`, `pnCounter`, `boundedCounter`, `gSet` and `red` fields stay as they are. `skipped` says where those were edited since.
-   * @throws `OUT_OF_RANGE` if the version has edits that this replica lacks, and what other edits throw.
+   * @throws `OUT_OF_RANGE` if the version has edits that this replica lacks, and what other edits throw. If those edits will never
+   * arrive, as after the notice `reissued`, pass `force`. That writes what differs, as `assign` does.
    */
-  async restore(version: number | Uint8Array, { origin }: { origin?: unknown } = {}): Promise<{ readonly skipped: readonly Path[] }> {
+  async restore(version: number | Uint8Array, { origin, force }: { origin?: unknown; force?: boolean } = {}): Promise<{ readonly skipped: readonly Path[] }> {
     const [state, { core }] = [await this.#stateOf(version), this.#doc.inside];
-    const restore = async () =>
+    const inOneStep = async (restore: () => Path[]) =>
       core.step(() => {
-        core.admit(core.root);
-        const from = answerOf(seam.restore(core.doc, state, encodeValue(redIn(core.root.type))));
-        // What the schema does not name has only the handle of the root.
-        const places = readChanges(from).filter(({ handle }) => handle !== 0);
-        core.undone(from, origin);
+        const skipped = restore();
         for (const history of core.histories) history.endStep();
-        return { skipped: places.map(({ handle, steps }) => [...(core.nodes.get(handle)?.path ?? []), ...steps.map(({ value }) => value)] as Path) };
+        return { skipped };
       }, origin);
-    return restore().catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, or assign the snapshot of its view"));
+    if (force) {
+      const view = this.#open(state);
+      return inOneStep(() => restoreValues(core, view.snapshot())).finally(() => view.dispose());
+    }
+    return inOneStep(() => restoreEntries(core, state, origin)).catch(saying("OUT_OF_RANGE", "the version has edits that this replica lacks: sync first, or use `force`"));
   }
 
   /** Deletes a version, with the data that no other one has. @returns whether it was there. */
   async delete(id: number): Promise<boolean> {
-    const from = await this.#inTurn(() => this.#change((doc, archive) => seam.archive_remove(doc, archive, checked(id), this.#limits, Date.now())));
-    return from.byte() === 1;
+    return this.#archive.delete(checked(id));
   }
 
   /**
    * Erases from all versions whatever this field, or the document, does not hold any more. So delete a secret first, and then call
-   * this. It also clears the undo histories here, and rewrites the document's store. Other tabs, devices and servers are out of reach.
+   * this. It also clears the undo histories and the sync log here, and rewrites the document's store. Other tabs and devices are out of reach.
+   * @throws `OUT_OF_RANGE` if versions have edits that the document lacks. `force` erases all of those, in any field.
    */
-  async erase(field: Pick<Field<unknown>, "path">): Promise<void> {
+  async erase(field: Pick<Field<unknown>, "path">, { force = false }: { force?: boolean } = {}): Promise<void> {
     if (!Array.isArray(field?.path)) throw new CrdtError("BAD_VALUE", "erase takes a field, or the document");
     const { inside } = this.#doc;
     const { core, keeper } = inside;
-    const place = field.path.reduce((at: Base<unknown>, name) => at.child(name as string), core.root);
-    await this.#inTurn(async () => {
-      await inside.stored();
-      await this.#change((doc, archive) => place.reach((handle) => seam.archive_erase(doc, archive, handle)));
-    });
+    await this.#archive.erase(field.path.reduce((at: Base<unknown>, name) => at.child(name as string), core.root), force);
     core.step(() => core.histories.forEach((history) => history.clear()));
+    ok(seam.forget_log(core.doc));
+    core.machine.wake();
+    await inside.stored();
     await keeper?.purge();
   }
 
@@ -184,51 +139,12 @@ export class Versions<S extends Schema> {
   async #stateOf(version: number | Uint8Array): Promise<Uint8Array> {
     return isBytes(version) ? version : this.encode(version as number);
   }
-
-  #inTurn<R>(use: () => Promise<R>): Promise<R> {
-    return inTurn(this.#store, () => {
-      // It may have been deleted, with its versions.
-      if (this.#doc.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
-      return use();
-    });
-  }
-
-  async #read(ask: Call): Promise<Bytes> {
-    const archive = await this.#inTurn(() => readArchive(this.#store, this.#doc.documentId));
-    return ask(this.#doc.inside.core.doc, archive);
-  }
-
-  /** @returns what follows the new archive in the answer. */
-  async #change(change: Call): Promise<Reader> {
-    let from: Reader | undefined;
-    await changeArchive(this.#store, this.#doc.documentId, (archive) => (from = answerOf(change(this.#doc.inside.core.doc, archive))).block());
-    return from as Reader;
-  }
 }
-
-type Call = (doc: number, archive: Uint8Array) => Bytes;
 
 function checked(id: number): number {
   if (Number.isSafeInteger(id)) return id;
   throw new CrdtError("BAD_VALUE", "the id of a version is a whole number");
 }
 
-/** Rust refuses with a code alone. This adds the cause. */
-const saying = (code: CrdtError["code"], why: string) => (error: unknown) => Promise.reject(CrdtError.is(error) && error.code === code ? new CrdtError(code, why) : error);
-
-function readVersions(from: Reader): Version[] {
-  const versions: Version[] = [];
-  while (!from.done) {
-    const [id, time, name] = [from.float(), from.float(), (readValue(from) ?? undefined) as string | undefined];
-    const authors = Array.from({ length: from.u32() }, () => readValue(from)).filter((user) => typeof user === "string");
-    versions.push(Object.freeze({ id, name, time, authors }));
-  }
-  return versions;
-}
-
-/** Where the red fields are, as the seam takes it. */
-function redIn({ red, kind, fields, item }: AnyType): Value {
-  if (red) return true;
-  if (fields) return Object.fromEntries(Object.entries(fields).map(([name, type]) => [type.key ?? name, redIn(type)]));
-  return kind === "growMap" && item ? [redIn(item)] : false;
-}
+/** @internal Rust refuses with a code alone. This adds the cause. */
+export const saying = (code: CrdtError["code"], why: string) => (error: unknown) => Promise.reject(CrdtError.is(error) && error.code === code ? new CrdtError(code, why) : error);

@@ -64,10 +64,10 @@ export async function startApi(test, settings, options) {
 
 const follow = (node) => node?.$ref?.split("/").slice(1).reduce((above, key) => above[key], openApi) ?? node;
 
-function conform(method, path, { status, headers }, body) {
-  const operation = openApi.paths[`/${path.replace(/\/.*/, "/{name}")}`]?.[method.toLowerCase()];
+export function conform(method, path, { status, headers }, body) {
+  const operation = openApi.paths[`/${path.replace(/\/[^/]*/, "/{name}").replace(/\/\d+/, "/{version}")}`]?.[method.toLowerCase()];
   if (!operation) return;
-  const described = follow(operation.responses[status]);
+  const described = follow(operation.responses[status] ?? operation.responses.default);
   assert.ok(described, `${method} ${path} has no ${status} in the OpenAPI file`);
   const schema = follow(described.content?.[headers.get("content-type")].schema);
   if (schema) assert.deepEqual(Object.keys(body).sort(), schema.required.toSorted());

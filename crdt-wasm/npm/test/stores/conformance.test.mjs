@@ -6,12 +6,17 @@ import { chance } from "../chance.mjs";
 import { sleep, until } from "../wait.mjs";
 import { crdt, documents, enter, LONG, newest, put, schema, startRelays, visit } from "./help.mjs";
 import { startPostgres, tableOf } from "./postgres.mjs";
+import { testVersions } from "./versions.mjs";
 
 const postgres = await startPostgres();
 after(postgres.stop);
 
 const inFolder = (context, settings = "") => startRelays(context, 1, settings);
-const inDatabase = (context, settings = "") => startRelays(context, 2, settings + tableOf(postgres.create().url, 2));
+async function inDatabase(context, settings = "", leaseSeconds = 2) {
+  const database = postgres.create();
+  const relays = await startRelays(context, 2, settings + tableOf(database.url, leaseSeconds));
+  return relays.map((relay) => Object.assign(relay, { database }));
+}
 
 for (const [store, start, startOther] of [["a folder", inFolder, inDatabase], ["PostgreSQL", inDatabase, inFolder]]) {
   describe(store, () => {
@@ -77,5 +82,7 @@ for (const [store, start, startOther] of [["a folder", inFolder, inDatabase], ["
       await until(async () => (await documents(relay, "delete", "a")).status === 0 || sleep(200));
       assert.deepEqual([(await documents(relay, "list")).text, await visit(relay, "a")], ["", {}]);
     });
+
+    describe("versions", { concurrency: 3 }, () => testVersions(start, startOther));
   });
 }

@@ -44,7 +44,7 @@ export async function startPostgres() {
     create() {
       const name = `relay${count++}`;
       sql(url, `create database ${name}`);
-      return { name, url: `${url}/${name}`, sql: (text) => sql(`${url}/${name}`, text) };
+      return { name, url: `${url}/${name}`, sql: (text) => sql(`${url}/${name}`, text), dump: () => run("pg_dump", [`${url}/${name}`]) };
     },
     async stop() {
       await server.crash();

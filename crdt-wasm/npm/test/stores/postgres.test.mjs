@@ -58,6 +58,17 @@ test("HTTP requests reach the owner through any relay, and a key counts once aft
   await until(() => doc.status.snapshot().server === "refused");
 });
 
+test("a relay that no longer owns a document stores no version of it", async (context) => {
+  const database = postgres.create();
+  const relay = await startApi(context, `${API}[versions]\n${tableOf(database.url)}`, { embedded: true });
+  const save = (name) => relay.call("POST", "documents/a/versions", { body: JSON.stringify({ name }) });
+  await relay.count("a");
+  assert.equal((await save("early")).status, 200);
+  const before = database.sql("table crdt_versions");
+  database.sql("insert into crdt_relays values (1, '', null, 0, 'infinity'); update crdt_owners set relay = 1");
+  assert.deepEqual([(await save("late")).status, database.sql("table crdt_versions")], [503, before]);
+});
+
 test("nobody takes over while a flush of the paused owner is under way", async (context) => {
   const database = postgres.create();
   const [owner, heir] = await startRelays(context, 2, tableOf(database.url, 2));

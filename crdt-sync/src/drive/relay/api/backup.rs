@@ -24,10 +24,13 @@ impl Relay {
         // A reload may have named another store, which is not in use yet.
         let postgres = self.shelf.database().map(|database| database.config.clone());
         let config = RelayConfig { data: self.shelf.folder().to_owned(), postgres, ..config.clone() };
-        let ((file, bytes, BackedUp { written, left_out }), turn) =
+        let ((file, bytes, BackedUp { written, left_out, damaged_versions }), turn) =
             self.with_shelf(move |_| Ok((write(&config)?, turn))).await?;
         for (document, error) in &left_out {
             tracing::error!(%document, %error, "a backup lacks a document");
+        }
+        for document in &damaged_versions {
+            tracing::error!(%document, "a backup lacks the versions of a document, as they are damaged");
         }
         let pieces = try_unfold((file, turn), |(file, turn)| async move {
             let read = move || {
@@ -42,6 +45,7 @@ impl Relay {
             ("content-length", bytes.to_string()),
             ("documents-written", written.to_string()),
             ("documents-left-out", left_out.len().to_string()),
+            ("versions-left-out", damaged_versions.len().to_string()),
         ];
         Ok((headers, Body::from_stream(pieces)).into_response())
     }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
 use std::time::{Duration, UNIX_EPOCH};
 
-use crdt_core::Document;
+use crdt_core::{Document, Edit, Timestamp};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use tokio::sync::Notify;
 
 use super::patch::Patch;
@@ -21,13 +21,13 @@ use crate::drive::node::session::{Session, WriteError};
 use crate::drive::relay::access::{Access, Pass};
 use crate::drive::relay::documents::Who;
 use crate::drive::relay::farewell::Farewell;
-use crate::drive::relay::receipts::{Receipt, Receipts};
+use crate::drive::relay::receipts::{Hash, Receipt, Receipts};
 use crate::drive::relay::rooms::Place;
 use crate::drive::relay::shared::forward::{self, Way};
 use crate::drive::relay::{Guest, Relay};
 use crate::terms::{Ack, Level, NodeError, ScopeId, Token};
 
-type Outcome = Result<Reply, Reply>;
+pub(super) type Outcome = Result<Reply, Reply>;
 
 impl Relay {
     /// Every request about one document comes here.
@@ -61,26 +61,55 @@ impl Relay {
             Action::Delete => Ok(self.bury(id, name).await.map(|()| Reply::DONE)?),
             Action::Read { schema } => {
                 let _place = place?;
-                let (schema, shelf) = (schema.as_deref().map(schema::parse).transpose()?, Arc::clone(&self.shelf));
-                let may_come = self.documents.has(id) || self.shares_documents() || token != Token::new(id);
-                if !may_come && !self.reading.run(move || shelf.has(id)).await.map_err(Reply::unavailable)?? {
-                    return Err(not_found());
-                }
-                in_session(self.guest(id).await?, token, move |session| read(session, level, within, schema).boxed())
-                    .await
+                let schema = schema.as_deref().map(schema::parse).transpose()?;
+                let guest = self.guest_of_existing(id, &token).await?;
+                in_session(guest, token, move |session| read(session, level, within, schema).boxed()).await
             }
             Action::Patch { body, key, majority } => {
                 let (_place, patch) = (place?, Patch::parse(&body)?);
-                let seconds = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-                let receipt = key.map(|key| Receipt { key, patch: hash(&body), seconds });
                 let guest = self.guest(id).await?;
-                // These are of another opening only if the guest's node is closed, and then it takes no edit.
-                let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
-                let quota = self.settings.borrow().config.document_bytes_max;
-                let write = Write { patch, quota, receipt, receipts, majority, level, within };
-                in_session(guest, token, move |session| write.run(session).boxed()).await
+                let write = self.write(id, key, &body, majority, within)?;
+                in_session(guest, token, move |session| {
+                    let written = write.run(session, level, move |root, stamp| patch.apply(root, stamp));
+                    async move { Ok(Reply::ok(&written.await?)) }.boxed()
+                })
+                .await
+            }
+            Action::Versions(wish) => {
+                let _place = place?;
+                self.about_versions(id, wish, token, level, within).boxed().await
+            }
+            Action::Adopt { state } => {
+                let _place = place?;
+                self.adopt(id, state).boxed().await
             }
         }
+    }
+
+    /// Prepares an edit of a document that the caller has entered. A repetition has the same key and body.
+    pub(super) fn write(
+        &self,
+        id: ScopeId,
+        key: Option<Hash>,
+        body: &str,
+        majority: bool,
+        within: Duration,
+    ) -> Result<Write, Reply> {
+        let seconds = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let receipt = key.map(|key| Receipt { key, patch: hash(body), seconds });
+        // These are of another opening only if the guest's node is closed, and then it takes no edit.
+        let receipts = self.shelf.annexes.receipts(id).ok_or(NodeError::Closed)?;
+        Ok(Write { quota: self.settings.borrow().config.document_bytes_max, receipt, receipts, majority, within })
+    }
+
+    /// Does not open a document that is not stored, unless it may still come.
+    pub(super) async fn guest_of_existing(&self, id: ScopeId, token: &Token) -> Result<Guest, Reply> {
+        let shelf = Arc::clone(&self.shelf);
+        let may_come = self.documents.has(id) || self.shares_documents() || *token != Token::new(id);
+        if !may_come && !self.reading.run(move || shelf.has(id)).await.map_err(Reply::unavailable)?? {
+            return Err(not_found());
+        }
+        self.guest(id).await
     }
 
     /// Whether other relays may have a document that this one's store lacks.
@@ -104,7 +133,7 @@ impl Relay {
             .unwrap_or(Err(Farewell::STORE_FAILED))
     }
 
-    async fn guest(&self, id: ScopeId) -> Result<Guest, Reply> {
+    pub(super) async fn guest(&self, id: ScopeId) -> Result<Guest, Reply> {
         let why = || if self.peers.cluster.may_lack(id) { Farewell::INCOMPLETE } else { Farewell::FULL };
         Ok(self.documents.enter(id, Who::Client).await?.ok_or_else(why)?)
     }
@@ -139,18 +168,21 @@ async fn read(mut session: Session<Document>, level: Level, within: Duration, sc
     Ok(Reply::ok(&body))
 }
 
-struct Write {
-    patch: Patch,
+pub(super) struct Write {
     quota: u64,
     receipt: Option<Receipt>,
     receipts: Arc<Watch<Receipts>>,
     majority: bool,
-    level: Level,
     within: Duration,
 }
 
 impl Write {
-    async fn run(self, mut session: Session<Document>) -> Outcome {
+    pub(super) async fn run(
+        self,
+        mut session: Session<Document>,
+        level: Level,
+        edit: impl FnOnce(&mut Edit<'_, Document>, Timestamp) -> Result<(), Reply>,
+    ) -> Result<Json, Reply> {
         let core = Arc::clone(&session.node.core);
         if self.majority {
             core.read(|replica| replica.check_level(&Level::committed())).map_err(Reply::bad)?;
@@ -159,8 +191,8 @@ impl Write {
             WriteError::Node(error) => error.into(),
             missed => not_yet(missed),
         })?;
-        if self.level != Level::eventual() {
-            session.read(self.level, self.within, |_| ()).await.map_err(unread)?;
+        if level != Level::eventual() {
+            session.read(level, self.within, |_| ()).await.map_err(unread)?;
         }
         let replayed = core.edit(|replica, now, _| {
             let earlier =
@@ -171,7 +203,7 @@ impl Write {
             if earlier.is_none() {
                 replica.set_quota(self.quota);
                 let stamp = replica.stamp(now);
-                match replica.edit_as_guest(fresh_id(), now, |root| self.patch.apply(root, stamp))? {
+                match replica.edit_as_guest(fresh_id(), now, |root| edit(root, stamp))? {
                     Ok(dot) => self.receipt.into_iter().for_each(|new| self.receipts.update(|all| all.add(dot, new))),
                     Err(refusal) => return Ok(Err(refusal)),
                 }
@@ -186,12 +218,12 @@ impl Write {
                 "the patch is stored here, but a majority has not confirmed it in time; repeat it with its key";
             return Err(Reply::problem(503, "unconfirmed", detail));
         }
-        Ok(Reply::ok(&json!({ "session": token.to_string(), "replayed": replayed })))
+        Ok(json!({ "session": token.to_string(), "replayed": replayed }))
     }
 }
 
 /// Polls the work on the document's worker. So requests wait for a busy document as frames do, without a thread each.
-async fn in_session(
+pub(super) async fn in_session(
     guest: Guest,
     token: Token,
     work: impl FnOnce(Session<Document>) -> BoxFuture<'static, Outcome> + Send + 'static,
@@ -215,7 +247,7 @@ async fn in_session(
     }
 }
 
-fn unread<R>(error: ReadError<R>) -> Reply {
+pub(super) fn unread<R>(error: ReadError<R>) -> Reply {
     match error {
         ReadError::Level(error) => Reply::bad(error),
         ReadError::Node(error) => error.into(),
@@ -223,7 +255,7 @@ fn unread<R>(error: ReadError<R>) -> Reply {
     }
 }
 
-fn not_found() -> Reply {
+pub(super) fn not_found() -> Reply {
     Reply::problem(404, "not_found", "this relay has no edit of this document")
 }
 

@@ -121,12 +121,14 @@ fn list(items: &DocumentList, of: Option<&Type>) -> Json {
 /// The parents in a tree that are no nodes.
 pub(super) const TOPS: [(&str, Parent); 3] = [("root", Parent::Root), ("bin", Parent::Bin), ("strays", Parent::Strays)];
 
+/// The id of a node or an item, as JavaScript writes it.
+pub(super) fn id_of(dot: Dot) -> String {
+    format!("{:032x}:{}", u128::from_be_bytes(dot.replica().to_bytes()), dot.counter())
+}
+
 /// Outlines, as a tree may be deeper than writers and readers of JSON can nest.
 fn tree(nodes: &DocumentTree, of: Option<&Type>) -> Json {
-    let row = |(node, depth): (Dot, usize)| {
-        let id = format!("{:032x}:{}", u128::from_be_bytes(node.replica().to_bytes()), node.counter());
-        json!({ "id": id, "depth": depth, "data": nodes.data(node).map(|data| item(data, of)) })
-    };
+    let row = |(node, depth): (Dot, usize)| json!({ "id": id_of(node), "depth": depth, "data": nodes.data(node).map(|data| item(data, of)) });
     TOPS.into_iter().map(|(name, top)| (name, nodes.descendants(top).map(row).collect::<Json>())).collect()
 }
 

@@ -3,6 +3,8 @@
 use std::fmt::Display;
 
 use axum::response::{IntoResponse, Response};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use hyper::{StatusCode, header};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -14,20 +16,36 @@ use crate::terms::{EditError, NodeError, OverQuota, StorageError};
 pub(in crate::drive::relay) struct Reply {
     status: u16,
     body: String,
+    /// The body is base64, as a reply passes between relays as JSON.
+    #[serde(default)]
+    is_bytes: bool,
 }
 
 impl Reply {
-    pub(super) const DONE: Self = Self { status: 204, body: String::new() };
+    pub(super) const DONE: Self = Self { status: 204, body: String::new(), is_bytes: false };
 
     pub(super) fn ok(body: &Json) -> Self {
-        Self { status: 200, body: body.to_string() }
+        Self { status: 200, body: body.to_string(), is_bytes: false }
+    }
+
+    pub(super) fn bytes(bytes: &[u8]) -> Self {
+        Self { status: 200, body: STANDARD.encode(bytes), is_bytes: true }
+    }
+
+    /// The bytes, or the problem that came instead.
+    pub(super) fn into_base64(self) -> Result<String, Self> {
+        if self.is_bytes { Ok(self.body) } else { Err(self) }
     }
 
     pub(in crate::drive::relay) fn problem(status: u16, code: &str, detail: impl Display) -> Self {
         let title = StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason());
         // It may quote the request.
         let detail: String = detail.to_string().chars().take(500).collect();
-        Self { status, body: json!({ "status": status, "title": title, "code": code, "detail": detail }).to_string() }
+        Self {
+            status,
+            body: json!({ "status": status, "title": title, "code": code, "detail": detail }).to_string(),
+            is_bytes: false,
+        }
     }
 
     pub(super) fn bad(detail: impl Display) -> Self {
@@ -45,6 +63,9 @@ impl Reply {
 
 impl IntoResponse for Reply {
     fn into_response(self) -> Response {
+        if self.is_bytes {
+            return STANDARD.decode(self.body).map_err(Self::unavailable).into_response();
+        }
         let kind = if self.status < 400 { "application/json" } else { "application/problem+json" };
         let advice = match self.status {
             204 => return StatusCode::NO_CONTENT.into_response(),

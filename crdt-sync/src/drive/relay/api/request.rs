@@ -16,7 +16,8 @@ use tokio::time::timeout;
 use super::caller::Caller;
 use super::query::{self, Query};
 use super::reply::Reply;
-use crate::drive::relay::access::Access;
+use super::versions::request::Wish;
+use crate::drive::relay::access::{Access, Pass};
 use crate::drive::relay::receipts::Hash;
 use crate::terms::ScopeId;
 
@@ -37,12 +38,36 @@ pub(in crate::drive::relay) struct DocumentRequest {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Action {
-    Read { schema: Option<String> },
-    Patch { body: String, key: Option<Hash>, majority: bool },
+    Read {
+        schema: Option<String>,
+    },
+    Patch {
+        body: String,
+        key: Option<Hash>,
+        majority: bool,
+    },
     Delete,
+    Versions(Wish),
+    /// The second half of a fork. The state is in base64.
+    Adopt {
+        state: String,
+    },
 }
 
 impl DocumentRequest {
+    pub(super) fn new(id: ScopeId, name: Option<String>, pass: &Pass, action: Action) -> Self {
+        let (id, by_prefix) = (id.to_bytes(), pass.by_prefix);
+        Self { id, name, by_prefix, session: None, level: None, age_ms: None, within_ms: 0, action }
+    }
+
+    /// Takes the parameters that say what to wait for.
+    pub(super) fn read_waits(&mut self, query: &mut Query) -> Result<(), Reply> {
+        (self.session, self.level) = (query.text("session"), query.text("level"));
+        self.age_ms = query.number("age_ms", 0..=u32::MAX)?;
+        self.within_ms = query.number("within_ms", 0..=60_000)?.unwrap_or(5_000);
+        Ok(())
+    }
+
     pub(in crate::drive::relay) fn document(&self) -> ScopeId {
         ScopeId::from_bytes(self.id)
     }
@@ -52,13 +77,12 @@ pub(super) fn hash(text: &str) -> Hash {
     digest(&SHA256, text.as_bytes()).as_ref().first_chunk().copied().unwrap_or_default()
 }
 
-pub(super) async fn read(
-    caller: &mut Caller<'_>,
+/// Finds the document, and what the caller may do there. The request is a plain read so far.
+pub(super) async fn admit(
+    caller: &Caller<'_>,
     called: &str,
-    mut query: Query,
-    head: &Parts,
-    body: Incoming,
-) -> Result<DocumentRequest, Reply> {
+    query: &mut Query,
+) -> Result<(DocumentRequest, Pass), Reply> {
     let called = percent_decode_str(called).decode_utf8().map_err(|_| Reply::bad("the name is not UTF-8"))?;
     if called.len() > NAME_BYTES_MAX {
         return Err(Reply::bad(format_args!("a name has at most {NAME_BYTES_MAX} bytes")));
@@ -69,25 +93,25 @@ pub(super) async fn read(
         (ScopeId::named(&called), Some(called.into_owned()))
     };
     let pass = caller.for_document(id, name.as_deref()).await?;
-    let mut request = DocumentRequest {
-        id: id.to_bytes(),
-        name,
-        by_prefix: pass.by_prefix,
-        session: None,
-        level: None,
-        age_ms: None,
-        within_ms: 0,
-        action: Action::Delete,
-    };
+    Ok((DocumentRequest::new(id, name, &pass, Action::Read { schema: None }), pass))
+}
+
+pub(super) async fn read(
+    caller: &mut Caller<'_>,
+    called: &str,
+    mut query: Query,
+    head: &Parts,
+    body: Incoming,
+) -> Result<DocumentRequest, Reply> {
+    let (mut request, pass) = admit(caller, called, &mut query).await?;
+    let id = request.document();
     if head.method == Method::DELETE {
         if !caller.is_admin() {
             return Err(Reply::problem(403, "forbidden", "only a token of `admins` may delete"));
         }
-        return query.end().map(|()| request);
+        return query.end().map(|()| DocumentRequest { action: Action::Delete, ..request });
     }
-    (request.session, request.level) = (query.text("session"), query.text("level"));
-    request.age_ms = query.number("age_ms", 0..=u32::MAX)?;
-    request.within_ms = query.number("within_ms", 0..=60_000)?.unwrap_or(5_000);
+    request.read_waits(&mut query)?;
     if head.method != Method::PATCH {
         let action = Action::Read { schema: query.text("schema") };
         query.end()?;
@@ -99,18 +123,22 @@ pub(super) async fn read(
     let (majority, key) = (query.is("ack", "majority")?, key(head, pass.user.as_deref())?);
     query.end()?;
     caller.count(id, &pass, true).await?;
-    let body = timeout(BODY_WITHIN, text(head, body, caller.api.body_bytes_max)).await;
-    let body = body.map_err(|_| Reply::problem(408, "timeout", "the body did not arrive in time"))??;
+    let body = self::body(caller, head, body).await?;
     caller.afford(body.len()).await;
     Ok(DocumentRequest { action: Action::Patch { body, key, majority }, ..request })
 }
 
 /// Each user has keys of their own.
-fn key(head: &Parts, user: Option<&str>) -> Result<Option<Hash>, Reply> {
+pub(super) fn key(head: &Parts, user: Option<&str>) -> Result<Option<Hash>, Reply> {
     let Some(key) = head.headers.get("idempotency-key") else { return Ok(None) };
     let key = key.to_str().ok().filter(|key| (1..=255).contains(&key.len()));
     let key = key.ok_or_else(|| Reply::bad("`Idempotency-Key` must have 1 to 255 ASCII characters"))?;
     Ok(Some(hash(&json!([user, key]).to_string())))
+}
+
+pub(super) async fn body(caller: &Caller<'_>, head: &Parts, body: Incoming) -> Result<String, Reply> {
+    let body = timeout(BODY_WITHIN, text(head, body, caller.api.body_bytes_max)).await;
+    body.map_err(|_| Reply::problem(408, "timeout", "the body did not arrive in time"))?
 }
 
 async fn text(head: &Parts, body: Incoming, bytes_max: usize) -> Result<String, Reply> {
@@ -128,5 +156,5 @@ async fn text(head: &Parts, body: Incoming, bytes_max: usize) -> Result<String, 
             None => return String::from_utf8(bytes).map_err(|_| Reply::bad("the body is not UTF-8")),
         }
     }
-    Err(Reply::too_large(format_args!("a patch has at most {bytes_max} bytes")))
+    Err(Reply::too_large(format_args!("a body has at most {bytes_max} bytes")))
 }

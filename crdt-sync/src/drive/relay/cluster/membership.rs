@@ -107,7 +107,7 @@ impl RelayConfig {
         }
         let path = file::path_in(&self.data);
         let take_seat = || -> Stored<()> {
-            let _alone = Sqlite::open(&path)?;
+            let _alone = Sqlite::open(&path, Default::default())?;
             let seated = UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64;
             Membership::default().write(&self.data)?;
             voters::write_file(&self.data, SEAT, &seated)?;

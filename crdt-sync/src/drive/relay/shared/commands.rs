@@ -8,12 +8,12 @@ use std::sync::Arc;
 use crdt_core::{Causal, Document};
 
 use super::RelayPostgres;
-use crate::drive::relay::backup::Moved;
+use crate::drive::relay::backup::{Moved, or_damage};
 use crate::drive::relay::kept::{replayed, set_aside};
 use crate::drive::relay::store::content::Content;
 use crate::drive::relay::store::entry::Entry;
 use crate::drive::relay::store::postgres::{Database, Postgres, Remains, Tables};
-use crate::drive::relay::store::{Along, Archive as _, Stored, Trust, sqlite, wait};
+use crate::drive::relay::store::{Along, Archive as _, Stored, Trust, damaged_versions, sqlite, wait};
 use crate::drive::relay::{BackedUp, Restored};
 use crate::storage::Rescued;
 use crate::storage::parts::salvaged;
@@ -28,9 +28,17 @@ fn missing(document: ScopeId) -> StorageFault {
 impl Tables {
     /// A whole document, with its checksums verified.
     pub(in crate::drive::relay) fn copy(&self, document: ScopeId) -> Stored<Moved> {
+        // These first, so that they have no edit that the entries lack.
+        let versions = or_damage(self.versions(document))?;
         let Remains { entries, damage } = self.remains(document)?.ok_or_else(|| missing(document))?;
         damage.map_or(Ok(()), Err)?;
-        Ok(Moved { entries, claims: self.claims(document)? })
+        Ok(Moved { entries, claims: self.claims(document)?, versions })
+    }
+
+    pub(in crate::drive::relay) fn check(&self, document: ScopeId) -> Stored<()> {
+        let copy = self.copy(document)?;
+        replayed(&copy.entries)?;
+        if copy.has_damaged_versions() { Err(damaged_versions(document)) } else { Ok(()) }
     }
 }
 
@@ -49,10 +57,13 @@ impl RelayPostgres {
 
     /// Each document is read at a moment of its own.
     pub(in crate::drive::relay) fn back_up(&self, mut backup: sqlite::tables::Tables<'_>) -> Stored<BackedUp> {
-        let (tables, mut left_out) = (self.tables()?, BTreeMap::new());
+        let (tables, mut left_out, mut damaged_versions) = (self.tables()?, BTreeMap::new(), Vec::new());
         for listed in tables.all()? {
             match tables.copy(listed.id) {
-                Ok(copy) => copy.write(&mut backup, listed.id)?,
+                Ok(copy) => {
+                    damaged_versions.extend(copy.has_damaged_versions().then_some(listed.id));
+                    copy.write(&mut backup, listed.id)?;
+                }
                 Err(damage @ StorageFault::Damaged(_)) => _ = left_out.insert(listed.id, damage.into()),
                 // It was deleted meanwhile.
                 Err(StorageFault::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
@@ -61,7 +72,7 @@ impl RelayPostgres {
         }
         tables.tombstones(FIRST, usize::MAX)?.into_iter().try_for_each(|document| backup.bury(document, None))?;
         let written = backup.state.documents as usize;
-        backup.commit().map(|()| BackedUp { written, left_out })
+        backup.commit().map(|()| BackedUp { written, left_out, damaged_versions })
     }
 
     pub(in crate::drive::relay) fn restore(
@@ -81,7 +92,9 @@ impl RelayPostgres {
             if archive.tombstones(document, 1)? == [document] {
                 restored.deleted += 1;
             } else if let Some(_tenure) = own_if_absent(document)? {
-                let Moved { entries, claims } = read(document)?;
+                let Moved { entries, claims, versions } = read(document)?;
+                // These first: a second attempt leaves a document alone that is there.
+                versions.iter().try_for_each(|versions| archive.set_versions(document, versions))?;
                 wait(|done| archive.create(document, entries, Trust::COPIED, Along { claims, due: None }, done))?;
                 restored.added += 1;
             } else {
@@ -121,7 +134,7 @@ impl RelayPostgres {
 
     pub(in crate::drive::relay) fn salvage(&self, document: ScopeId, found: &Causal<Document>) -> Stored<u64> {
         let tenure = self.archive()?.own(document)?;
-        let Moved { mut entries, claims } = tenure.archive.tables.copy(document)?;
+        let Moved { mut entries, claims, .. } = tenure.archive.tables.copy(document)?;
         let Some((batch, count)) = salvaged(found, &replayed(&entries)?) else { return Ok(0) };
         entries.push(Entry::of(batch).encode());
         tenure.replace(entries, claims).map(|()| count)

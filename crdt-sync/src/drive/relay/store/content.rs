@@ -58,6 +58,11 @@ impl Content {
         Self { loaded, ..Self::default() }
     }
 
+    /// Without the log, and without the entries of a repair that was cut short. Either may have deleted data.
+    pub(super) fn without_past(self) -> Self {
+        Self { loaded: Loaded { staged: Vec::new(), ..self.loaded }, log: Vec::new(), ..self }
+    }
+
     /// The rows come first and the sets last, as a seen dot without its row means a deletion.
     pub(super) fn folded(self) -> impl Iterator<Item = Entry> {
         let Loaded {

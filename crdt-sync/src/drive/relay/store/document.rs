@@ -185,15 +185,23 @@ impl Shelved {
         static LARGE: Mutex<()> = Mutex::new(());
         let _turn = (self.outline.unfolded_bytes > 4 * UNFOLDED_BYTES_MIN).then(|| LARGE.lock());
         match self.content() {
-            Ok(content) => {
-                (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
-                self.write(content.folded(), Write::Fold, Along::default(), Box::new(drop));
-            }
+            Ok(content) => self.fold(content, Box::new(drop)),
             Err(error) => {
                 tracing::error!(document = %self.id, %error, "a document can't be read back");
                 self.flight.update(|flight| *flight = Flight::Failed);
             }
         }
+    }
+
+    /// Leaves only what the document holds now. No replica may run on it.
+    pub(in crate::drive::relay) fn forget_past(&mut self) -> Stored<()> {
+        let content = self.content()?.without_past();
+        wait(|done| self.fold(content, done))
+    }
+
+    fn fold(&mut self, content: Content, done: Done<()>) {
+        (self.outline, self.numbers.start) = (Outline::default(), self.numbers.end);
+        self.write(content.folded(), Write::Fold, Along::default(), done);
     }
 
     fn write(&mut self, entries: impl IntoIterator<Item = Entry>, kind: Write, along: Along, done: Done<()>) {

@@ -101,6 +101,11 @@ impl Files {
         sync_folder_of(&self.store)
     }
 
+    /// Deletes the older copy that a migration has left.
+    pub(in crate::drive::relay) fn delete_migrated(&self) -> io::Result<()> {
+        remove_if_there(&self.migrated)
+    }
+
     /// Deletes what a migration has left.
     pub(in crate::drive::relay) fn delete_remains(&self) -> io::Result<()> {
         [&self.store, &self.claims, &self.migrated].into_iter().try_for_each(|path| remove_if_there(path))

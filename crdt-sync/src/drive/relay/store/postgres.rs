@@ -8,6 +8,7 @@ mod database;
 mod lease;
 mod pool;
 mod tables;
+mod versions;
 mod writer;
 
 use std::io;
@@ -264,6 +265,19 @@ impl Archive for Postgres {
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
         self.change(document, Change { along: Along { claims: Some(claims), due: None }, ..Change::default() }, done);
+    }
+
+    fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.tables.versions(document)
+    }
+
+    fn set_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()> {
+        self.write_versions(document, versions)
+    }
+
+    /// The rows are gone. The files are the database's own.
+    fn scrub(&self, _: ScopeId) -> Stored<()> {
+        Ok(())
     }
 
     fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {

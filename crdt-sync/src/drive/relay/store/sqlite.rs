@@ -9,11 +9,13 @@ pub(in crate::drive::relay) mod file;
 pub(in crate::drive::relay) mod room;
 pub(super) mod rows;
 pub(in crate::drive::relay) mod tables;
+mod versions;
 mod writer;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::thread::{self, JoinHandle};
 
 use self::tables::{Tables, Tails};
@@ -33,10 +35,10 @@ pub(in crate::drive::relay) struct Sqlite {
 }
 
 impl Sqlite {
-    /// Makes the file if there is none.
-    pub(in crate::drive::relay) fn open(path: &Path) -> Stored<Self> {
+    /// Makes the file if there is none. While `overwrites` is set, freed pages are filled with zeros.
+    pub(in crate::drive::relay) fn open(path: &Path, overwrites: Arc<AtomicBool>) -> Stored<Self> {
         let (queue, tails) = (Arc::default(), Arc::default());
-        let writer = Writer::open(path, Arc::clone(&queue), Arc::clone(&tails))?;
+        let writer = Writer::open(path, Arc::clone(&queue), Arc::clone(&tails), overwrites)?;
         let thread = thread::Builder::new().name("crdt-relay store".to_owned()).spawn(|| writer.run())?;
         Ok(Self { path: path.to_owned(), queue, tails, readers: Watch::default(), thread: Watch::new(Some(thread)) })
     }
@@ -124,6 +126,26 @@ impl Archive for Sqlite {
 
     fn set_claims(&self, document: ScopeId, claims: Vec<u8>, done: Done<()>) {
         self.change(document, Change::Claims(claims), done);
+    }
+
+    fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.look(|tables| tables.versions(document))
+    }
+
+    fn set_versions(&self, document: ScopeId, versions: &[u8]) -> Stored<()> {
+        let head = rows::VersionsHead::of(versions);
+        let take = |step| wait(|done| self.change(document, Change::Versions(step), done));
+        head.steps(versions).try_for_each(take)?;
+        while self.look(|tables| tables.has_other_pieces(document, head))? {
+            take(versions::Step { head, piece: None })?;
+        }
+        Ok(())
+    }
+
+    fn scrub(&self, document: ScopeId) -> Stored<()> {
+        wait(|done| self.change(document, Change::Sweep, done))?;
+        room::shrink(&self.path)?;
+        room::empty_log(&self.path)
     }
 
     fn list(&self, prefix: &str, after: Option<(&str, ScopeId)>, limit: usize) -> Stored<Vec<Listed>> {

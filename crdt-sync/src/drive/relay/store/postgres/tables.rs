@@ -34,12 +34,12 @@ pub(in crate::drive::relay) struct Remains {
     pub(in crate::drive::relay) damage: Option<StorageFault>,
 }
 
-fn bytes(bytes: impl Into<Vec<u8>>) -> Value {
+pub(super) fn bytes(bytes: impl Into<Vec<u8>>) -> Value {
     value(bytes.into(), Type::BYTEA)
 }
 
 /// `None` comes before all ids.
-fn id(document: impl Into<Option<ScopeId>>) -> Value {
+pub(super) fn id(document: impl Into<Option<ScopeId>>) -> Value {
     bytes(document.into().map_or(Vec::new(), |document| document.to_bytes().to_vec()))
 }
 

@@ -130,6 +130,7 @@ impl Tables<'_> {
             Err(fault) => return Err(fault),
         }
         self.set_claims(document, None)?;
+        self.set_versions(document, None)?;
         self.set_due(document, due)?;
         let key = document.to_bytes();
         self.run("INSERT INTO tombstones VALUES (?, ?)", &[&key, &seal(&[], &key)])

@@ -36,3 +36,18 @@ pub(in crate::drive::relay) fn shrink(store: &Path) -> Stored<()> {
         .and_then(|()| run("PRAGMA wal_checkpoint(TRUNCATE)"))
         .map_err(fault)
 }
+
+/// The write-ahead log has earlier forms of pages. Writers wait during each attempt, so these are short.
+pub(super) fn empty_log(store: &Path) -> Stored<()> {
+    let connection = file::connect(store)?;
+    connection.busy_timeout(Duration::from_millis(50)).map_err(fault)?;
+    for _ in 0..25 {
+        let is_busy: bool =
+            connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0)).map_err(fault)?;
+        if !is_busy {
+            return Ok(());
+        }
+        std::thread::sleep(Duration::from_millis(150));
+    }
+    Err(std::io::Error::other("a long read, such as a backup, keeps old pages in the store: erase again later").into())
+}

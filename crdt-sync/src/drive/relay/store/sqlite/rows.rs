@@ -107,6 +107,14 @@ numbers! {
 }
 
 numbers! {
+    /// The versions of a document are in the pieces from `first` to before `next`.
+    VersionsHead {
+        first,
+        next,
+    }
+}
+
+numbers! {
     /// The one row about the whole store.
     State {
         /// Drawn for each opening by a relay.

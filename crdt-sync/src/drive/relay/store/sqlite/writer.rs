@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use super::file;
@@ -29,6 +30,9 @@ pub(super) enum Change {
     /// The staged entries, and the rest.
     Fold(Range<u64>, Vec<Vec<u8>>),
     Claims(Vec<u8>),
+    Versions(super::versions::Step),
+    /// Empties the journal, which still has entries that a fold has replaced.
+    Sweep,
     Release,
     Bury(Option<Vec<u8>>),
     Delivered(Vec<u8>),
@@ -66,13 +70,20 @@ pub(super) struct Writer {
     marker: u64,
     queue: Arc<Watch<Queue>>,
     tails: Arc<Watch<Tails>>,
+    overwrites: Arc<AtomicBool>,
     _lock: file::Lock,
 }
 
 impl Writer {
-    pub(super) fn open(path: &Path, queue: Arc<Watch<Queue>>, tails: Arc<Watch<Tails>>) -> Stored<Self> {
+    pub(super) fn open(
+        path: &Path,
+        queue: Arc<Watch<Queue>>,
+        tails: Arc<Watch<Tails>>,
+        overwrites: Arc<AtomicBool>,
+    ) -> Stored<Self> {
         let connection = file::connect_or_make(path)?;
         file::start_log(&connection)?;
+        overwrite_if(&overwrites, &connection)?;
         let mut tables = Tables::write(&connection)?;
         let (_lock, mut witness, old) = (file::lock(path)?, Witness::of(path)?, tables.state);
         let trust = Trust::of(&witness.judge(old.marker, old.commits), Some(old.marker));
@@ -86,7 +97,7 @@ impl Writer {
         tables.commit()?;
         let marker = u64::from_le_bytes(random()).max(1);
         witness.will_be(marker, old.commits)?;
-        let mut writer = Self { connection, path: path.to_owned(), witness, marker, queue, tails, _lock };
+        let mut writer = Self { connection, path: path.to_owned(), witness, marker, queue, tails, overwrites, _lock };
         writer.flush(&[]).map(|_| writer)
     }
 
@@ -120,6 +131,7 @@ impl Writer {
     }
 
     fn flush(&mut self, jobs: &[Job]) -> Stored<Vec<Answer>> {
+        overwrite_if(&self.overwrites, &self.connection)?;
         let mut tables = Tables::write(&self.connection)?;
         let commits = tables.state.commits + 1;
         (tables.state.marker, tables.state.commits) = (self.marker, commits);
@@ -127,7 +139,8 @@ impl Writer {
             tables.state.judge(Trust::Doubted);
         }
         let answers = jobs.iter().map(|job| self.apply_all(&mut tables, job)).collect::<Stored<_>>()?;
-        let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX);
+        let is_full = self.tails.read(|tails| tails.bytes >= JOURNAL_BYTES_MAX)
+            || jobs.iter().any(|job| matches!(job.change, Change::Sweep));
         if is_full {
             tables.sweep()?;
         }
@@ -171,10 +184,11 @@ impl Writer {
                 let head = tables.create(document, entries, *trust)?;
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
             }
-            (Change::Create(..), Some(_)) | (Change::Append(..) | Change::Stage(..) | Change::Fold(..), None) => {
+            (Change::Create(..), Some(_))
+            | (Change::Append(..) | Change::Stage(..) | Change::Fold(..) | Change::Versions(_), None) => {
                 return Ok(Err(StorageFault::InUse));
             }
-            (_, None) | (Change::Append(.., None) | Change::Bury(_) | Change::Delivered(_), _) => {}
+            (_, None) | (Change::Append(.., None) | Change::Bury(_) | Change::Delivered(_) | Change::Sweep, _) => {}
             (Change::Hold, Some(head)) => {
                 tables.set_head(document, &Head { holder: self.marker, ..head })?;
                 let (numbers, state) = (tables.numbers(&head, &tail()), tables.state);
@@ -190,6 +204,7 @@ impl Writer {
             }
             (Change::Fold(staged, rest), Some(head)) => _ = tables.fold(document, head, staged.clone(), rest)?,
             (Change::Claims(claims), Some(_)) => tables.set_claims(document, Some(claims))?,
+            (Change::Versions(step), Some(_)) => tables.step_versions(document, step)?,
             (Change::Release, Some(head)) => {
                 tables.set_head(document, &Head { holder: 0, ..head })?;
                 tables.move_to_chunks(document, &tail())?;
@@ -205,4 +220,12 @@ impl Writer {
         }
         Ok(())
     }
+}
+
+/// Otherwise, a page that is used again may keep old bytes behind its new ones, where no erasure finds them.
+fn overwrite_if(is_wanted: &AtomicBool, connection: &file::Connected) -> Stored<()> {
+    if is_wanted.load(Ordering::SeqCst) {
+        connection.execute_batch("PRAGMA secure_delete = ON").map_err(file::fault)?;
+    }
+    Ok(())
 }

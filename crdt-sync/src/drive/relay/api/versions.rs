@@ -1,0 +1,205 @@
+//! Carries out a request about the versions of a document.
+
+mod json;
+pub(super) mod request;
+
+use std::cell::Cell;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use crdt_core::codec::DEPTH_MAX;
+use crdt_core::{Document, DotSet, DotStore as _, Step};
+use futures_util::FutureExt as _;
+use serde_json::{Value as Json, json};
+
+use self::request::Wish;
+use super::document::{Outcome, Write, in_session, not_found, unread};
+use super::reply::Reply;
+use super::{read, schema};
+use crate::drive::relay::versions::chronicle::Desk;
+use crate::drive::relay::versions::{Saved, State, Trouble, own_limits};
+use crate::drive::relay::{Guest, Relay};
+use crate::terms::{Level, ScopeId, StorageFault, Token};
+
+/// Each entry is copied with its whole path, so a small document with long keys could take gigabytes.
+const WEIGHT_MAX: usize = 256 << 20;
+
+impl Relay {
+    /// First waits as a read does.
+    pub(super) async fn about_versions(
+        &self,
+        document: ScopeId,
+        wish: Wish,
+        token: Token,
+        level: Level,
+        within: Duration,
+    ) -> Outcome {
+        let guest = self.guest_of_existing(document, &token).await?;
+        in_session(guest.clone(), token.clone(), move |mut session| {
+            async move { session.read(level, within, |_| Reply::DONE).await.map(|answer| answer.value).map_err(unread) }
+                .boxed()
+        })
+        .await?;
+        let chronicle = guest.chronicle.clone().ok_or(Trouble::Off)?;
+        match wish {
+            Wish::List => {
+                chronicle.at_desk(|desk| Ok(Reply::ok(&json!({ "versions": listed(desk, &desk.read()?) })))).await
+            }
+            Wish::Save { name } => chronicle.at_desk(move |desk| save(desk, name.as_deref())).await,
+            Wish::View { id, schema } => chronicle.at_desk(move |desk| show(desk, id, schema.as_deref())).await,
+            Wish::Encode { id } => {
+                chronicle.at_desk(move |desk| Ok(Reply::bytes(&view(&desk.read()?, id)?.encode()))).await
+            }
+            Wish::Diff { from, to } => chronicle.at_desk(move |desk| diff(desk, from, to)).await,
+            Wish::Delete { id } => {
+                chronicle
+                    .at_desk(move |desk| desk.delete(id)?.then_some(Reply::DONE).ok_or_else(|| no_version(id)))
+                    .await
+            }
+            Wish::DeleteAll => chronicle.at_desk(|desk| Ok(desk.delete_all().map(|()| Reply::DONE)?)).await,
+            Wish::Erase { path, force } => {
+                let count = self.erase(document, move |saved, state| erase(saved, state, &path, force)).await?;
+                Ok(Reply::ok(&json!({ "erased": count })))
+            }
+            Wish::Restore { id, except, key, majority } => {
+                let old = chronicle.at_desk(move |desk| restorable(desk, id)).await?;
+                let write = self.write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
+                restore(guest, token, write, old, except).await
+            }
+        }
+    }
+
+    /// Makes a state the content of a new document.
+    pub(super) async fn adopt(&self, document: ScopeId, state: String) -> Outcome {
+        let decode = move || State::decode_within(&STANDARD.decode(state).ok()?, own_limits()).ok();
+        let state = self.shelf.versions.threads.run(decode).await.ok().flatten();
+        let state =
+            state.ok_or_else(|| Reply::unavailable("the relay that runs the new document can't read the version"))?;
+        let quota = self.settings.borrow().config.document_bytes_max;
+        in_session(self.guest(document).await?, Token::new(document), move |mut session| {
+            let adopt = async move {
+                Arc::clone(&session.node.core).edit(|replica, now, _| {
+                    replica.set_quota(quota);
+                    let adopted = replica.begin_as(state, now, |why| Reply::problem(409, "conflict", why));
+                    session.inner.note_all_written(replica);
+                    adopted
+                })??;
+                Ok(Reply::ok(&json!({ "session": session.token().await?.to_string() })))
+            };
+            adopt.boxed()
+        })
+        .await
+    }
+}
+
+fn listed(desk: &Desk, saved: &Saved) -> Vec<Json> {
+    json::versions(saved, &desk.node.core.read(|replica| json::authors(replica.state())))
+}
+
+fn save(desk: &mut Desk, name: Option<&str>) -> Outcome {
+    let saved = desk.save(&desk.present()?, name)?;
+    Ok(Reply::ok(&listed(desk, &saved).pop().unwrap_or_default()))
+}
+
+fn view(saved: &Saved, id: u64) -> Result<State, Reply> {
+    saved.view(id).ok_or_else(|| no_version(id))
+}
+
+fn show(desk: &Desk, id: u64, schema: Option<&str>) -> Outcome {
+    let (schema, state) = (schema.map(schema::parse).transpose()?, view(&desk.read()?, id)?);
+    Ok(Reply::ok(&Json::from_iter([("data", read::document(&state, schema.as_ref()))])))
+}
+
+fn diff(desk: &Desk, from: u64, to: Option<u64>) -> Outcome {
+    let saved = desk.read()?;
+    let (from, to) = (view(&saved, from)?, to.map_or_else(|| Ok(desk.present()?), |to| view(&saved, to))?);
+    check_difference(&from, &to)?;
+    Ok(Reply::ok(&Json::from_iter([("changes", json::changes(&from.changes_to(&to)))])))
+}
+
+fn restorable(desk: &Desk, id: u64) -> Result<State, Reply> {
+    let (old, present) = (view(&desk.read()?, id)?, desk.present()?);
+    // As after a rescue. They may still arrive, and would then be there twice.
+    if !old.seen().is_subset(present.seen()) {
+        return Err(Reply::problem(409, "conflict", "the version has edits that the document lacks; fork it instead"));
+    }
+    check_difference(&old, &present).map(|()| old)
+}
+
+async fn restore(guest: Guest, token: Token, write: Write, old: State, except: Vec<Vec<String>>) -> Outcome {
+    let except: Vec<Vec<_>> = except.into_iter().map(|names| names.into_iter().map(Step::Field).collect()).collect();
+    in_session(guest, token, move |session| {
+        let restore = async move {
+            let (stays, mut skipped) = (|path: &[Step]| except.iter().any(|field| path.starts_with(field)), Vec::new());
+            let written = write.run(session, Level::eventual(), |root, _| {
+                skipped = old.restore_except(root, &stays);
+                Ok(())
+            });
+            let mut answer = written.await?;
+            answer["skipped"] = json::paths(&skipped);
+            Ok(Reply::ok(&answer))
+        };
+        restore.boxed()
+    })
+    .await
+}
+
+fn erase(saved: &mut Saved, state: &State, below: &[Json], force: bool) -> Result<u64, Reply> {
+    check_weight(state, &DotSet::new())?;
+    let unknown = saved.erase_unknown(state);
+    if unknown > 0 && !force {
+        return Err(Reply::problem(
+            409,
+            "conflict",
+            "versions have edits that the document lacks; `force` erases all of those",
+        ));
+    }
+    let has_index = Cell::new(false);
+    let is_same = |(given, step): (&Json, &Step)| {
+        has_index.set(has_index.get() || given.is_number() && matches!(step, Step::Item { .. }));
+        *given == json::step(step)
+    };
+    let count =
+        unknown + saved.erase_where(state, &|path| below.len() <= path.len() && below.iter().zip(path).all(is_same));
+    if has_index.get() { Err(Reply::bad("`path` must name an item by its id, or end at its list")) } else { Ok(count) }
+}
+
+fn check_difference(one: &State, other: &State) -> Result<(), Reply> {
+    check_weight(one, &other.live()).and_then(|()| check_weight(other, &one.live()))
+}
+
+fn check_weight(data: &Document, without: &DotSet) -> Result<(), Reply> {
+    let mut weight = 0;
+    data.visit(&mut |dots, place| {
+        if weight <= WEIGHT_MAX && !without.contains(dots.first()) {
+            weight += Document::weigh(&data.entry(dots.first(), &place), DEPTH_MAX).unwrap_or(0);
+        }
+    });
+    if weight <= WEIGHT_MAX { Ok(()) } else { Err(Reply::too_large("with their paths, the values take over 256 MiB")) }
+}
+
+fn no_version(id: u64) -> Reply {
+    Reply::problem(404, "no_version", format_args!("there is no version {id}: it may have been dropped"))
+}
+
+impl From<Trouble> for Reply {
+    fn from(trouble: Trouble) -> Self {
+        match trouble {
+            Trouble::Off => {
+                Self::problem(404, "no_versions", "this relay keeps no versions; the table [versions] switches them on")
+            }
+            Trouble::Empty => not_found(),
+            Trouble::Full => {
+                Self::problem(413, "versions_full", "this version and the named ones exceed the limits: delete one")
+            }
+            Trouble::Unreadable(fault) => {
+                tracing::error!(%fault, "versions can't be read");
+                let is_damage = matches!(fault, StorageFault::Damaged(_));
+                Self::problem(500, if is_damage { "versions_damaged" } else { "versions_newer" }, fault)
+            }
+            Trouble::Node(error) => error.into(),
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! Versions, paths and changes as JSON.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use crdt_core::{Authors, Change, Document, DotSet, GSet, Observed, Parent, Path, Splice, Step, Value, Version};
+use serde_json::{Value as Json, json};
+
+use crate::drive::relay::api::read::{TOPS, id_of};
+use crate::drive::relay::api::values::{integer, to_json};
+use crate::drive::relay::notice::timestamp;
+use crate::drive::relay::versions::Saved;
+
+/// The field in which users sign in.
+const AUTHORS: &str = "$authors";
+
+pub(super) fn authors(document: &Document) -> Authors<Value> {
+    Authors::new(document.g_set(AUTHORS).unwrap_or(&GSet::default()))
+}
+
+pub(super) fn versions(saved: &Saved, authors: &Authors<Value>) -> Vec<Json> {
+    let (mut all, mut before) = (Vec::new(), &DotSet::new());
+    for Version { id, name, time_ms, summary, .. } in saved.versions() {
+        let users = authors.among(&summary.seen.difference(before));
+        let users: Json = users.into_iter().map(to_json).filter(Json::is_string).collect();
+        let time = timestamp(UNIX_EPOCH + Duration::from_millis(*time_ms));
+        all.push(json!({ "id": id, "name": name, "time": time, "authors": users }));
+        before = &summary.seen;
+    }
+    all
+}
+
+pub(super) fn step(step: &Step) -> Json {
+    match step {
+        Step::Field(name) => name.as_str().into(),
+        Step::Key(value) | Step::Element(value) => to_json(value),
+        Step::Item { id, .. } => id_of(*id).into(),
+    }
+}
+
+/// `None` in the fields that are not the application's.
+fn path(path: &Path) -> Option<Json> {
+    let is_ours = matches!(path.first(), Some(Step::Field(name)) if name == AUTHORS || name == Document::VOTERS);
+    (!is_ours).then(|| path.iter().map(step).collect())
+}
+
+pub(super) fn paths(paths: &[Path]) -> Json {
+    paths.iter().filter_map(path).collect()
+}
+
+pub(super) fn changes(changes: &[Change]) -> Json {
+    let splice = |splice: &Splice| json!({ "at": splice.at.len, "remove": splice.removed.len, "value": splice.text });
+    let change = |change: &Change| {
+        let path = path(&change.path)?;
+        let is_text = [&change.before, &change.after]
+            .iter()
+            .any(|seen| matches!(seen, Observed::Length(_) | Observed::Revision(_)));
+        Some(if is_text {
+            json!({ "path": path, "splices": change.splices.iter().map(splice).collect::<Json>() })
+        } else {
+            json!({ "path": path, "before": observed(&change.before), "after": observed(&change.after) })
+        })
+    };
+    changes.iter().filter_map(change).collect()
+}
+
+fn observed(observed: &Observed) -> Json {
+    match observed {
+        Observed::Absent => Json::Null,
+        Observed::Present => true.into(),
+        Observed::Flag(is_set) => (*is_set).into(),
+        Observed::Number(number) => integer(*number),
+        Observed::Values(values) => values.iter().map(to_json).collect(),
+        Observed::Index(index) => json!({ "index": index }),
+        Observed::Node { parent: Parent::Node(node), .. } => json!({ "parent": id_of(*node) }),
+        Observed::Node { parent, .. } => {
+            json!({ "parent": TOPS.iter().find(|(_, top)| top == parent).map(|(name, _)| name) })
+        }
+        _ => json!({ "$tooLarge": true }),
+    }
+}
