@@ -115,6 +115,14 @@ impl<S: DotStore> Archive<S> {
         let mut next = self.clone();
         next.expire(now_ms, keep);
         let id = next.add(state, name, now_ms).ok_or(ArchiveFull)?;
+        if next.encode().len() > keep.bytes_max {
+            // Otherwise, a save that can't succeed would encode the archive once for each version.
+            let mut least = next.clone();
+            least.retain(&|version| version.name.is_some() || version.id == id);
+            if least.encode().len() > keep.bytes_max {
+                return Err(ArchiveFull);
+            }
+        }
         while next.versions().count() > keep.versions_max || next.encode().len() > keep.bytes_max {
             let oldest = next.versions().find(|version| version.name.is_none() && version.id != id);
             next.remove(oldest.ok_or(ArchiveFull)?.id);

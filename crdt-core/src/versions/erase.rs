@@ -54,6 +54,8 @@ impl<S: DotStore> Archive<S> {
             let mut unknown = pool.entries.clashes_with(state);
             unknown.union_with(&pool.entries.seen.difference(&state.seen));
             count += pool.erase(&unknown);
+            // A fork would otherwise say that they were removed.
+            pool.versions.iter_mut().for_each(|version| version.summary.seen.subtract(&unknown));
         }
         count
     }

@@ -34,11 +34,11 @@ pub struct RelayVersions {
     /// A version is saved once editing has paused for so long, or has gone on ten times as long, or the document closes. With 0,
     /// versions are saved only on request. Default: 60.
     pub pause_seconds: u32,
-    /// The most versions, up to 1,000. Default: 100.
+    /// The most versions, up to 1,000. Half of them may have names. Default: 100.
     pub count_max: usize,
     /// The most bytes, up to 200 MB. What versions have in common counts once. Default: 20 MB.
     pub bytes_max: usize,
-    /// The age at which an automatic version goes. Default: none.
+    /// How long an automatic version stays once there is a newer one. Default: none.
     pub days_max: Option<f64>,
     /// Who may read them, and so see deleted data. Default: writers.
     pub read: Audience,
@@ -95,14 +95,21 @@ impl RelayVersions {
 /// What the versions of all documents share.
 pub(super) struct Versions {
     pub(super) settings: Watch<Option<RelayVersions>>,
-    /// These are not the workers of documents. Their number also bounds the memory.
+    /// These are not the workers of documents.
     pub(super) threads: Blocking,
+    /// A document that closes holds its place, so it does not wait behind requests.
+    closing: Blocking,
     scrubbing: Blocking,
 }
 
 impl Default for Versions {
     fn default() -> Self {
-        Self { settings: Watch::default(), threads: Blocking::new(4), scrubbing: Blocking::new(1) }
+        Self {
+            settings: Watch::default(),
+            threads: Blocking::new(4),
+            closing: Blocking::new(2),
+            scrubbing: Blocking::new(1),
+        }
     }
 }
 

@@ -88,6 +88,7 @@ export function testVersions(start, startOther) {
     const { skipped, session } = await restore();
     const { value } = await doc.session(session).read("session", LONG, () => doc.snapshot());
     assert.deepEqual([skipped, value], [[["likes"], ["owner"]], { ...old, likes: 2, owner: "bob" }]);
+    assert.equal((await versions.view(3)).snapshot().owner, "bob", "the restore has saved what it replaced");
     await versions.restore(2);
     assert.deepEqual([(await restore()).replayed, (await doc.readAt("quorum", LONG, () => doc.snapshot())).value.body], [true, "Hi Bob"]);
 
@@ -117,7 +118,7 @@ export function testVersions(start, startOther) {
     for (const each of [relays.at(-1), other]) assert.deepEqual(await bodies(each), ["paused", "named", "killed", "closed"]);
     other.env.CRDT_RELAY__VERSIONS__DAYS_MAX = "1e-9";
     await restart([other], "SIGTERM");
-    assert.deepEqual(await names(other), ["kept"]);
+    assert.deepEqual(await names(other), ["kept", null]);
 
     await other.kill("SIGTERM");
     assert.deepEqual([isStored(relay, "kept"), isStored(other, "kept")], [true, true]);
@@ -185,11 +186,11 @@ export function testVersions(start, startOther) {
 
   test("limits and ranks hold, and a bad request changes nothing", async (context) => {
     const access = 'documents.a = { tokens = "writes", readers = "reads" }\ndocuments.b = { readers = "writes" }\n';
-    const relays = await start(context, `origins = ["https://app.example"]\n${access}${BY_HAND}count_max = 2\n`, LONG_LEASE);
+    const relays = await start(context, `origins = ["https://app.example"]\n${access}${BY_HAND}count_max = 3\n`, LONG_LEASE);
     const [relay, { doc, edit }] = [relays.at(-1), enter(context, relays[0], "a", "writes")];
     const as = (token) => relayVersions(doc, { url: `${relay.url}/`, token: async () => token });
     doc.root.pages.create("root");
-    for (const name of ["one", undefined, "two"]) await edit({ body: `${name}` }).then(() => as("writes").save(name));
+    for (const [body, name] of [["one", "one"], ["dropped"], ["automatic"], ["two", "two"]]) await edit({ body }).then(() => as("writes").save(name));
     await assert.rejects(as("writes").save("three"), { code: "TOO_LARGE" });
     await assert.rejects(as("reads").list(), { code: "UNAUTHORIZED" });
     for (const [status, request, body, options] of [
@@ -218,9 +219,9 @@ export function testVersions(start, startOther) {
     ]) {
       assert.equal((await ask(relay, request, body, options)).status, status, request);
     }
-    assert.deepEqual([await bodies(relay), (await ask(relay, "GET a")).data.body], [["one", "two"], "two"]);
+    assert.deepEqual([await bodies(relay), (await ask(relay, "GET a")).data.body], [["one", "automatic", "two"], "two"]);
     const { headers } = await ask(relay, "OPTIONS a/versions/1", undefined, { origin: "https://app.example" });
     assert.deepEqual(["origin", "methods"].map((name) => headers.get(`access-control-allow-${name}`)), ["https://app.example", "GET, HEAD, DELETE"]);
-    assert.deepEqual([await as(ADMIN).delete(1), await as(ADMIN).delete(1), await names(relay)], [true, false, ["two"]]);
+    assert.deepEqual([await as(ADMIN).delete(1), await as(ADMIN).delete(1), await names(relay)], [true, false, [null, "two"]]);
   });
 }

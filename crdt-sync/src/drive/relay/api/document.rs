@@ -177,6 +177,10 @@ pub(super) struct Write {
 }
 
 impl Write {
+    pub(super) fn is_repeated(&self) -> bool {
+        self.receipt.is_some_and(|new| self.receipts.read(|all| all.patch_of(&new.key).is_some()))
+    }
+
     pub(super) async fn run(
         self,
         mut session: Session<Document>,

@@ -64,8 +64,13 @@ impl Relay {
                 Ok(Reply::ok(&json!({ "erased": count })))
             }
             Wish::Restore { id, except, key, majority } => {
-                let old = chronicle.at_desk(move |desk| restorable(desk, id)).await?;
                 let write = self.write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
+                // A repetition makes no edit, and its version may be gone.
+                let old = if write.is_repeated() {
+                    None
+                } else {
+                    Some(chronicle.at_desk(move |desk| restorable(desk, id)).await?)
+                };
                 restore(guest, token, write, old, except).await
             }
         }
@@ -119,21 +124,24 @@ fn diff(desk: &Desk, from: u64, to: Option<u64>) -> Outcome {
     Ok(Reply::ok(&Json::from_iter([("changes", json::changes(&from.changes_to(&to)))])))
 }
 
-fn restorable(desk: &Desk, id: u64) -> Result<State, Reply> {
+/// Saves the present first, as a relay has no undo.
+fn restorable(desk: &mut Desk, id: u64) -> Result<State, Reply> {
     let (old, present) = (view(&desk.read()?, id)?, desk.present()?);
     // As after a rescue. They may still arrive, and would then be there twice.
     if !old.seen().is_subset(present.seen()) {
         return Err(Reply::problem(409, "conflict", "the version has edits that the document lacks; fork it instead"));
     }
-    check_difference(&old, &present).map(|()| old)
+    check_difference(&old, &present)?;
+    desk.save(&present, None)?;
+    Ok(old)
 }
 
-async fn restore(guest: Guest, token: Token, write: Write, old: State, except: Vec<Vec<String>>) -> Outcome {
-    let except: Vec<Vec<_>> = except.into_iter().map(|names| names.into_iter().map(Step::Field).collect()).collect();
+async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, except: Vec<Vec<String>>) -> Outcome {
     in_session(guest, token, move |session| {
         let restore = async move {
-            let (stays, mut skipped) = (|path: &[Step]| except.iter().any(|field| path.starts_with(field)), Vec::new());
+            let (stays, mut skipped) = (|path: &[Step]| except.iter().any(|field| lies_in(field, path)), Vec::new());
             let written = write.run(session, Level::eventual(), |root, _| {
+                let old = old.ok_or_else(|| Reply::unavailable("the `Idempotency-Key` has just expired"))?;
                 skipped = old.restore_except(root, &stays);
                 Ok(())
             });
@@ -144,6 +152,16 @@ async fn restore(guest: Guest, token: Token, write: Write, old: State, except: V
         restore.boxed()
     })
     .await
+}
+
+/// An item comes and goes as a whole, so no name leads into one.
+fn lies_in(field: &[String], path: &[Step]) -> bool {
+    let is_same = |(name, step): (&String, &Step)| match step {
+        Step::Field(field) => field == name,
+        Step::Key(key) => super::values::to_key(key) == *name,
+        _ => false,
+    };
+    field.len() <= path.len() && field.iter().zip(path).all(is_same)
 }
 
 fn erase(saved: &mut Saved, state: &State, below: &[Json], force: bool) -> Result<u64, Reply> {

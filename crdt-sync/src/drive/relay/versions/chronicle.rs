@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::{ArchiveFull, Retention};
+use crdt_core::Retention;
 use tokio::sync::Mutex;
 
 use super::{Saved, State, Trouble, Versions, load, now_ms, own_limits};
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
 use crate::drive::relay::RelayNode;
+use crate::drive::relay::blocking::Blocking;
 use crate::drive::relay::shelf::Shelf;
 use crate::drive::relay::store::postgres::Tenure;
 use crate::terms::{NodeError, ScopeId, StorageFault};
@@ -69,9 +70,17 @@ impl Chronicle {
         &self,
         work: impl FnOnce(&mut Desk) -> Result<R, E> + Send + 'static,
     ) -> Result<R, E> {
+        self.on(&self.all.threads, work).await
+    }
+
+    async fn on<R: Send + 'static, E: From<Trouble> + Send + 'static>(
+        &self,
+        threads: &Blocking,
+        work: impl FnOnce(&mut Desk) -> Result<R, E> + Send + 'static,
+    ) -> Result<R, E> {
         let mut turn = Arc::clone(&self.desk).lock_owned().await;
         let keep = self.all.settings.read(|settings| *settings).ok_or(Trouble::Off)?.retention();
-        let done = self.all.threads.run(move || {
+        let done = threads.run(move || {
             let desk = turn.as_mut().ok_or(Trouble::Node(NodeError::Closed))?;
             desk.keep = keep;
             work(desk)
@@ -99,7 +108,7 @@ impl Chronicle {
         if is_stored && self.all.pause().is_some() && self.activity.read(|activity| activity.may_lack(changes)) {
             let save =
                 |desk: &mut Desk| desk.save(&desk.node.core.read(|replica| replica.state().clone()), None).map(drop);
-            self.report(self.at_desk(save).await);
+            self.report(self.on(&self.all.closing, save).await);
         }
         *self.desk.lock().await = None;
     }
@@ -164,7 +173,17 @@ impl Desk {
     /// Reads the versions, and drops those that are too old.
     pub(in crate::drive::relay) fn read(&self) -> Result<Saved, Trouble> {
         let mut saved = load(&*self.shelf.archive_of(self.tenure.as_ref())?, self.document)?.unwrap_or_default();
-        if saved.expire(now_ms(), self.keep) {
+        // Age counts from the next version: the first edit after a long rest must leave a way back.
+        let expired: Vec<u64> = saved
+            .versions()
+            .zip(saved.versions().skip(1))
+            .filter(|(version, next)| {
+                version.name.is_none() && now_ms().saturating_sub(next.time_ms) > self.keep.age_ms_max
+            })
+            .map(|(version, _)| version.id)
+            .collect();
+        if !expired.is_empty() {
+            expired.into_iter().for_each(|id| _ = saved.remove(id));
             self.write(&saved)?;
         }
         Ok(saved)
@@ -189,7 +208,7 @@ impl Desk {
             // If it does not fit, the present state still may.
             let _ = self.add(&mut saved, &found, None, *time_ms);
         }
-        self.add(&mut saved, state, name, now_ms()).map_err(|_| Trouble::Full)?;
+        self.add(&mut saved, state, name, now_ms())?;
         if newest(&saved) != before {
             self.write(&saved)?;
         }
@@ -197,20 +216,28 @@ impl Desk {
         Ok(saved)
     }
 
-    fn add(&self, saved: &mut Saved, state: &State, name: Option<&str>, time_ms: u64) -> Result<(), ArchiveFull> {
+    fn add(&self, saved: &mut Saved, state: &State, name: Option<&str>, time_ms: u64) -> Result<(), Trouble> {
         let same = saved.versions().last().filter(|newest| newest.summary.live == state.live());
         if same.is_some_and(|newest| name.is_none() || newest.name.as_deref() == name) {
             return Ok(());
         }
-        saved.save(state, name, time_ms, self.keep).map(drop)
+        let named = saved.versions().filter(|version| version.name.is_some()).count();
+        if name.is_some() && named >= self.keep.versions_max.div_ceil(2) {
+            return Err(Trouble::Full);
+        }
+        let mut ageless = self.keep;
+        ageless.age_ms_max = u64::MAX;
+        saved.save(state, name, time_ms, ageless).map(drop).map_err(|_| Trouble::Full)
     }
 
     /// Returns whether it was there.
     pub(in crate::drive::relay) fn delete(&mut self, id: u64) -> Result<bool, Trouble> {
         let mut saved = self.read()?;
         // The next save would bring it back.
-        if saved.versions().last().is_some_and(|newest| newest.id == id) {
-            self.found = None;
+        if let Some(version) = saved.versions().find(|version| version.id == id) {
+            self.found.take_if(|(_, bytes)| {
+                State::decode_within(bytes, own_limits()).is_ok_and(|found| found.live() == version.summary.live)
+            });
         }
         if saved.remove(id) { self.write(&saved).map(|()| true) } else { Ok(false) }
     }

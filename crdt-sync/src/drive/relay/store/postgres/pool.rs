@@ -1,7 +1,8 @@
 //! Statements on pooled connections, for threads that may block.
 
 use std::io;
-use std::sync::{LazyLock, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use deadpool::managed::{self, Manager, Metrics, Object, RecycleError, RecycleResult};
@@ -65,18 +66,28 @@ impl Manager for Dialer {
 pub(super) struct Pool {
     sessions: managed::Pool<Dialer>,
     within: Duration,
+    is_in_doubt: Arc<AtomicBool>,
 }
 
 impl Pool {
     /// It connects when it is needed. A statement fails if it takes longer than `within`.
     pub(super) fn new(hosts: Hosts, tls: MakeRustlsConnect, size: usize, within: Duration) -> Self {
         let pool = managed::Pool::builder(Dialer { hosts: Mutex::new(hosts), tls }).max_size(size).build();
-        Self { sessions: pool.expect("only timeouts need more"), within }
+        Self { sessions: pool.expect("only timeouts need more"), within, is_in_doubt: Arc::default() }
     }
 
     /// The same pool, with time to move so many bytes over a slow line.
     pub(super) fn for_bytes(&self, bytes: u64) -> Self {
-        Self { sessions: self.sessions.clone(), within: self.within + Duration::from_micros(bytes) }
+        Self {
+            sessions: self.sessions.clone(),
+            within: self.within + Duration::from_micros(bytes),
+            is_in_doubt: Arc::default(),
+        }
+    }
+
+    /// Whether a statement was sent and not answered, since [`for_bytes`](Self::for_bytes). It may still take effect.
+    pub(super) fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt.load(Ordering::SeqCst)
     }
 
     /// Runs one statement in one round trip, so a relay that is paused holds no lock.
@@ -100,6 +111,9 @@ impl Pool {
         let values: Vec<_> =
             values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
         let rows = timeout(self.within, session.client.query_typed(sql, &values)).await.map_err(late);
+        if !rows.as_ref().is_ok_and(|rows| rows.as_ref().err().is_none_or(|error| error.code().is_some())) {
+            self.is_in_doubt.store(true, Ordering::SeqCst);
+        }
         let rows = rows.and_then(|rows| session.check_replicated().and(rows.map_err(|error| explain(&error))));
         if rows.is_err() {
             drop(Object::take(session));

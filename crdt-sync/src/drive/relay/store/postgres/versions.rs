@@ -1,4 +1,4 @@
-//! The saved versions of each document, as bytes. They are written beside the flushes, so no other document waits for them.
+//! The saved versions of each document, as bytes. They are written beside the flushes, so no edit waits for them.
 
 use tokio_postgres::types::Type;
 
@@ -50,7 +50,11 @@ impl Postgres {
         let [lease, epoch] = [self.lease.id, self.lease.epoch].map(|number| value(number, Type::INT8));
         let written = pool.query(WRITE, vec![lease, epoch, id(document), bytes(seal(&document.to_bytes(), versions))]);
         // It may still take effect, even after a later erasure. Only the end of the lease rules that out.
-        let written = written.inspect_err(|fault| writer::fail(&self.queue, Vec::new(), fault))?;
-        if written.is_empty() { Err(StorageFault::InUse) } else { Ok(()) }
+        if let Err(fault) = &written
+            && pool.is_in_doubt()
+        {
+            writer::fail(&self.queue, Vec::new(), fault);
+        }
+        if written?.is_empty() { Err(StorageFault::InUse) } else { Ok(()) }
     }
 }
