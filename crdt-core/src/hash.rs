@@ -9,7 +9,7 @@ use foldhash::fast::FixedState;
 /// foldhash multiplies two words with each other and keys only one of them. Whoever chooses the other one can make the
 /// product 0, whatever the seed. So here it gets one word at a time, and is keyed by the hash of those before.
 #[inline]
-pub(crate) fn of<Q: Hash + ?Sized>(seed: u64, key: &Q) -> u64 {
+pub fn of<Q: Hash + ?Sized>(seed: u64, key: &Q) -> u64 {
     let mut words = Words(seed);
     key.hash(&mut words);
     words.0

@@ -20,5 +20,6 @@ pub use {
 #[cfg(crdt_small)]
 pub use {map::Map as BTreeMap, set::Set as BTreeSet, vec::OneOrMore as SmallVec};
 
+pub use crate::hash::of as hash_of;
 pub use crate::nested::Nested;
 pub use crate::sort::Sort;

@@ -1,8 +1,6 @@
 //! Rich text. Positions count UTF-16 code units.
 
-use core::hash::{BuildHasher as _, BuildHasherDefault};
-
-use crdt_sync::crdt_core::small::{BTreeMap, Nested as _};
+use crdt_sync::crdt_core::small::{BTreeMap, Nested as _, hash_of};
 use crdt_sync::crdt_core::types::rich_text::{Axis, Expand, Flow, FlowId};
 use crdt_sync::crdt_core::{Anchor, Canonical as _, Edit, Kind, Node, RichText, Side, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -140,7 +138,7 @@ fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) 
     let origins = flow.origins(passage.range.start.saturating_sub(1)..passage.range.end + 1).into_vec();
     for run in origins.chunk_by(|one, next| one.replica() == next.replica() && one.counter() + 1 == next.counter()) {
         // The seed keeps a peer from choosing an id whose numbers are those of another one.
-        let writer = BuildHasherDefault::<std::hash::DefaultHasher>::new().hash_one((seed, run[0].replica()));
+        let writer = hash_of(seed, &run[0].replica());
         out.count((writer >> 13) + run[0].counter());
         out.u32(run.len());
     }

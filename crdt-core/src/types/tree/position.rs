@@ -47,7 +47,8 @@ impl Digit {
         };
         let apart = number.map(|number| Self::new(number, dot, false));
         let choices = [apart.filter(|_| saves_room), beside(low, false), beside(high, true), apart];
-        choices.into_iter().flatten().find(|new| low.is_none_or(|low| low < new) && high.is_none_or(|high| new < high))
+        let fits = |new: &Self| low.is_none_or(|low| low < new) && high.is_none_or(|high| new < high);
+        choices.iter().find_map(|choice| choice.filter(fits))
     }
 }
 
