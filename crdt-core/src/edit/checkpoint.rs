@@ -35,7 +35,7 @@ use crate::{COUNTER_MAX, Causal, Delta, Dot, DotRun, DotSet, DotStore, ReplicaId
 /// assert_eq!(restored.value(), 123);
 /// ```
 ///
-/// **What changes.** A reader sees the same data. But the new list items get other ids, and anchors in the new text lead
+/// **What changes.** A reader sees the same data. But the new items, nodes and tables get other ids, and anchors in the new text lead
 /// elsewhere. The new id [reclaims](crate::Edit::reclaim) the rights of a [`BoundedCounter`](crate::BoundedCounter) that the
 /// edits have used. **Drop the writer's [`History`](crate::History)**: it names the old dots, so it would undo other edits.
 ///
@@ -52,6 +52,8 @@ pub struct Checkpoint<S: DotStore> {
 #[derive(Clone, Debug)]
 pub(crate) struct Renaming {
     pub(crate) first: Dot,
+    /// The number of dots that move.
+    pub(crate) len: u64,
     to: ReplicaId,
     /// Writers that came afterwards, in their order. They keep their dots, but their entries may name the renamed ones.
     later: Vec<ReplicaId>,
@@ -97,7 +99,7 @@ impl<S: DotStore> Checkpoint<S> {
         }
         let mut totals = Causal::<S>::with_seed(held.live.seed());
         // This renames no dot that there is, and only asks what an entry is.
-        let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), to: replica, later: Vec::new() };
+        let renaming = Renaming { first: Dot::known(replica, COUNTER_MAX), len: 0, to: replica, later: Vec::new() };
         held.live.among(&own, |dots, place| {
             if rename::<S>(&mut held.store.entry(dots.first(), place), dots.first(), &renaming, [None; 2])
                 == Moves::InPart
@@ -158,7 +160,7 @@ impl<S: DotStore> Checkpoint<S> {
         let mut delta = Delta::with_seed(seed);
         let Some(dots) = self.dots(state) else { return Some(delta) };
         let (old, first) = (self.all_dots(state), dots.first());
-        let renaming = Renaming { first, to: fresh, later: self.later.clone() };
+        let renaming = Renaming { first, len: dots.len(), to: fresh, later: self.later.clone() };
         for (dot, mut entry) in state.restrict(&old).entries() {
             let moves = rename::<S>(&mut entry, dot, &renaming, [Some(&self.totals), Some(state)]);
             S::weigh(&entry, DEPTH_MAX).filter(|_| moves != Moves::Never)?;

@@ -89,13 +89,13 @@ pub struct Text {
 }
 
 /// Characters that one replica inserted at once, with the name of their place.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Hash, Debug)]
 pub struct TextEntry {
     branch: Branch,
     text: Piece,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Hash, Debug)]
 enum Piece {
     One(char),
     /// Several, with their number. Each gets a dot of its own.

@@ -1,12 +1,16 @@
 //! The ids of flows, tables, rows and columns.
 //!
-//! They name no dots. So they stay as they are when an undo copies entries, and when edits move to another replica id.
+//! The id of a table, row or column ends with a *stamp* of the dot that made it. It stays as it is when an undo copies entries.
+//! It changes only when that dot moves to another replica id, as another table may have been made under the same dot.
 
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use xxhash_rust::xxh3::xxh3_64;
+
 use crate::Dot;
 use crate::codec::NAME_BYTES_MAX;
+use crate::edit::checkpoint::Renaming;
 
 /// The id of a [`Flow`](super::Flow). The default is that of the main text; a [`Table`](super::Table) has the others.
 ///
@@ -37,6 +41,17 @@ impl FlowId {
         [(); 3].map(|()| parts.next().unwrap_or_default())
     }
 
+    pub(super) fn renamed(&self, renaming: &Renaming) -> Self {
+        match self.parts() {
+            ["", ..] => self.clone(),
+            [table, row, column] => Self::of(
+                &renamed_table(table, renaming),
+                &renamed_track(row, renaming),
+                &renamed_track(column, renaming),
+            ),
+        }
+    }
+
     pub(super) fn is_valid(&self) -> bool {
         let [table, row, column] = self.parts();
         let tracks = row.len() + column.len();
@@ -47,6 +62,7 @@ impl FlowId {
 
 /// The id of a row or column is a fraction, with digits of so many hexadecimal characters.
 const DIGIT: usize = 8;
+const ZERO: &str = "00000000";
 const TRACK_MAX: usize = NAME_BYTES_MAX / 2;
 /// How far a new track stays from a neighbour if it has no other.
 const STEP: u64 = 1 << 16;
@@ -57,29 +73,43 @@ fn is_hex(text: &str) -> bool {
 
 /// Its last digit is not 0, so there is room between any two.
 fn is_track(text: &str) -> bool {
-    text.len() <= TRACK_MAX && text.len().is_multiple_of(DIGIT) && is_hex(text) && !text.ends_with("00000000")
+    text.len() <= TRACK_MAX && text.len().is_multiple_of(DIGIT) && is_hex(text) && !text.ends_with(ZERO)
 }
 
 fn push_digit(to: &mut String, digit: u64) {
     (0..DIGIT).rev().for_each(|at| to.push(char::from(b"0123456789abcdef"[(digit >> (4 * at) & 15) as usize])));
 }
 
-/// A hash that is the same on every platform, by the rounds of SplitMix64.
-pub(super) fn mix(seed: u64, dot: Dot) -> u64 {
-    let replica = u128::from_be_bytes(dot.replica().to_bytes());
-    [replica as u64, (replica >> 64) as u64, dot.counter()].into_iter().fold(seed, |hash, word| {
-        let hash = (hash ^ word).wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let hash = (hash ^ hash >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let hash = (hash ^ hash >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        hash ^ hash >> 31
-    })
+/// A hash of the replica plus the counter, so the counter can be read from it. It is odd, as no id may end with the digit 0.
+fn stamp(dot: Dot) -> u64 {
+    xxh3_64(&dot.replica().to_bytes()).wrapping_add(dot.counter()) << 1 | 1
+}
+
+fn stamped(mut id: String, dot: Dot) -> String {
+    push_digit(&mut id, stamp(dot) >> 32);
+    push_digit(&mut id, stamp(dot));
+    id
+}
+
+/// The new name of the dot that made an id, if that dot moves.
+fn moved_dot(id: &str, renaming: &Renaming) -> Option<Dot> {
+    let own = u64::from_str_radix(id.get(id.len().checked_sub(2 * DIGIT)?..)?, 16).ok()?;
+    let first = renaming.first;
+    let later = Some(own.wrapping_sub(stamp(first)) >> 1).filter(|later| *later < renaming.len)?;
+    renaming.of(Dot::known(first.replica(), first.counter() + later))
 }
 
 pub(super) fn new_table(dot: Dot) -> String {
-    let (mut id, hash) = (String::new(), mix(0, dot));
-    push_digit(&mut id, hash >> 32);
-    push_digit(&mut id, hash);
-    id
+    stamped(String::new(), dot)
+}
+
+pub(super) fn renamed_table(id: &str, renaming: &Renaming) -> String {
+    moved_dot(id, renaming).map_or_else(|| id.into(), new_table)
+}
+
+/// The new id lies right behind the old one, so all tracks keep their order.
+pub(super) fn renamed_track(id: &str, renaming: &Renaming) -> String {
+    moved_dot(id, renaming).map_or_else(|| id.into(), |dot| stamped([id, ZERO].concat(), dot))
 }
 
 /// An id between those of two tracks. An empty one stands for an edge of the table.
@@ -98,8 +128,7 @@ pub(super) fn track_between(before: &str, mut after: &str, dot: Dot) -> String {
             };
             push_digit(&mut id, free);
             // Tells it from what others insert there at the same time.
-            push_digit(&mut id, mix(0, dot) | 1);
-            return id;
+            return stamped(id, dot);
         }
         push_digit(&mut id, low);
         if low < high {

@@ -5,11 +5,10 @@ use core::ops::Range;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::id::mix;
 use super::{FlowId, RichText};
-use crate::DotRun;
 use crate::nested::Nested as _;
 use crate::types::sequence::{Anchor, Name};
+use crate::{DotRun, hash};
 
 const NOTES_MAX: usize = 128;
 
@@ -39,7 +38,11 @@ impl Journal {
 
     /// Notes entries of a store that nobody has read yet.
     pub(super) fn count(&mut self, dots: DotRun) {
-        self.revision = mix(self.revision.wrapping_add(dots.len()), dots.first());
+        self.stir(hash::of(dots.len(), &dots.first()));
+    }
+
+    pub(super) fn stir(&mut self, hash: u64) {
+        self.revision = hash::of(self.revision, &hash);
     }
 
     pub(super) fn heap_bytes(&self) -> usize {

@@ -9,16 +9,16 @@ use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
-use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing};
+use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing, hash};
 
 /// Characters, a mark or an attribute, with the id of their flow.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Hash, Debug)]
 pub struct RichTextEntry {
     pub(super) flow: FlowId,
     pub(super) part: Part,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Hash, Debug)]
 pub(super) enum Part {
     Text(TextEntry),
     Style(Arc<Style>, Vec<Name>),
@@ -110,11 +110,15 @@ impl DotStore for RichText {
 
     fn graft(&mut self, dot: Dot, entry: RichTextEntry) -> Self::Place {
         let (slot, dots) = (self.enter(&entry.flow), DotRun::known(dot, Self::span(&entry)));
+        // An edit that was rolled back may have had other entries under these dots.
+        let content = hash::of(0, &entry);
         let place = match entry.part {
             Part::Text(text) => self.at_mut(slot).text.graft(dot, text),
             Part::Style(style, names) => self.put_style(slot, dot, style, &names),
         };
-        self.note(dots, (slot, place))
+        self.note(dots, (slot, place));
+        self.journal.stir(content);
+        (slot, place)
     }
 
     fn graft_from(&mut self, dots: DotRun, from: &Self, at: &Self::Place) -> Self::Place {
@@ -185,17 +189,16 @@ impl DotStore for RichText {
     }
 
     fn undo(entry: &mut RichTextEntry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
-        match &mut entry.part {
-            Part::Text(text) => {
-                let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
-                Text::undo(text, now, removed, undoing);
-            }
-            // Text comes back at its old places, so the copy of a style is the style itself.
-            Part::Style(_, names) => {
-                if let Some((_, renaming)) = undoing.reissue() {
-                    names.iter_mut().for_each(|name| *name = name.renamed(renaming));
-                }
-            }
+        // Text comes back at its old places, so the copy of a style is the style itself.
+        if let Part::Text(text) = &mut entry.part {
+            let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
+            Text::undo(text, now, removed, undoing);
+        }
+        let Some((_, renaming)) = undoing.reissue() else { return };
+        entry.flow = entry.flow.renamed(renaming);
+        if let Part::Style(style, names) = &mut entry.part {
+            *style = Arc::new(style.renamed(renaming));
+            names.iter_mut().for_each(|name| *name = name.renamed(renaming));
         }
     }
 

@@ -3,6 +3,9 @@
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use super::id::{renamed_table, renamed_track};
+use super::table::SPAN;
+use crate::edit::checkpoint::Renaming;
 use crate::types::sequence::Point;
 use crate::{Dot, Value};
 
@@ -20,7 +23,7 @@ pub enum Expand {
 pub(super) const TABLE: &str = "table";
 
 /// What a style is for. The numbers are those in the bytes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Shape {
     /// An attribute of the whole flow.
     Flow = 0,
@@ -51,7 +54,7 @@ impl Shape {
 }
 
 /// Of styles with one key, the greatest shows. No dot decides, so the copy that an undo makes wins or loses as its original did.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Style {
     pub(super) key: String,
     /// Above that of each rival that the writer saw.
@@ -68,6 +71,23 @@ impl Style {
             Value::Text(table) if self.shape == Shape::Element && self.key == TABLE => Some(table),
             _ => None,
         }
+    }
+
+    /// The same style, with the new ids of the table or tracks that it names.
+    pub(super) fn renamed(&self, renaming: &Renaming) -> Self {
+        let mut value = self.value.clone();
+        match (self.shape, self.key.as_str(), &mut value) {
+            (Shape::Element, TABLE, Value::Text(table)) => *table = renamed_table(table, renaming),
+            (Shape::Flow, SPAN, Value::List(tracks)) => {
+                for track in tracks {
+                    if let Value::Text(track) = track {
+                        *track = renamed_track(track, renaming);
+                    }
+                }
+            }
+            _ => {}
+        }
+        Self { key: self.key.clone(), value, ..*self }
     }
 }
 

@@ -6,7 +6,7 @@ mod random;
 use std::prelude::rust_2024::*;
 
 use super::*;
-use crate::{Causal, Delta, Edit, EditError, Merge, ReplicaId, Value, Writer};
+use crate::{Causal, Checkpoint, Delta, Edit, EditError, Merge, ReplicaId, Value, Writer};
 
 type Change<'c> = &'c dyn Fn(&mut Edit<'_, RichText>);
 
@@ -167,4 +167,57 @@ fn an_export_ends_at_its_limit_and_at_a_table_inside_itself() {
         cell.set_embed(1, "table", table.id());
     });
     assert_eq!((state.to_value(2_000), state.to_value(200)), (Some(before), None));
+}
+
+/// A store and its older copy make these edits under the same dots. Then those of the copy move to another id.
+fn after_a_clash(base: &Causal<RichText>, edit: impl Fn(&mut Edit<'_, RichText>, &str)) -> Causal<RichText> {
+    let (mut state, mut copy, id) = (base.clone(), base.clone(), ReplicaId::from_u128(2));
+    let checkpoint = Checkpoint::new(base, &Writer::resume(id, base.seen().last(id)));
+    let _ = state.edit(&mut writer(2), |text| edit(text, "X"));
+    let _ = copy.edit(&mut writer(2), |text| edit(text, "Y"));
+    let again = checkpoint.reissue(&copy, ReplicaId::from_u128(9)).unwrap().encode();
+    let mut moved = base.clone();
+    moved.merge(Delta::decode(&again).unwrap());
+    assert_eq!(moved.to_value(usize::MAX), copy.to_value(usize::MAX));
+    state.merge(&moved);
+    state
+}
+
+#[test]
+fn tables_and_tracks_that_took_the_same_dots_stay_apart_under_a_new_id() {
+    let (base, table) = with_table();
+    let rows = after_a_clash(&base, |text, letter| {
+        text.insert_tracks(table.id(), Axis::Rows, 1, 1);
+        text.flow(text.table(table.id()).cell(1, 0).unwrap()).insert(0, letter);
+    });
+    assert_eq!(cells(&rows), "ab X_ Y_ cd");
+
+    let tables = after_a_clash(&base, |text, letter| {
+        let new = text.main().insert_table(1, 3, 3);
+        let last = [Axis::Rows, Axis::Columns].map(|axis| Value::from(&*new.tracks(axis)[1]));
+        text.flow(new.cell(0, 0).unwrap()).set_attribute("span", Value::List(last.into()));
+        text.flow(new.cell(2, 1).unwrap()).insert(0, letter);
+    });
+    assert_eq!(tables.filled_tables().len(), 3);
+}
+
+/// A document drops the rich text of a first edit that is rolled back. The next edit takes the same dots.
+#[test]
+fn a_revision_does_not_fit_other_edits_under_the_same_dots() {
+    let edits: [Change<'_>; 5] = [
+        &|text| text.main().insert(1, "x"),
+        &|text| text.main().insert(1, "y"),
+        &|text| text.main().insert(2, "x"),
+        &|text| text.main().mark(0..1, "bold", true, Expand::None),
+        &|text| text.main().mark(1..2, "bold", true, Expand::None),
+    ];
+    let states = edits.map(|edit| {
+        written(|text| {
+            text.main().insert(0, "abc");
+            edit(text);
+        })
+    });
+    for state in &states {
+        assert_eq!(states.iter().filter(|other| state.changed_since(other.revision()).is_some()).count(), 1);
+    }
 }

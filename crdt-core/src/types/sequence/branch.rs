@@ -2,6 +2,7 @@
 
 use core::cmp::Ordering;
 use core::fmt;
+use core::hash::{Hash, Hasher};
 use core::iter::successors;
 
 use alloc::sync::Arc;
@@ -9,7 +10,7 @@ use alloc::sync::Arc;
 use crate::Dot;
 
 /// The side of an element on which a branch hangs.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) enum Side {
     Left,
     Right,
@@ -19,7 +20,7 @@ pub(crate) enum Side {
 }
 
 /// Where a branch hangs on the one above it. Branches at one place stand in the order of their hooks.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Hook {
     /// The element that it hangs at, by its number in the branch above. It need not be there any more.
     pub(crate) index: u32,
@@ -167,7 +168,7 @@ impl Branch {
 }
 
 /// What names an element: its branch, and its number there.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Name {
     pub(crate) branch: Branch,
     pub(crate) index: u32,
@@ -215,6 +216,13 @@ impl PartialEq for Branch {
 }
 
 impl Eq for Branch {}
+
+/// The head of the branch above stands for the whole way there.
+impl Hash for Branch {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.head(), self.hook(), self.above().map(Self::head)).hash(state);
+    }
+}
 
 /// The heads from here to the root, each with where it hangs.
 impl fmt::Debug for Branch {

@@ -196,7 +196,7 @@ fn there_is_room_between_any_two_tracks() {
     for counter in 1..2_000 {
         let at = [1, 2.min(tracks.len() - 1), tracks.len() - 1, 1 + chance.below(tracks.len() - 1)][counter % 4];
         let new = id::track_between(&tracks[at - 1], &tracks[at], Dot::known(ReplicaId::from_u128(1), counter as u64));
-        assert!(new.len() <= 64 && FlowId::of("0123456789abcdef", &new, "").is_valid(), "{new}");
+        assert!(new.len() <= 72 && FlowId::of("0123456789abcdef", &new, "").is_valid(), "{new}");
         tracks.insert(at, new);
     }
     assert!(tracks[..2_000].is_sorted_by(|one, other| one < other));
