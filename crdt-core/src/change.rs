@@ -61,8 +61,8 @@ pub enum Observed {
     Node {
         /// What it is a child of.
         parent: Parent,
-        /// The edit that put it there. This tells two places under one parent apart.
-        placed_by: Dot,
+        /// Tells two places under one parent apart. It means nothing on other replicas.
+        place: u64,
     },
     /// The place is a flow of a [`RichText`](crate::RichText), and this is the [revision](crate::RichText::revision) of that.
     /// Every write there is reported as a change, also one that loses.

@@ -126,6 +126,8 @@ impl<S: DotStore> Causal<S> {
         let mut dependents = DotSet::new();
         // An edge of each tree whose shape may change.
         let mut trees = BTreeMap::<Key, S::Entry>::new();
+        // The nodes whose entries are among the dependents. Undos can give one any number of births.
+        let mut revealed = BTreeMap::<Key, S::Entry>::new();
         self.for_each_touched(delta, |turn, entry, path| {
             let is_known = matches!(turn, Turn::Goes(dots) if dependents.contains(dots.first()));
             let kind = note(turn, entry, path);
@@ -135,9 +137,15 @@ impl<S: DotStore> Causal<S> {
                 trees.entry(tree).or_insert_with(|| entry.clone());
             }
             if kind == Kind::Tree || matches!(kind, Kind::List | Kind::EwFlag) && !is_known {
+                if kind == Kind::Tree && !revealed.is_empty() && revealed.contains_key(&key_of::<S>(entry)) {
+                    return;
+                }
                 let mut asked = Undoing::new(Task::Reveal);
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 dependents.union_with(&asked.dependents);
+                if kind == Kind::Tree && asked.dependents.len() > 1 {
+                    revealed.entry(key_of::<S>(entry)).or_insert(entry.clone());
+                }
             }
         });
         dependents.extend(trees.values().through(|edge| self.overruled(edge)).map(|(dot, _)| dot));

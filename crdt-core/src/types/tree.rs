@@ -61,10 +61,11 @@ pub use forest::Forest;
 /// ```
 ///
 /// **Cost.** Finding a node takes O(1), and its index O(log n). A move also looks at each ancestor of the new parent. The first
-/// read after loading, or after a very large merge, takes O(n log n), and a step for each node of each cycle that it breaks.
+/// read after loading, or after a very large merge, takes O(n log n).
 /// There are no tombstones and no log: a node keeps its birth and up to three moves, and concurrent ones until it moves again.
 ///
-/// **Limit.** That of [`WholeList`](crate::WholeList). Releases without this type ask for an update when they meet it.
+/// **Limits.** That of [`WholeList`](crate::WholeList). If concurrent moves close more than 256 cycles through one node, a node of the
+/// last cycle is a stray until the shape is next edited. Releases without this type ask for an update when they meet it.
 ///
 /// **Source.** The problem is that of Kleppmann, Mulligan, Gomes, Beresford, *A Highly-Available Move Operation for Replicated
 /// Trees*, 2021. They replay a log of moves. Here a reader chooses among the live edges of each node, so no log is needed.

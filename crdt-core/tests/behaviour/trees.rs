@@ -93,6 +93,29 @@ fn a_cycle_is_not_broken_at_a_move_that_both_had_seen() {
 }
 
 #[test]
+fn a_cycle_that_closes_again_and_again_ends_among_the_strays() {
+    let mut replica = started();
+    let _ = replica.edit(|tree| run(tree, "move b a"));
+    for moves in 1..=258 {
+        replica.merge(&started().fork(1 + moves).edit(|tree| run(tree, "move a b")));
+        assert_eq!(show(&replica.state), if moves <= 256 { "a(x b) c" } else { "c; strays: a(x b)" }, "{moves}");
+    }
+    let _ = replica.edit(|tree| run(tree, "restore a"));
+    assert_eq!(replica.state.child_count(Parent::Strays), 0);
+}
+
+#[test]
+fn a_reissued_move_is_told_though_another_move_of_its_node_had_that_dot() {
+    let (mut restored, mut original) = (started(), started());
+    let checkpoint = Checkpoint::new(&restored.state, &restored.writer);
+    let a = original.state.child(Parent::Root, 0).unwrap();
+    let _ = restored.edit(|tree| tree.move_to(a, Parent::Root, 2).unwrap());
+    let _ = original.edit(|tree| tree.move_to(a, Parent::Root, 1).unwrap());
+    let changes = original.state.merge_changes(&checkpoint.reissue(&restored.state, id(7)).unwrap());
+    assert_eq!((show(&original.state), changes.len()), ("b c a(x)".into(), 1));
+}
+
+#[test]
 fn a_refused_edit_writes_nothing() {
     let mut replica = started();
     let [a, x, ..] = replica.state.ids().collect::<Vec<_>>()[..] else { panic!() };

@@ -10,7 +10,7 @@ use super::shape::{LazyShape, Shape, slot_of};
 use crate::nested::Nested as _;
 use crate::ordered::Ordered;
 use crate::small::BTreeSet;
-use crate::{Dot, DotStore as _, Observed, Removable};
+use crate::{Dot, DotStore as _, Observed, Removable, hash};
 
 /// The nodes of a [`Tree`](crate::Tree) or a [`DocumentTree`](crate::DocumentTree).
 ///
@@ -110,7 +110,7 @@ impl<M: Removable> Forest<M> {
     /// Returns where a node is, as a [`Change`](crate::Change) tells it.
     #[must_use]
     pub fn observed(&self, node: Dot) -> Observed {
-        let stray = Observed::Node { parent: Parent::Strays, placed_by: node };
+        let stray = Observed::Node { parent: Parent::Strays, place: 0 };
         self.graph.find(node).map_or(Observed::Absent, |node| self.edge_of(node).map_or(stray, Edge::observed))
     }
 
@@ -144,7 +144,7 @@ impl<M: Removable> Forest<M> {
 
 impl Edge {
     pub(super) fn observed(&self) -> Observed {
-        Observed::Node { parent: self.parent, placed_by: self.position.origin() }
+        Observed::Node { parent: self.parent, place: hash::of(0, &self.position) }
     }
 }
 

@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 use crate::{Dot, ReplicaId};
 
 /// One or more digits, compared like the letters of words.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Position(pub(super) Box<[Digit]>);
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Digit {
     pub(super) number: i64,
     writer: ReplicaId,

@@ -2,6 +2,7 @@
 //!
 //! 1. A node takes its greatest edge whose parent exists. Without one, it is a stray.
 //! 2. In a cycle, the greatest edge is *overruled*, and its node takes the next one. This is repeated until no cycle is left.
+//! 3. If a node of the cycle was in [`CYCLES_MAX`] others before, the node with that edge becomes a stray instead.
 //!
 //! Cycles share no nodes, so the order in which they are broken does not matter.
 
@@ -20,6 +21,9 @@ use crate::Dot;
 use crate::nested::Nested as _;
 use crate::ordered::Ordered;
 use crate::small::BTreeSet;
+
+/// Without a limit, many edges that close one long cycle again and again would cost their product.
+const CYCLES_MAX: u16 = 256;
 
 /// A shape that is worked out when it is first read. Deltas and relays never pay for it, whatever cycles a peer sends.
 #[derive(Default)]
@@ -103,6 +107,8 @@ struct Seat {
     is_listed: bool,
     /// The last walk that came by.
     walk: u64,
+    /// How many cycles it was in. Each change counts anew, as it breaks all of them again.
+    cycles: u16,
     children: Ordered<u32>,
 }
 
@@ -204,9 +210,10 @@ impl Shape {
         loose.iter().for_each(|node| self.choose(graph, *node, None));
         let is_leaf = |node: u32| self.seats[row(node)].children.is_empty() && self.seats[row(node)].parent != node;
         if !matches!(loose[..], [only] if is_leaf(only)) {
-            let first_walk = self.walks + 1;
+            self.walks += 1;
+            let start = self.walks;
             for at in 0..loose.len() {
-                self.break_cycles(graph, loose[at], first_walk, &mut loose);
+                self.break_cycles(graph, loose[at], start, &mut loose);
             }
         }
         loose.into_iter().for_each(|node| self.set_listed(graph, node, true));
@@ -231,14 +238,18 @@ impl Shape {
         }
     }
 
-    /// Rule 2, on the way up from a node. The walks from `first_walk` on have left no cycle above the nodes that they passed.
-    fn break_cycles(&mut self, graph: &Graph, mut node: u32, first_walk: u64, loose: &mut Vec<u32>) {
+    /// Rules 2 and 3, on the way up from a node. The walks after `start` have left no cycle above the nodes that they passed.
+    /// No walk has that number: it marks the nodes that have to be passed again.
+    fn break_cycles(&mut self, graph: &Graph, mut node: u32, start: u64, loose: &mut Vec<u32>) {
         self.walks += 1;
         let mut way = Vec::new();
         while node < STRAYS {
             self.steps += 1;
             let seat = &mut self.seats[row(node)];
-            if seat.walk < first_walk {
+            if seat.walk < start {
+                seat.cycles = 0;
+            }
+            if seat.walk <= start {
                 seat.walk = self.walks;
                 way.push(core::mem::replace(&mut node, seat.parent));
                 continue;
@@ -248,12 +259,19 @@ impl Shape {
             }
             let cycle = way.iter().rposition(|passed| *passed == node).expect("this walk came by")..way.len();
             self.steps += cycle.len();
+            let mut is_worn = false;
+            for passed in &way[cycle.clone()] {
+                let cycles = &mut self.seats[row(*passed)].cycles;
+                *cycles += 1;
+                is_worn |= *cycles > CYCLES_MAX;
+            }
             let weight = |at: &usize| self.edge_of(way[*at]).map(|edge| graph.weight(edge));
             let loser = cycle.max_by_key(weight).expect("a cycle has a node");
             node = way[loser];
-            way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = 0);
+            way.drain(loser..).for_each(|passed| self.seats[row(passed)].walk = start);
             self.set_listed(graph, node, false);
-            self.choose(graph, node, self.edge_of(node));
+            let overruled = if is_worn { graph.edges_of(node).next() } else { self.edge_of(node) };
+            self.choose(graph, node, overruled);
             self.overruled.insert(node);
             loose.push(node);
         }
