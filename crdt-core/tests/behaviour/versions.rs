@@ -9,8 +9,8 @@ use quickcheck::Gen;
 
 use crate::replica::Replica;
 
-/// Edits a field of some kind. Items, values and nodes have the same fields again. If it `mixes`, plain items hold whole ones.
-fn edit(at: &mut Edit<'_, DocumentItem>, g: &mut Gen, depth: usize, mixes: bool) {
+/// Edits a field of some kind. Items, values and nodes have the same fields again.
+fn edit(at: &mut Edit<'_, DocumentItem>, g: &mut Gen, depth: usize) {
     let (what, n) = (below(g, 5), below(g, 60));
     match below(g, if depth == 0 { 4 } else { 11 }) {
         0 | 1 => {
@@ -23,19 +23,18 @@ fn edit(at: &mut Edit<'_, DocumentItem>, g: &mut Gen, depth: usize, mixes: bool)
         3 => _ = at.set("set").remove(&Value::from(n as u64 % 3)),
         kind @ 4..8 => {
             let mut list = at.list(["plain", "whole"][kind % 2]);
-            let depth = if mixes || kind % 2 == 1 { depth } else { 1 };
             match (what, list.len()) {
                 (0, len @ 1..) => list.remove(n % len..=n % len),
                 (1, len @ 1..) => list.move_to(n % len, below(g, len)),
-                (2, len @ 1..) => edit(&mut list.at(n % len), g, depth - 1, mixes),
-                (_, len) if kind % 2 == 0 => edit(&mut list.insert(n % (len + 1)), g, depth - 1, mixes),
-                (_, len) => edit(&mut list.insert_whole(n % (len + 1)), g, depth - 1, mixes),
+                (2, len @ 1..) => edit(&mut list.at(n % len), g, depth - 1),
+                (_, len) if kind % 2 == 0 => edit(&mut list.insert(n % (len + 1)), g, depth - 1),
+                (_, len) => edit(&mut list.insert_whole(n % (len + 1)), g, depth - 1),
             }
         }
         8 => match (what, at.map("map"), n as u64 % 2) {
             (0, mut map, key) => _ = map.remove_whole(key),
-            (1 | 2, mut map, key) => edit(&mut map.insert_whole(key), g, depth - 1, mixes),
-            (_, mut map, key) => map.whole(key).iter_mut().for_each(|value| edit(value, g, depth - 1, mixes)),
+            (1 | 2, mut map, key) => edit(&mut map.insert_whole(key), g, depth - 1),
+            (_, mut map, key) => map.whole(key).iter_mut().for_each(|value| edit(value, g, depth - 1)),
         },
         _ => {
             let mut tree = at.tree("tree");
@@ -44,7 +43,7 @@ fn edit(at: &mut Edit<'_, DocumentItem>, g: &mut Gen, depth: usize, mixes: bool)
             match (what, g.choose(&nodes).copied()) {
                 (0, Some(node)) => _ = tree.remove(node),
                 (1, Some(node)) => _ = tree.move_to(node, parent, 0),
-                (2, Some(node)) => edit(&mut tree.at(node).unwrap(), g, depth - 1, mixes),
+                (2, Some(node)) => edit(&mut tree.at(node).unwrap(), g, depth - 1),
                 _ => _ = tree.create(parent, 0).unwrap(),
             }
         }
@@ -86,7 +85,7 @@ fn any_version_is_viewed_compared_and_restored_exactly() {
             replicas.swap(0, below(g, 2));
             let [me, other] = &mut replicas;
             let _ = me.edit(|root| {
-                edit(&mut root.list("all").at(0), g, 2, seed % 2 == 0);
+                edit(&mut root.list("all").at(0), g, 2);
                 root.pn_counter("edits").increment(1).unwrap();
             });
             match (below(g, 20), g.choose(&saved)) {
@@ -109,8 +108,7 @@ fn any_version_is_viewed_compared_and_restored_exactly() {
                     twin.merge(&me.edit(|root| drop(history.record(root, |root| old.restore_into(root)).keep())));
                     assert_eq!([look(&me.state), look(&twin.state)], [look(old), look(old)], "seed {seed}");
                     assert!(old.changes_to(&me.state).iter().all(|change| change.splices.is_empty()), "seed {seed}");
-                    // No undo brings back an empty plain item that only the remains of a whole one had kept there.
-                    if below(g, 2) == 0 && seed % 2 == 1 {
+                    if below(g, 2) == 0 {
                         let _ = me.edit(|root| _ = history.undo(root).keep());
                         assert_eq!(look(&me.state), look(&before), "seed {seed}");
                     }

@@ -178,6 +178,22 @@ fn an_undo_writes_nothing_under_a_key_that_was_removed_or_has_a_new_value() {
 }
 
 #[test]
+fn an_undo_leaves_a_plain_item_that_only_swept_edits_had_kept() {
+    let state = concurrently::<Document>(
+        |root| done(root.list("columns").push().list(()).insert_whole(0)),
+        |root| root.list("columns").remove(..),
+        |root| root.list("columns").at(0).list(()).at(0).text(()).push("late"),
+    );
+    let (mut me, mut history) = (Replica { state, ..Replica::new(3) }, History::<Document>::new(1));
+    done(me.edit(|root| history.record(root, |root| done(root.list("columns").at(0).list(()).insert_whole(0))).keep()));
+    for cards in [0, 1, 0] {
+        done(me.edit(|root| done(if cards == 0 { history.undo(root) } else { history.redo(root) }.keep())));
+        let column = me.state.list("columns").and_then(|columns| columns.data_at(0)?.list(()));
+        assert_eq!(column.map(|column| column.len()), Some(cards));
+    }
+}
+
+#[test]
 fn items_stay_whole_when_their_edits_move_to_another_id() {
     let mut a = Replica::<Board>::new(1);
     let checkpoint = Checkpoint::new(&a.state, &a.writer);

@@ -37,7 +37,8 @@ impl<S: DotStore> Recorder<'_, S> {
     fn take_out(&mut self, mut added: DotSet) {
         for dots in runs_among(whole(self.root), &added) {
             let asked = self.ask(Task::Remove, &mut first_entry(whole(self.root), dots), None);
-            added.union_with(&asked.dependents);
+            // What this undo has put back there was hidden before a restore brought the item back.
+            added.union_with(&asked.dependents.difference(self.added()));
             if asked.is_hidden {
                 self.retire_hidden(dots);
             }
@@ -58,7 +59,7 @@ impl<S: DotStore> Recorder<'_, S> {
                 self.retire_set(&replaced);
                 done += 1;
             } else {
-                let since = self.first_added().unwrap_or(next);
+                let since = first_of(self.added()).unwrap_or(next);
                 let asked = self.ask(Task::Copy { dots, next, since }, &mut entry, Some(&removed.store));
                 // Several dots of one character come back as one, or they would double with each concurrent undo.
                 if let Some(copy) = asked.rivals.as_ref().and_then(first_of) {

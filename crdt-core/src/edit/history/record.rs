@@ -122,9 +122,9 @@ impl<'a, S: DotStore> Recorder<'a, S> {
         undoing
     }
 
-    /// The first dot that the open record has written.
-    pub(super) fn first_added(&self) -> Option<Dot> {
-        first_of(&self.record.added)
+    /// What the open record has written.
+    pub(super) fn added(&self) -> &DotSet {
+        &self.record.added
     }
 
     pub(super) fn end_record(&mut self) {
@@ -217,8 +217,14 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
         self.retire_set(&set_of(dots));
     }
 
+    /// An undo needs hidden entries only where they kept an item there.
     fn retire_hidden(&mut self, dots: DotRun) {
-        self.root.ledger().retire_hidden(dots);
+        let asked = whole(self.root).entry(dots.first()).map(|mut entry| self.ask(Task::Look, &mut entry, None));
+        if asked.is_some_and(|asked| asked.is_hidden && asked.keeps_item) {
+            self.retire_run(dots);
+        } else {
+            self.root.ledger().retire_hidden(dots);
+        }
     }
 
     fn refuse(&mut self, error: EditError) {

@@ -16,6 +16,8 @@ pub struct Undoing {
     pub(crate) items_gone: u32,
     /// Whether the entry lies in a whole item that is gone.
     pub(crate) is_hidden: bool,
+    /// Whether it lies in a plain item whose insertion is gone. Even a hidden entry keeps such an item there.
+    pub(crate) keeps_item: bool,
     /// The answer to [`Task::Remove`] and [`Task::Reveal`].
     pub(crate) dependents: DotSet,
     /// The answer to [`Task::Overruled`].
@@ -68,6 +70,7 @@ impl Undoing {
             items_there: 0,
             items_gone: 0,
             is_hidden: false,
+            keeps_item: false,
             dependents: DotSet::new(),
             overruled: Vec::new(),
             moves: Moves::Whole,

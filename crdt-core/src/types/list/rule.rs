@@ -87,6 +87,11 @@ impl<M: Removable> Items<M> {
         }
     }
 
+    /// Whether an item is a plain one whose insertion is gone.
+    pub(super) fn rests_on_data(&self, item: &Name) -> bool {
+        !Rule::of(&item.branch).is_whole() && self.find(item).is_some_and(|slot| !self.items.at(slot).1.is_inserted)
+    }
+
     /// Adds the dots that a reader sees or does not see together with a whole item.
     pub(super) fn add_dependents(&self, item: &Name, undoing: &mut Undoing) {
         let mut add = |dots, _| _ = undoing.dependents.insert_dots(dots);

@@ -245,6 +245,7 @@ impl<M: Removable> DotStore for Items<M> {
         }
         if Self::has(now, item) {
             undoing.items_there += 1;
+            undoing.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
         } else {
             undoing.items_gone += 1;
             if Rule::of(&item.branch).is_whole() && matches!(undoing.task, Task::Look | Task::Remove) {
