@@ -4,9 +4,9 @@
 use crate::history::{World, assert_valid};
 use crate::sample::{Record, Sample};
 use crdt_core::{
-    Anchor, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EwFlag, Fields,
-    GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId, RwSet,
-    Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap,
+    Anchor, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EditError, EwFlag,
+    Fields, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId,
+    RwSet, Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap, Writer,
 };
 use std::fmt::Debug;
 
@@ -72,10 +72,12 @@ pub const TARGETS: &[Target] = &[
     Target { name: "anchor", check: check_canonical::<Anchor>, seeds: anchors },
     state::<GMap<String, BoundedCounter>>("state-g-map"),
     delta::<GMap<String, BoundedCounter>>("delta-g-map"),
-    state::<WholeMap<bool, WholeList<Text>>>("state-whole"),
-    state::<crdt_core::RichText>("state-rich-text"),
+    used::<WholeMap<bool, WholeList<Text>>>("state-whole"),
+    used::<crdt_core::RichText>("state-rich-text"),
     delta::<crdt_core::RichText>("delta-rich-text"),
-    state::<crdt_core::Tree<Text>>("state-tree"),
+    used::<crdt_core::Tree<Text>>("state-tree"),
+    delta::<crdt_core::Tree<Text>>("delta-tree"),
+    used::<crdt_core::Json>("state-json"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.
@@ -86,6 +88,11 @@ pub fn check(input: &[u8]) -> bool {
 
 const fn state<S: Sample>(name: &'static str) -> Target {
     Target { name, check: check_state::<S>, seeds: states::<S> }
+}
+
+/// A state that is also read and edited. These types accept entries that no writer makes, and make sense of them only then.
+const fn used<S: Sample>(name: &'static str) -> Target {
+    Target { name, check: check_used::<S>, seeds: states::<S> }
 }
 
 const fn delta<S: Sample>(name: &'static str) -> Target {
@@ -117,6 +124,24 @@ where
 fn check_state<S: Sample>(bytes: &[u8]) -> bool {
     // Most inputs are refused, and the lawful state takes a whole history to make.
     Causal::<S>::decode(bytes).is_ok() && check_causal(bytes, &lawful::<S>())
+}
+
+fn check_used<S: Sample>(bytes: &[u8]) -> bool {
+    let Ok(mut state) = Causal::<S>::decode(bytes) else { return false };
+    let (mut peer, mut writer) = (Causal::<S>::new(), Writer::new(ReplicaId::from_u128(2)));
+    peer.merge_changes(&state.to_delta());
+    for number in xxhash_rust::xxh3::xxh3_64(bytes).to_le_bytes() {
+        assert_eq!(*state, *peer, "equal entries read differently");
+        let edit = state.try_edit(&mut writer, |at| {
+            S::edit(at, number);
+            Ok::<(), EditError>(())
+        });
+        if let Ok((delta, ())) = edit {
+            peer.merge_changes(&Delta::decode(&delta.encode()).expect("own bytes"));
+        }
+    }
+    assert_eq!(*state, *Causal::<S>::decode(&peer.encode()).expect("own bytes"));
+    check_state::<S>(bytes)
 }
 
 fn check_delta<S: Sample>(bytes: &[u8]) -> bool {

@@ -14,11 +14,12 @@ const STEPS_MAX: usize = 200;
 /// Who is who; seeds are made of these.
 pub const FIRST_ID: u128 = 1;
 
-/// Plays the script on a struct of counters, sets, registers and maps, a text, a list, a tree and whole items. Compares the ends of each.
+/// Plays the script on a struct of counters, sets, registers and maps, and on each other type. Compares the ends of each.
 pub fn check(script: &[u8]) {
     World::<Record>::play(script, FIRST_ID).check_all_ends();
     World::<Text>::play(script, FIRST_ID).check_all_ends();
     World::<crdt_core::RichText>::play(script, FIRST_ID).check_all_ends();
+    World::<crdt_core::Json>::play(script, FIRST_ID).check_all_ends();
     World::<List<Text>>::play(script, FIRST_ID).check_all_ends();
     World::<crdt_core::Tree<Text>>::play(script, FIRST_ID).check_all_ends();
     World::<WholeMap<bool, WholeList<Text>>>::play(script, FIRST_ID).check_all_ends();

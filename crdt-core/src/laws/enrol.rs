@@ -4,6 +4,7 @@ mod counter;
 mod document;
 mod fields;
 mod flag;
+mod json;
 mod lattice;
 mod list;
 mod map;

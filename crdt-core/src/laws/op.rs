@@ -9,12 +9,14 @@ use std::prelude::rust_2024::*;
 use std::vec;
 
 mod document;
+mod json;
 mod list;
 mod rich_text;
 mod text;
 mod tree;
 
 pub use document::{NodeOp, NodesOp};
+pub use json::{JsonOp, JsonValue};
 pub use list::ListOp;
 pub use rich_text::RichTextOp;
 pub use text::{LETTERS, TextOp, position};

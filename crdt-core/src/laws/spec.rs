@@ -10,6 +10,7 @@
 mod counter;
 mod document;
 mod flag;
+mod json;
 mod lattice;
 mod list;
 mod map;
@@ -23,6 +24,7 @@ mod whole;
 pub use counter::{Bounded, Counting, Growing};
 pub use document::{Nodes, Shown};
 pub use flag::{DisableWins, EnableWins};
+pub use json::MergedJson;
 pub use lattice::{Greatest, GreatestByKey, Least};
 pub use list::ItemsByAge;
 pub use map::{AddWinsMap, BothFields, GrowingMap, StampedMap};

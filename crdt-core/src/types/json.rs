@@ -36,6 +36,9 @@ use crate::{DocumentList, DocumentMap, DotStore, Edit, EditError, Fields, Remova
 /// # Ok::<(), EditError>(())
 /// ```
 ///
+/// **Changes.** A [`Change`](crate::Change) names a place by keys and items, and has its scalar, or `{}` or `[]`. An edit under a key
+/// that was removed at the same time is reported too, though [`get`](Self::get) does not show it.
+///
 /// **Cost.** Each value is an [`LwwRegister`](crate::LwwRegister). A call takes time in the size of the value that it names.
 ///
 /// **Source.** Those of [`OrMap`](crate::OrMap) and [`WholeList`](crate::WholeList).
@@ -50,7 +53,17 @@ impl Json {
     /// Returns a copy of the value at a pointer. The pointer `""` names the whole object.
     #[must_use]
     pub fn get(&self, pointer: &str) -> Option<Value> {
-        steps_of(pointer)?.iter().try_fold(Shown::Object(Some(&self.keys)), |at, step| at.below(step)).map(Shown::value)
+        self.shown(pointer).map(Shown::value)
+    }
+
+    fn shown(&self, pointer: &str) -> Option<Shown<'_>> {
+        steps_of(pointer)?.iter().try_fold(Shown::Object(Some(&self.keys)), |at, step| at.below(step))
+    }
+
+    /// The items of the array at a pointer.
+    #[cfg(feature = "laws")]
+    pub(crate) fn items(&self, pointer: &str) -> Option<&DocumentList> {
+        if let Shown::Array(items) = self.shown(pointer)? { items } else { None }
     }
 }
 
@@ -146,7 +159,11 @@ fn steps_of(pointer: &str) -> Option<Vec<String>> {
 }
 
 fn index_of(step: &str, len: usize) -> Option<usize> {
-    if step == "-" { Some(len) } else { step.parse().ok().filter(|index| *index <= len) }
+    match step.as_bytes() {
+        b"-" => Some(len),
+        b"0" | [b'1'..=b'9', ..] => step.parse().ok().filter(|index| *index <= len),
+        _ => None,
+    }
 }
 
 fn checked(value: Value) -> Result<Value, EditError> {

@@ -236,6 +236,7 @@ fn build() -> Vec<Case> {
     cases.sample::<List<MvRegister<u64>>>("list");
     cases.sample::<OrMap<u8, List<Text>>>("or-map-of-lists");
     cases.sample::<crdt_core::Tree<Text>>("tree");
+    cases.sample::<crdt_core::Json>("json");
     cases.store::<Text>("text-that-was-restored", |text, number| {
         let mut history = crdt_core::History::new(1);
         text.push(&format!("é{number}"));

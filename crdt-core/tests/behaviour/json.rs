@@ -1,10 +1,11 @@
 //! JSON of any shape.
 
 use crdt_core::laws::op::below;
-use crdt_core::{Causal, Edit, EditError, Fields, Json, Timestamp, Value};
+use crdt_core::{Causal, Edit, EditError, Fields, History, Json, Observed, Step, Timestamp, Value};
 use quickcheck::Gen;
 
 use crate::replica::{Replica, concurrently};
+use crate::sample::Sample;
 
 fn now() -> Timestamp {
     Timestamp::new(0, 0)
@@ -52,11 +53,52 @@ fn removal_wins_and_new_objects_are_shared() {
 }
 
 #[test]
+fn a_change_names_the_value_that_differs() {
+    let mut replica = Replica::<Json>::new(1);
+    let _ = replica.edit(start);
+    let list = Value::List(vec![object([("n", 2.into())]), "two".into()]);
+    let delta = replica.fork(2).edit(|json| json.set(now(), "/list", list).unwrap());
+    let [change] = &replica.state.merge_changes(&delta)[..] else { panic!("one value differs") };
+    assert!(matches!(&change.path[..], [_, Step::Item { index: Some(0), .. }, last] if *last == Step::Key("n".into())));
+    assert_eq!(change.after, Observed::Values(vec![2.into()]));
+}
+
+#[test]
+fn undo_and_redo_pass_through_every_earlier_value() {
+    for seed in 0..30 {
+        let (g, mut me, mut history) =
+            (&mut Gen::from_size_and_seed(8, seed), Replica::<Json>::new(1), History::new(99));
+        // So there are values that lost, and edits of removed ones.
+        for number in 2..12 {
+            let other = me.fork(number).edit(|json| Json::edit(json, below(g, 256) as u8));
+            let _ = me.edit(|json| Json::edit(json, below(g, 256) as u8));
+            me.merge(&other);
+        }
+        let mut values = vec![me.state.get("")];
+        for step in 0..20 {
+            let edit = |json: &mut Edit<'_, Json>| {
+                Json::edit(json, below(g, 256) as u8);
+                json.set(now(), "/step", step).unwrap();
+            };
+            let _ = me.edit(|json| history.record(json, edit).keep());
+            values.push(me.state.get(""));
+        }
+        for is_undo in [true, false, true] {
+            values.reverse();
+            for expected in &values[1..] {
+                let _ = me.edit(|json| _ = if is_undo { history.undo(json) } else { history.redo(json) }.keep());
+                assert_eq!(me.state.get(""), *expected, "seed {seed}");
+            }
+        }
+    }
+}
+
+#[test]
 fn a_refused_edit_writes_nothing() {
     let mut replica = Replica::<Json>::new(1);
     let _ = replica.edit(start);
     let delta = replica.edit(|json| {
-        for pointer in ["list", "/none/a", "/list/3", "/list/x", "/list/-/a", "/list/1/a"] {
+        for pointer in ["list", "/none/a", "/list/3", "/list/x", "/list/01", "/list/+1", "/list/-/a", "/list/1/a"] {
             assert_eq!((json.set(now(), pointer, 1), json.remove(pointer)), (Err(EditError::NoSuchNode), false));
         }
         let bytes = Value::List(vec![1.into(), Value::Bytes(vec![])]);

@@ -65,6 +65,7 @@ crdt_core::law_suite! {
     struct_with_a_list_of_texts: Store<Notes>;
     whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     tree_of_texts: Store<crdt_core::Tree<Text>>;
+    json: Store<crdt_core::Json>;
     map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;

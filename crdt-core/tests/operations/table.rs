@@ -345,6 +345,12 @@ pub(super) fn types() -> Vec<Type> {
             ReadAll "to_value/filled_tables": f.to_value(usize::MAX),
             EditAll "clear": f.clear(),
         }
+        RichText, rich_text, [] {
+            fill: rich::add_table(&mut f),
+            churn: rich::in_some_table(&mut f, n, |f, table| f.flow(table.cell(0, 0).unwrap()).insert(0, "x")),
+            Edit "insert in a cell": rich::in_some_table(&mut f, n, |f, it| f.flow(it.cell(0, 0).unwrap()).insert(0, "y")),
+            Edit "insert_tracks": rich::in_some_table(&mut f, n, |f, it| f.insert_tracks(it.id(), Axis::Rows, 1, 1)),
+        }
         Text, text, ["text"] {
             fill: f.insert(any(n, f.len()), "a🙂c"),
             churn: f.splice(any(n, f.len())..=any(n, f.len()), "x"),

@@ -224,6 +224,21 @@ impl Sample for crdt_core::RichText {
     }
 }
 
+impl Sample for crdt_core::Json {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let pointer = ["/a", "/a/0", "/a/0/0", "/b", "/b/0"][usize::from(number % 5)];
+        let scalar = Value::from(String::few(number));
+        let object = Value::Record(crdt_core::Fields::new([("0", scalar.clone())]).unwrap());
+        // Refused if its object or array is not there, which changes nothing.
+        match number / 5 % 7 {
+            0 => _ = at.remove(pointer),
+            1..4 => _ = at.set(stamp(number), pointer, Value::List(vec![object, Value::Null, scalar])),
+            4 | 5 => _ = at.insert(stamp(number), pointer, object),
+            _ => _ = at.set(stamp(number), pointer, number),
+        }
+    }
+}
+
 impl Sample for Text {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), usize::from(number / 4));

@@ -1,4 +1,4 @@
-"""Decodes frames and states of version 1 as PROTOCOL.md describes them, and prints JSON.
+"""Decodes frames and states as PROTOCOL.md describes them, and prints JSON.
 
 python3 decode.py stream.v1.txt datagram.v1.txt ...      (each line: a name and a frame in hex)
 python3 decode.py or-set.state.hex ...                   (a state in hex)
@@ -52,6 +52,9 @@ class Reader:
 
     def id(self):
         return self.ids[self.int()]
+
+    def any_id(self):
+        return self.ids[at - 1] if (at := self.int()) else self.raw(16).hex()
 
     # Sets of dots: { id: [[first, last], ...] }
 
@@ -140,6 +143,10 @@ class Reader:
             return [[[*dot, at, letter] for (dot, at), letter in zip(dots, self.bytes().decode())] for dots in stores]
         if kind == 17:
             return self.lists(count)
+        if kind == 18:
+            return self.trees(count)
+        if kind == 19:
+            return self.rich_texts(count)
         sizes = [self.int() for _ in range(count)] if kind == 13 else []
         keys = self.column(sum(sizes)) if sizes else []
         stores = self.store_dots(len(keys) if kind == 13 else count)
@@ -182,7 +189,7 @@ class Reader:
         return [[[*dot, *next(values)] for dot in dots] for dots in stores]
 
     def sequences(self, count):                 # of each, the dots of its elements in their order
-        replicas = [self.ids[at - 1] if (at := self.int()) else self.raw(16).hex() for _ in range(self.int())]
+        replicas = [self.any_id() for _ in range(self.int())]
         return [self.sequence(replicas) for _ in range(count)]
 
     def sequence(self, replicas):
@@ -228,6 +235,59 @@ class Reader:
             items = having(bit)
             for (of, at, _), entries in zip(items, self.store(kind, len(items)) if items else []):
                 stores[of] += [[*entry[:2], at, *entry[3:]] for entry in entries]
+        return stores
+
+    def trees(self, count):                     # each entry with the id of its node
+        replicas, stores, full, node = [], [[] for _ in range(count)], [], None
+
+        def dot(base):
+            head = unzigzag(self.int())
+            if not head & 1:
+                return base[0], base[1] + (head >> 1)
+            if head >> 1 == len(replicas):
+                replicas.append(self.any_id())
+            return replicas[head >> 1], self.int()
+
+        def digit(edge):
+            head = unzigzag(self.int())
+            fraction = int(f"{self.int():032b}"[::-1], 2) if head & 2 else 0
+            replica, counter = dot(edge)
+            return head >> 2 << 32 | fraction, replica, -counter if head & 1 else counter
+        for store in stores:
+            for _ in range(self.int()):
+                node, edges = dot(node), self.int()
+                for _ in range(edges >> 1):
+                    head = self.int()
+                    own, rank = dot(node) if head & 8 else node, self.int() if head & 4 else 0
+                    parent = dot(node) if head & 2 else ["root", "bin"][head & 1]
+                    store.append([*own, node, rank, parent, [digit(own) for _ in range(1 + (head >> 4))]])
+                if edges & 1:
+                    full.append((store, node))
+        for (store, node), entries in zip(full, self.store(12, len(full)) if full else []):
+            store += [[*entry[:2], node, *entry[3:]] for entry in entries]
+        return stores
+
+    def rich_texts(self, count):                # each entry with the id of its flow
+        stores, flows = [[] for _ in range(count)], []
+        for store in stores:
+            flow = ""
+            for _ in range(self.int()):
+                flow = flow[:self.int()] + self.bytes().decode()
+                flows.append((store, flow, self.byte()))
+
+        def part(bit, read):
+            having = [at for at, (_, _, parts) in enumerate(flows) if parts & bit]
+            return dict(zip(having, read(len(having)) if having else []))
+        texts, places, styles = part(1, lambda n: self.store(16, n)), part(4, self.sequences), part(2, self.store_dots)
+        for at, (store, flow, _) in enumerate(flows):
+            store += [[*entry[:2], flow, *entry[2:]] for entry in texts.get(at, [])]
+            index = 0
+            for dot in styles.get(at, []):
+                shape = self.byte()
+                store.append([*dot, flow, shape, self.int(), self.bytes().decode(), self.value()])
+                for _ in range([0, 0, 1, 2, 2, 3][shape]):
+                    index += unzigzag(self.int())
+                    store[-1].append(places[at][index][0])
         return stores
 
     def elements(self, total):                  # of sets: one under several dots is written once
@@ -501,8 +561,8 @@ def state(data):
     """A state alone: a table of ids, what was seen, and what is live."""
     reader = Reader(data, [])
     format, head = reader.raw(2)
-    if format != 0xc1 or head >> 5:
-        raise ValueError("this is no state of version 1")
+    if format not in (0xc1, 0xc2) or head >> 5:
+        raise ValueError("this is no state of version 1 or 2")
     count = head if head < 31 else 31 + reader.int()
     reader.ids += [reader.raw(16).hex() for _ in range(count)]
     seen, entries = reader.dots(), reader.root()

@@ -296,7 +296,7 @@ mod another_language {
     /// One of each kind of store; a document has maps whose values are of several kinds.
     #[test]
     fn a_decoder_in_another_language_reads_every_kind_of_store() {
-        let kinds: [(&str, Dots); 19] = [
+        let kinds: [(&str, Dots); 21] = [
             ("g-counter", dots::<GCounter>),
             ("pn-counter", dots::<PnCounter>),
             ("bounded-counter", dots::<BoundedCounter>),
@@ -314,6 +314,8 @@ mod another_language {
             ("text-that-was-restored", dots::<crdt_core::Text>),
             ("list", dots::<crdt_core::DocumentList>),
             ("list-with-kept-items", dots::<crdt_core::DocumentList>),
+            ("tree", dots::<crdt_core::DocumentTree>),
+            ("document-with-rich-texts", dots::<Document>),
             ("record", dots::<Document>),
             ("document", dots::<Document>),
         ];
