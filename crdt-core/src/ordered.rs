@@ -237,8 +237,11 @@ impl<T> Ordered<T> {
         if at.item == Self::FULL {
             return self.push(item);
         }
-        // Items that come in descending order fill whole chunks, too.
-        let mut earlier = Chunk::new();
+        // Items that come before a full chunk fill whole chunks, too, whether they ascend or descend.
+        if at.item == 0 && at.chunk > 0 && self.chunk(at.chunk - 1).len() < Self::FULL {
+            return self.chunk_mut(at.chunk - 1).push(item);
+        }
+        let (chunk, mut earlier) = (self.chunk_mut(at.chunk), Chunk::new());
         if at.item == 0 {
             earlier.push(item);
         } else {
@@ -464,5 +467,14 @@ mod tests {
             row.remove(At::default());
         }
         assert!(row.only() == Some(&99_999) && row.heap_bytes() < 64);
+    }
+
+    #[test]
+    fn items_that_ascend_before_a_full_chunk_share_chunks() {
+        let full = Ordered::<usize>::FULL;
+        let mut row: Ordered<usize> = (2 * full..3 * full).collect();
+        (0..2 * full).for_each(|item| row.insert(row.find(|other| *other < item), item));
+        assert!(row.iter().copied().eq(0..3 * full));
+        assert_eq!(row.chunks().count(), 3);
     }
 }

@@ -93,7 +93,7 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
 fn replicas_follow_the_specification_and_agree_in_any_order_of_deltas() {
     let mut marks = 0;
     for seed in seeds(20) {
-        std::println!("seed {seed}");
+        std::eprintln!("seed {seed}");
         let mut chance = Chance::new(seed);
         let mut all = [1, 2, 3].map(|id| (Causal::<RichText>::new(), writer(id), History::new(9), Vec::new()));
         for _ in 0..60 {
