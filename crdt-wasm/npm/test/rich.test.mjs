@@ -180,3 +180,9 @@ test("formatted text and XML of Yjs are imported, and XML that would be lost is 
   heading.setAttribute("color", "red");
   assert.throws(() => fromYjs(schema, ydoc, { editorSchema }), /body: cannot import "heading.color"/);
 });
+
+test("the lines of a string may end as on Windows", () => {
+  const { body } = make().root;
+  body.assign("a\r\nb");
+  assert.deepEqual(body.snapshot(), [block({}, text("a")), block({}, text("b"))]);
+});

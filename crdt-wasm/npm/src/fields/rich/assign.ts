@@ -43,7 +43,7 @@ function partsOf(at: Spot, data: unknown, ...names: string[]) {
 }
 
 function checkedBlocks(at: Spot, data: unknown, depth: number): Block[] {
-  const blocks = typeof data === "string" ? data.split("\n").map((content) => ({ content })) : at.array(data);
+  const blocks = typeof data === "string" ? data.split(/\r?\n/).map((content) => ({ content })) : at.array(data);
   return (blocks.length > 0 ? blocks : [{}]).map((block, index) => {
     const { parts, attrs } = partsOf(at.below(index), block, "attrs", "content");
     const [inner, content] = [at.below(index).below("content"), parts.get("content")];
