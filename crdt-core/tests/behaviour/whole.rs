@@ -2,7 +2,7 @@
 
 use crate::replica::{Replica, concurrently, done, id};
 use crdt_core::{
-    Causal, Checkpoint, Counter, Delta, Document, DotStore, History, Merge, MvRegister, Text, WholeList, WholeMap,
+    Causal, Checkpoint, Counter, Delta, Document, DotStore, Edit, History, Merge, MvRegister, Text, WholeList, WholeMap,
 };
 
 crdt_core::fields! { struct Card { title: MvRegister<String>, votes: Counter } }
@@ -179,17 +179,23 @@ fn an_undo_writes_nothing_under_a_key_that_was_removed_or_has_a_new_value() {
 
 #[test]
 fn an_undo_leaves_a_plain_item_that_only_swept_edits_had_kept() {
-    let state = concurrently::<Document>(
-        |root| done(root.list("columns").push().list(()).insert_whole(0)),
-        |root| root.list("columns").remove(..),
-        |root| root.list("columns").at(0).list(()).at(0).text(()).push("late"),
-    );
-    let (mut me, mut history) = (Replica { state, ..Replica::new(3) }, History::<Document>::new(1));
-    done(me.edit(|root| history.record(root, |root| done(root.list("columns").at(0).list(()).insert_whole(0))).keep()));
-    for cards in [0, 1, 0] {
-        done(me.edit(|root| done(if cards == 0 { history.undo(root) } else { history.redo(root) }.keep())));
-        let column = me.state.list("columns").and_then(|columns| columns.data_at(0)?.list(()));
-        assert_eq!(column.map(|column| column.len()), Some(cards));
+    type Step<'s> = &'s dyn Fn(&mut Edit<'_, Document>);
+    let mut me = Replica::<Document>::new(1);
+    done(me.edit(|root| done(root.list("columns").push().list(()).insert_whole(0))));
+    let version = me.state.clone();
+    let late = me.fork(2).edit(|root| root.list("columns").at(0).list(()).at(0).text(()).push("late"));
+    done(me.edit(|root| root.list("columns").remove(..)));
+    me.merge(&late);
+    let insert = |root: &mut Edit<'_, Document>| done(root.list("columns").at(0).list(()).insert_whole(0));
+    let steps: [Step<'_>; 2] = [&insert, &|root| done(version.restore_into(root))];
+    for step in steps {
+        let (mut me, mut history) = (me.fork(3), History::<Document>::new(1));
+        done(me.edit(|root| history.record(root, step).keep()));
+        for cards in [0, 1, 0] {
+            done(me.edit(|root| done(if cards == 0 { history.undo(root) } else { history.redo(root) }.keep())));
+            let column = me.state.list("columns").and_then(|columns| columns.data_at(0)?.list(()));
+            assert_eq!(column.map(|column| column.len()), Some(cards));
+        }
     }
 }
 
