@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 use crate::{Dot, ReplicaId};
 
 /// One or more digits, compared like the letters of words.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Position(pub(super) Box<[Digit]>);
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Digit {
     pub(super) number: i64,
     writer: ReplicaId,
@@ -47,7 +47,8 @@ impl Digit {
         };
         let apart = number.map(|number| Self::new(number, dot, false));
         let choices = [apart.filter(|_| saves_room), beside(low, false), beside(high, true), apart];
-        choices.into_iter().flatten().find(|new| low.is_none_or(|low| low < new) && high.is_none_or(|high| new < high))
+        let fits = |new: &Self| low.is_none_or(|low| low < new) && high.is_none_or(|high| new < high);
+        choices.iter().find_map(|choice| choice.filter(fits))
     }
 }
 
