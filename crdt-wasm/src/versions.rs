@@ -77,6 +77,17 @@ pub fn archive_erase(doc: u32, stored: &[u8], handle: u32, force: u32) -> Vec<u8
     })
 }
 
+/// Removes the hidden edits of removed items and nodes.
+#[wasm_bindgen]
+pub fn sweep_hidden(doc: u32) -> f64 {
+    done(with(doc, |doc| {
+        doc.join_batch()?;
+        doc.replica.edit_changes(doc.now, |root| root.sweep_hidden())?;
+        doc.settle();
+        Ok(())
+    }))
+}
+
 /// Drops the records that are kept for peers, as they may hold deleted data.
 #[wasm_bindgen]
 pub fn forget_log(doc: u32) -> f64 {

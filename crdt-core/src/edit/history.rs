@@ -26,7 +26,7 @@ mod undoing;
 
 use copies::Copies;
 use record::{Record, Recorder};
-pub(crate) use restore::is_hidden;
+pub(crate) use restore::{hidden_in, is_hidden};
 pub use undoing::Undoing;
 pub(crate) use undoing::{Moves, Task};
 

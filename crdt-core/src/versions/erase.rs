@@ -3,16 +3,17 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
-use crate::edit::history::{Task, is_hidden};
+use crate::edit::history::{Task, hidden_in, is_hidden};
 use crate::small::BTreeMap;
-use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step, Undoing};
+use crate::{Causal, Dot, DotRun, DotSet, DotStore, Edit, Kind, Observed, Path, Step, Undoing};
 
 impl<S: DotStore> Archive<S> {
     /// Erases from all versions what `state` has seen and no longer holds, at and below a path. So delete something in the state
     /// first, and then erase it here. All other past values below that path go as well. What an undo or a restore has brought
     /// back stays. Returns the number of erased entries.
     ///
-    /// Undo histories, logs, backups, forks and other archives may still have copies.
+    /// Undo histories, logs, backups, forks and other archives may still have copies. So may the state, until
+    /// [`Edit::sweep_hidden`].
     pub fn erase(&mut self, state: &Causal<S>, path: &[Step]) -> u64 {
         let is_same = |steps: (&Step, &Step)| match steps {
             (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
@@ -59,6 +60,30 @@ impl<S: DotStore> Archive<S> {
         }
         count
     }
+}
+
+impl<S: DotStore> Edit<'_, S> {
+    /// Removes what others wrote into whole items and nodes while those were being removed. No reader sees that, but it stays in the
+    /// state until the next edit of its list, map or tree. This visits all entries.
+    pub fn sweep_hidden(&mut self) {
+        self.sweep(add_hidden);
+    }
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Whether [`Edit::sweep_hidden`] would remove something. This visits all entries.
+    #[must_use]
+    pub fn has_hidden(&self) -> bool {
+        let mut hidden = Vec::new();
+        add_hidden(&self.held.store, &mut hidden);
+        hidden.iter().any(|(item, _)| self.seen.contains(*item))
+    }
+}
+
+fn add_hidden<S: DotStore>(store: &S, hidden: &mut Vec<(Dot, DotRun)>) {
+    store.visit(&mut |dots, place| {
+        hidden.extend(hidden_in(store.entry(dots.first(), &place), store).map(|item| (item, dots)));
+    });
 }
 
 impl<S: DotStore> Pool<S> {

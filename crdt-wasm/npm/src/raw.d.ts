@@ -49,6 +49,7 @@ export function tree_read(doc: number, handle: number, question: number, about: 
 export function archive_save(doc: number, archive: Uint8Array, state: Uint8Array, name: Uint8Array, limits: Uint8Array, wall: number): Bytes;
 export function archive_remove(doc: number, archive: Uint8Array, id: number, limits: Uint8Array, wall: number): Bytes;
 export function archive_erase(doc: number, archive: Uint8Array, handle: number, force: number): Bytes;
+export function sweep_hidden(doc: number): number;
 export function forget_log(doc: number): number;
 export function archive_list(doc: number, archive: Uint8Array): Bytes;
 export function archive_view(doc: number, archive: Uint8Array, id: number): Bytes;

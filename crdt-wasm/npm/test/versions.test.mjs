@@ -192,3 +192,21 @@ test("rich text in a tree is restored with its marks, blocks, tables and authors
   }
   assert.deepEqual(authorsOf(page), [{ start: 0, end: page.length, author: "ada" }]);
 });
+
+test("erasing finds what was typed into an item, a key or a node while another removed it", async () => {
+  const whole = { schema: { list: t.wholeList(t.text()), map: t.wholeMap(t.text()), tree: t.tree(t.text()) }, documentId: "d" };
+  const [ada, bob] = [createDoc(whole), createDoc(whole)];
+  const { list, map, tree } = ada.root;
+  ada.assign({ list: ["kept"], map: { kept: "k", gone: "g" } });
+  const texts = [list.push("g"), map.get("gone"), tree.create("root")];
+  meet(ada, bob);
+  for (const text of texts) text.insert(0, "hunter2");
+  bob.assign({ list: ["kept"], map: { kept: "k" } });
+  bob.root.tree.remove(texts[2].id);
+  meet(ada, bob);
+  const [shown, copies] = [bob.snapshot(), (doc) => Buffer.from(doc.encode()).toString("latin1").split("hunter2").length - 1];
+  assert.equal(copies(bob), 3);
+  bob.onDelta((delta) => ada.merge(delta));
+  await (await openVersions(bob, { store: memoryStore() })).erase(bob);
+  assert.deepEqual([copies(ada), copies(bob), ada.snapshot(), bob.snapshot()], [0, 0, shown, shown]);
+});

@@ -39,7 +39,7 @@ impl<S: DotStore> Recorder<'_, S> {
             let asked = self.ask(Task::Remove, &mut first_entry(whole(self.root), dots), None);
             // What this undo has put back there was hidden before a restore brought the item back.
             added.union_with(&asked.dependents.difference(self.added()));
-            if asked.is_hidden {
+            if asked.hidden_in.is_some() {
                 self.retire_hidden(dots);
             }
         }

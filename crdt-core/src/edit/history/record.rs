@@ -220,7 +220,7 @@ impl<S: DotStore> Ledger for Recorder<'_, S> {
     /// An undo needs hidden entries only where they kept an item there.
     fn retire_hidden(&mut self, dots: DotRun) {
         let asked = whole(self.root).entry(dots.first()).map(|mut entry| self.ask(Task::Look, &mut entry, None));
-        if asked.is_some_and(|asked| asked.is_hidden && asked.keeps_item) {
+        if asked.is_some_and(|asked| asked.hidden_in.is_some() && asked.keeps_item) {
             self.retire_run(dots);
         } else {
             self.root.ledger().retire_hidden(dots);

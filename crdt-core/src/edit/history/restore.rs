@@ -8,7 +8,7 @@ use super::{Task, Undoing};
 use crate::edit::Ledger as _;
 use crate::indexed::Indexed;
 use crate::sort::Sort as _;
-use crate::{Causal, DotSet, DotStore, Edit, Path, Step};
+use crate::{Causal, Dot, DotSet, DotStore, Edit, Path, Step};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
@@ -87,5 +87,10 @@ fn ask_removal<S: DotStore>(mut entry: S::Entry, store: &S) -> Undoing {
 
 /// Whether an entry lies in a whole item or a node that is not in this store.
 pub(crate) fn is_hidden<S: DotStore>(entry: S::Entry, store: &S) -> bool {
-    ask_removal(entry, store).is_hidden
+    hidden_in(entry, store).is_some()
+}
+
+/// The id of that item or node.
+pub(crate) fn hidden_in<S: DotStore>(entry: S::Entry, store: &S) -> Option<Dot> {
+    ask_removal(entry, store).hidden_in
 }

@@ -14,8 +14,8 @@ pub struct Undoing {
     /// How many of the list items on the way to the entry are there, and how many are gone.
     pub(crate) items_there: u32,
     pub(crate) items_gone: u32,
-    /// Whether the entry lies in a whole item that is gone.
-    pub(crate) is_hidden: bool,
+    /// The whole item or node on the way to the entry that is gone.
+    pub(crate) hidden_in: Option<Dot>,
     /// Whether it lies in a plain item whose insertion is gone. Even a hidden entry keeps such an item there.
     pub(crate) keeps_item: bool,
     /// The answer to [`Task::Remove`] and [`Task::Reveal`].
@@ -69,7 +69,7 @@ impl Undoing {
             rivals: None,
             items_there: 0,
             items_gone: 0,
-            is_hidden: false,
+            hidden_in: None,
             keeps_item: false,
             dependents: DotSet::new(),
             overruled: Vec::new(),

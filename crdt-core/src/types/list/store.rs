@@ -249,7 +249,7 @@ impl<M: Removable> DotStore for Items<M> {
         } else {
             undoing.items_gone += 1;
             if Rule::of(&item.branch).is_whole() && matches!(undoing.task, Task::Look | Task::Remove) {
-                undoing.is_hidden = true;
+                undoing.hidden_in = Some(item.id());
                 return undoing.rivals(|rivals| Self::add_rivals_of_removed(now, item, rivals));
             }
         }

@@ -227,7 +227,7 @@ impl<M: Removable> DotStore for Forest<M> {
         } else {
             undoing.items_gone += 1;
             if matches!(undoing.task, Task::Look | Task::Remove) {
-                undoing.is_hidden = true;
+                undoing.hidden_in = Some(*node);
                 // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
                 return undoing.rivals(|rivals| _ = rivals.insert(Dot::known(node.replica(), COUNTER_MAX)));
             }

@@ -125,6 +125,8 @@ export class Versions<S extends Schema> {
     const { inside } = this.#doc;
     const { core, keeper } = inside;
     await this.#archive.erase(field.path.reduce((at: Base<unknown>, name) => at.child(name as string), core.root), force);
+    core.step(() => ok(seam.sweep_hidden(core.doc)));
+    await inside.stored();
     core.step(() => core.histories.forEach((history) => history.clear()));
     ok(seam.forget_log(core.doc));
     core.machine.wake();

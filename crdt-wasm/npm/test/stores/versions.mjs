@@ -159,6 +159,18 @@ export function testVersions(start, startOther) {
     assert.deepEqual([isStored(relay, "hunter2"), readFileSync(`${relay.config}.backup`).includes("hunter2")], [false, false]);
   });
 
+  test("erasing finds what was typed into a node while another removed it", async (context) => {
+    const [relay] = await start(context, BY_HAND, LONG_LEASE);
+    const [ada, bob] = [enter(context, relay), enter(context, relay)];
+    const page = ada.doc.root.pages.create("root");
+    await until(() => bob.doc.snapshot().pages.root.length === 1);
+    const edits = [ada.doc.edit(() => page.insert(0, "hunter2")), bob.doc.edit(() => bob.doc.root.pages.remove(page.id))];
+    await Promise.all(edits.map((edit) => edit.acked("majority", LONG)));
+    assert.ok(isStored(relay, "hunter2"));
+    assert.equal((await ask(relay, "POST a/versions/erase", { path: [] })).status, 200);
+    assert.equal(isStored(relay, "hunter2"), false);
+  });
+
   test("damage to them is told, also in a backup, and the document works on", async (context) => {
     const [relay] = await start(context, BY_HAND, LONG_LEASE);
     await patch(relay, "one");

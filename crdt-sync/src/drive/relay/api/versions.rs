@@ -60,6 +60,7 @@ impl Relay {
             }
             Wish::DeleteAll => chronicle.at_desk(|desk| Ok(desk.delete_all().map(|()| Reply::DONE)?)).await,
             Wish::Erase { path, force } => {
+                sweep(guest, token, self.write(document, None, "", false, within)?).await?;
                 let count = self.erase(document, move |saved, state| erase(saved, state, &path, force)).await?;
                 Ok(Reply::ok(&json!({ "erased": count })))
             }
@@ -150,6 +151,24 @@ async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, e
             Ok(Reply::ok(&answer))
         };
         restore.boxed()
+    })
+    .await
+}
+
+async fn sweep(guest: Guest, token: Token, write: Write) -> Outcome {
+    in_session(guest, token, move |session| {
+        let sweep = async move {
+            session.node.core.read(|replica| check_weight(replica.state(), &DotSet::new()))?;
+            if !session.node.core.read(|replica| replica.state().has_hidden()) {
+                return Ok(Reply::DONE);
+            }
+            let written = write.run(session, Level::eventual(), |root, _| {
+                root.sweep_hidden();
+                Ok(())
+            });
+            written.await.map(|_| Reply::DONE)
+        };
+        sweep.boxed()
     })
     .await
 }
