@@ -17,11 +17,9 @@ use crate::seam::{bytes, done, with, with_draft};
 /// The field in which users sign in.
 const AUTHORS: &str = "$authors";
 
-fn with_archive(
-    doc: u32,
-    stored: &[u8],
-    f: &mut dyn FnMut(&Doc, &mut Archive<Document>, &mut Out) -> Result<(), Code>,
-) -> Vec<u8> {
+type Work<'w> = dyn FnMut(&Doc, &mut Archive<Document>, &mut Out) -> Result<(), Code> + 'w;
+
+fn with_archive(doc: u32, stored: &[u8], f: &mut Work<'_>) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
             let mut archive =

@@ -164,7 +164,7 @@ export function testVersions(start, startOther) {
     const [ada, bob] = [enter(context, relay), enter(context, relay)];
     const page = ada.doc.root.pages.create("root");
     await until(() => bob.doc.snapshot().pages.root.length === 1);
-    const edits = [ada.doc.edit(() => page.insert(0, "hunter2")), bob.doc.edit(() => bob.doc.root.pages.remove(page.id))];
+    const edits = [ada.doc.edit(() => page.insert(0, "hunter2".repeat(50))), bob.doc.edit(() => bob.doc.root.pages.remove(page.id))];
     await Promise.all(edits.map((edit) => edit.acked("majority", LONG)));
     assert.ok(isStored(relay, "hunter2"));
     assert.equal((await ask(relay, "POST a/versions/erase", { path: [] })).status, 200);
