@@ -23,14 +23,15 @@ export function Workspace() {
 function Shell({ workspace }: { workspace: WorkspaceDoc }) {
   const isWaiting = useStarter(workspace, workspaceSchema, STARTER_WORKSPACE);
   const { pages, addresses } = useField(workspace);
-  const { key, isHome } = useRoute(addresses);
+  const { key, isByKey, isHome } = useRoute(addresses);
   const node = key === undefined ? undefined : allNodes(pages).find(({ data }) => data.key === key);
   const [showsPages, setShowsPages] = useState(false);
 
-  const first = pages.root[0]?.data.key;
+  // An address may pass to another page while this one is being edited.
+  const target = isHome ? pages.root[0]?.data.key : key;
   useEffect(() => {
-    if (isHome && first) location.replace(linkTo(first));
-  }, [isHome, first]);
+    if (target && !isByKey) location.replace(linkTo(target));
+  }, [target, isByKey]);
 
   const missing = isHome ? "There are no pages yet. Create one in the list of pages." : "This device knows of no page at this address.";
   return (

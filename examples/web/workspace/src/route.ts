@@ -13,5 +13,6 @@ function subscribe(changed: () => void) {
 export function useRoute(addresses: Readonly<Record<string, string | undefined>>) {
   const hash = useSyncExternalStore(subscribe, () => location.hash);
   const address = hash.slice("#/".length);
-  return { key: hash.startsWith(BY_KEY) ? hash.slice(BY_KEY.length) : addresses[address], isHome: address === "" };
+  const isByKey = hash.startsWith(BY_KEY);
+  return { key: isByKey ? hash.slice(BY_KEY.length) : Object.hasOwn(addresses, address) ? addresses[address] : undefined, isByKey, isHome: address === "" };
 }

@@ -44,5 +44,9 @@ export async function startSession(user: string, onLogout: (deleted: Promise<unk
     localStorage.removeItem(USER);
     onLogout(documents.logout());
   });
+  addEventListener("beforeunload", (event) => {
+    const { storage, server } = documents.status.snapshot();
+    if (storage === "failed" && server !== "synced") event.preventDefault();
+  });
   return { user, settings, documents };
 }

@@ -36,6 +36,10 @@ function Thread({ thread, editor }: { thread: ThreadField; editor: Editor }) {
     const range = { from: editor.view.posAtDOM(parts[0], 0), to: editor.view.posAtDOM(last, last.childNodes.length) };
     editor.chain().setTextSelection(range).focus().run();
   };
+  const reply = (text: string) => {
+    thread.messages.push({ author: user, text, time: Date.now() });
+    if (isResolved) thread.isResolved.set(false);
+  };
   return (
     <div className="thread" data-resolved={isResolved}>
       <div className="about">
@@ -50,7 +54,7 @@ function Thread({ thread, editor }: { thread: ThreadField; editor: Editor }) {
           <p>{text}</p>
         </div>
       ))}
-      {!isResolved && <LineForm label="Reply" action="Send" onSubmit={(text) => thread.messages.push({ author: user, text, time: Date.now() })} />}
+      <LineForm label="Reply" action="Send" isClosed={isResolved} onSubmit={reply} />
     </div>
   );
 }

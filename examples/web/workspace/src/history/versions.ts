@@ -9,8 +9,9 @@ export type PageVersions = Versions<typeof pageSchema>;
 export type View = MemoryDoc<typeof pageSchema>;
 
 const PAUSE_MS = 10_000;
+const GAP_MS_MAX = 120_000;
 
-/** The versions of a page. One is saved as soon as it has content, and whenever editing pauses. */
+/** The versions of a page. One is saved as soon as it has content, whenever editing pauses, and now and then if it does not. */
 export function useVersions(doc: PageDoc): { versions?: PageVersions; error?: unknown } {
   const [versions, setVersions] = useState<PageVersions>();
   const [error, setError] = useState<unknown>();
@@ -20,6 +21,7 @@ export function useVersions(doc: PageDoc): { versions?: PageVersions; error?: un
     const save = () => versions.save().then(() => setError(undefined), setError);
     let hasBegun = doc.root.body.length > 0 || doc.root.board.size > 0;
     let timer = hasBegun ? setTimeout(save) : undefined;
+    const regular = setInterval(() => hasBegun && save(), GAP_MS_MAX);
     const stop = doc.subscribe(() => {
       clearTimeout(timer);
       timer = setTimeout(save, hasBegun ? PAUSE_MS : 0);
@@ -27,6 +29,7 @@ export function useVersions(doc: PageDoc): { versions?: PageVersions; error?: un
     });
     return () => {
       clearTimeout(timer);
+      clearInterval(regular);
       stop();
     };
   }, [doc, versions]);
