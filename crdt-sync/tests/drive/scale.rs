@@ -96,6 +96,27 @@ async fn up_to_a_thousand_clients_in_one_document() {
     crowd(1, 1_000).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn above_the_bound_on_memory_only_documents_with_clients_stay_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let relay = Program::start(&configure(folder.path(), "document_idle_seconds = 3600\ndocuments_memory_bytes = 1"));
+    let (stays, leaves, reader) = (board("stays"), board("leaves"), board("leaves"));
+    let [_link, link] = [&stays, &leaves].map(|client| websocket::connect(client, relay.address.clone()));
+    for client in [&stays, &leaves] {
+        client.edit(|board| board.notes().entry("name").write("here")).await.unwrap();
+        assert!(client.spread(1, LONG).await);
+    }
+    drop(link);
+    let closed = async {
+        while !relay.get("/metrics").await.contains("crdt_relay_documents_open 1\n") {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(LONG, closed).await.expect("the document without clients is closed");
+    let _link = websocket::connect(&reader, relay.address.clone());
+    until(|| note(&reader, "name").is_some()).await;
+}
+
 /// Nodes with durable stores, all linked with all. They write in turn, and then all at once.
 async fn mesh(count: usize, edits: usize) {
     let folder = tempfile::tempdir().unwrap();
