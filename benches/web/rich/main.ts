@@ -82,7 +82,7 @@ async function keystrokes(): Promise<string[]> {
   }
   const lines = Object.entries(times).map(([name, all]) => {
     const medians = all.map((each) => each.sort((one, other) => one - other)[each.length >> 1]);
-    return row(name, ...medians.map((ms) => `${ms.toPrecision(3)} ms`), (medians[0] / medians[1]).toFixed(2));
+    return row(name, ...medians.map((ms) => `${ms.toPrecision(3)} ms`), `${(medians[0] / medians[1]).toFixed(2)}: ${medians[0] <= medians[1] ? "met" : "**missed**"}`);
   });
   return [...head("keystroke", ...NAMES, "× y-prosemirror (target ≤ 1)"), ...lines];
 }
