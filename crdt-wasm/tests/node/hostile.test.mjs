@@ -24,9 +24,7 @@ test("golden states of structs and documents are read, and written as they were"
 });
 
 test("every golden file with any byte changed, or cut anywhere, merges or is refused, and a refusal changes nothing", () => {
-  const doc = open();
-  raw.insert(doc, raw.field(doc, 0, utf8("tags"), 10), value("here"));
-  let state = answer(raw.state(doc));
+  let doc, state;
   const told = { merged: 0, refused: 0 };
   const offer = (bytes) => {
     const [code] = raw.merge(doc, bytes, 0, 0);
@@ -40,6 +38,9 @@ test("every golden file with any byte changed, or cut anywhere, merges or is ref
     assert.equal(Buffer.compare(answer(raw.state(doc)), state), 0);
   };
   for (const name of files) {
+    doc = open();
+    raw.insert(doc, raw.field(doc, 0, utf8("tags"), 10), value("here"));
+    state = answer(raw.state(doc));
     const bytes = hex(readFileSync(new URL(name, golden), "utf8"));
     for (let at = 0; at < bytes.length; at++) {
       offer(bytes.slice(0, at));
@@ -49,8 +50,8 @@ test("every golden file with any byte changed, or cut anywhere, merges or is ref
         offer(broken);
       }
     }
+    raw.dispose(doc);
   }
-  raw.dispose(doc);
   console.log(`${files.length} files: ${told.refused} refused, ${told.merged} merged`);
   assert(told.refused > 10_000 && told.merged > 100, JSON.stringify(told));
 });

@@ -118,7 +118,7 @@ test("a page that is loaded again and again without an edit leaves nothing behin
   }));
   await page.evaluate(() => open("idle").then(() => doc.edit(() => doc.root.stock.increment()).stored));
   const before = await rows();
-  for (let load = 0; load < 10; load++) {
+  for (let load = 0; load < (process.env.SHORT ? 3 : 10); load++) {
     await page.reload();
     await until(() => page.evaluate(() => window.ready));
     await page.evaluate(() => open("idle"));
