@@ -2,8 +2,9 @@
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
-import { extname, join } from "node:path";
+import { basename, extname, join } from "node:path";
 
+import { build } from "esbuild";
 import { chromium } from "playwright-core";
 
 import { until } from "../wait.mjs";
@@ -28,16 +29,25 @@ const PAGE = `<!doctype html><meta charset="utf-8"><title>test</title><script ty
 
 const POLICY = "default-src 'self'; script-src 'self' 'unsafe-inline' 'wasm-unsafe-eval'; connect-src *";
 
+/** The entries in a few files, by their URLs. A page takes a second longer to load each module alone. */
+async function bundled(dist) {
+  const entryPoints = ["index", "slim", "connect", "store", "documents"].map((name) => join(dist, `${name}.js`));
+  const { outputFiles } = await build({ entryPoints, outdir: "/dist", bundle: true, splitting: true, format: "esm", write: false });
+  return Object.fromEntries(outputFiles.map(({ path, contents }) => [`/dist/${basename(path)}`, contents]));
+}
+
 /** Serves the package in `dist`, the page, and these programs besides. */
 export async function startSite(policy = POLICY, programs = {}, dist = DIST) {
+  const bundles = process.env.SHORT && dist === DIST ? await bundled(dist) : {};
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url, "http://localhost");
     response.setHeader("Content-Security-Policy", policy);
+    const program = programs[pathname] ?? bundles[pathname];
+    if (program) return response.setHeader("Content-Type", "text/javascript").end(program);
     if (pathname.startsWith("/dist/") && existsSync(join(dist, pathname.slice(6)))) {
       response.setHeader("Content-Type", TYPES[extname(pathname)] ?? "text/plain");
       return response.end(readFileSync(join(dist, pathname.slice(6))));
     }
-    if (pathname in programs) return response.setHeader("Content-Type", "text/javascript").end(programs[pathname]);
     if (pathname !== "/") return response.writeHead(404).end();
     response.setHeader("Content-Type", "text/html").end(PAGE);
   });
