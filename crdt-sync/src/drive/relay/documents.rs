@@ -201,6 +201,10 @@ pub struct Guest {
     _held: Option<Arc<()>>,
 }
 
+// A program reaches only the node.
+impl std::panic::UnwindSafe for Guest {}
+impl std::panic::RefUnwindSafe for Guest {}
+
 impl Guest {
     /// The node of the document.
     #[must_use]
