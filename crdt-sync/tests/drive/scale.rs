@@ -7,7 +7,7 @@ use crdt_sync::drive::{Workers, tcp, websocket};
 use futures_util::{StreamExt as _, stream};
 
 use super::operator::{Program, configure};
-use super::relay::{Board, board, note};
+use super::relay::{Board, board, note, until};
 use super::*;
 
 const LONG: Duration = Duration::from_secs(60);
