@@ -38,7 +38,8 @@ async function bundled(dist) {
 
 /** Serves the package in `dist`, the page, and these programs besides. */
 export async function startSite(policy = POLICY, programs = {}, dist = DIST) {
-  const bundles = process.env.SHORT && dist === DIST ? await bundled(dist) : {};
+  const isAsBuilt = dist === DIST && !Object.keys(programs).some((path) => path.startsWith("/dist/"));
+  const bundles = process.env.SHORT && isAsBuilt ? await bundled(dist) : {};
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url, "http://localhost");
     response.setHeader("Content-Security-Policy", policy);

@@ -159,14 +159,14 @@ test("tabs that race for ids, die and come back never share one, and the pool st
   for (const page of pages) await page.close();
 });
 
-test("without the lock two tabs would share an id; then the number in each write keeps the older one out", async () => {
+test("without the lock two tabs would share an id; then the number in each write keeps the older one out", async (context) => {
   const good = readFileSync(new URL("../../dist/store/locks.js", import.meta.url), "utf8");
   const broken = good.replace("if (!lock)", "if (false)");
   assert.notEqual(broken, good);
-  await browser.context.route("**/dist/store/locks.js", (route) => route.fulfill({ body: broken, contentType: "text/javascript" }));
-  const [a, b] = [await browser.tab(site.url), await browser.tab(site.url)];
+  const lockless = await startSite(undefined, { "/dist/store/locks.js": broken });
+  context.after(lockless.stop);
+  const [a, b] = [await browser.tab(lockless.url), await browser.tab(lockless.url)];
   const ids = [await a.evaluate(() => open("robbed", [])), await b.evaluate(() => open("robbed", []))];
-  await browser.context.unroute("**/dist/store/locks.js");
   assert.equal(ids[0], ids[1], "the lock is what keeps them apart");
   const write = (page) => page.evaluate(() => doc.edit(() => doc.root.stock.increment()).stored.then(() => "stored", ({ code }) => code));
   assert.equal(await write(b), "stored");
