@@ -50,7 +50,7 @@ for (const [axis, isHeard] of RUNS) {
     for (const [operation, { counts, mayGrow }] of many) {
       assert.ok(counts["blocks of JavaScript"] > 0 && counts["instructions of its arrival"] !== 0, `${operation} is counted`);
       for (const [what, count] of Object.entries(counts)) {
-        const before = (few.get(operation).medians ?? few.get(operation).counts)[what];
+        const before = few.get(operation).counts[what];
         const line = `${operation}: ${before} to ${count} ${what}`;
         if (only) console.log(`${axis}: ${line}`);
         if (!(count <= before * (mayGrow ? LINEAR : FLAT))) grown.push(line);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createDoc, elementsOf, takeBlocks, takeInstructions } from "./meter.mjs";
 import { NEVER_UNDONE } from "./table.mjs";
 
-/** The cheapest round counts: now and then a table grows, or a log is cut. It is compared with the median at N, as a round can be lucky, too. */
+/** The cheapest round counts: now and then a table grows, or a log is cut. */
 const ROUNDS = 3;
 /** The size of each field on the other axes. */
 const SMALL = 12;
@@ -61,11 +61,10 @@ export async function measure(rows, axis, n, isHeard) {
   const all = rows.flatMap(([name, row]) => Object.entries(row.operations).map(([member, operation]) => ({ name, member, row, run: operation, ...operation })));
   const costs = new Map([...wholeDocument(pair.there), visitorMerged(pair.there, rows)]);
   for (const operation of all.sort((a, b) => Boolean(a.empties) - Boolean(b.empties))) {
-    const rounds = {};
-    const note = (what, count) => (rounds[what] ??= []).push(count);
-    const pick = (share) => Object.fromEntries(Object.entries(rounds).map(([what, counts]) => [what, counts.sort((a, b) => a - b)[Math.floor(share * (counts.length - 1))]]));
+    const counts = {};
+    const note = (what, count) => (counts[what] = Math.min(counts[what] ?? Infinity, count));
     for (let left = operation.empties ? 1 : ROUNDS; left > 0; left--) await round(pair, operation, note, left === 1);
-    costs.set(`${operation.name}.${operation.member}`, { counts: pick(0), medians: pick(0.5), mayGrow: operation.growsWith?.includes(axis) });
+    costs.set(`${operation.name}.${operation.member}`, { counts, mayGrow: operation.growsWith?.includes(axis) });
   }
   assert.deepEqual(pair.there.encode(), pair.here.encode());
   for (const doc of [pair.here, pair.there]) doc.dispose();
