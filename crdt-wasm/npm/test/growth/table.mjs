@@ -129,7 +129,8 @@ export const TABLE = {
     delete: (f) => f.delete(middle(f), 1),
     splice: (f) => f.splice(middle(f), 2, "yz"),
     apply: (f) => f.apply([{ retain: 1 }, { insert: "x" }, { retain: middle(f) }, { delete: 1 }]),
-    update: whole((f, n) => f.update(`${n} ${f}`)),
+    // Its undo takes one of two costs, a factor of two apart, after 30 steps of history as after 10,000. `apply` checks the same edits.
+    update: { ...whole((f, n) => f.update(`${n} ${f} ${n}`)), growsWith: ["size", "history"] },
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
     onSplice: (f) => f.onSplice(() => {})(),

@@ -163,8 +163,10 @@ test(`a client of ${RELEASE} that meets a new type is refused, and its edits arr
   writer.root.orSet.add("before");
   await until(() => doc.root.orSet.has("before"));
   writer.root.pages.create("root", "new");
-  await isToldToUpdate(link, context);
-  await isToldToUpdate(old.link(await open(old), relay), context);
+  // The `webSocket` of that release shows every refusal of a frame so.
+  const isRefused = RELEASE === "acf4c4a" ? ({ status }) => until(() => status.snapshot().state === "offline") : isToldToUpdate;
+  await isRefused(link, context);
+  await isRefused(old.link(await open(old), relay), context);
   await doc.edit(() => doc.root.orSet.add("unsent")).stored;
   await doc.dispose();
   const updated = await open(today, { ...withTree, store: today.fileStore(join(folder, "linked")) });
