@@ -129,7 +129,7 @@ export const TABLE = {
     delete: (f) => f.delete(middle(f), 1),
     splice: (f) => f.splice(middle(f), 2, "yz"),
     apply: (f) => f.apply([{ retain: 1 }, { insert: "x" }, { retain: middle(f) }, { delete: 1 }]),
-    // Its undo takes one of two costs, a factor of two apart, after 30 steps of history as after 10,000. `apply` checks the same edits.
+    // The cost of its undo varies by a factor of two, but is about the same after 30 steps and after 10,000. `apply` keeps the strict bound.
     update: { ...whole((f, n) => f.update(`${n} ${f} ${n}`)), growsWith: ["size", "history"] },
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },

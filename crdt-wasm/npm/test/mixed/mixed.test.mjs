@@ -163,7 +163,7 @@ test(`a client of ${RELEASE} that meets a new type is refused, and its edits arr
   writer.root.orSet.add("before");
   await until(() => doc.root.orSet.has("before"));
   writer.root.pages.create("root", "new");
-  // The `webSocket` of that release shows every refusal of a frame so.
+  // The `webSocket` of acf4c4a shows a Refuse frame as `offline`.
   const isRefused = RELEASE === "acf4c4a" ? ({ status }) => until(() => status.snapshot().state === "offline") : isToldToUpdate;
   await isRefused(link, context);
   await isRefused(old.link(await open(old), relay), context);
