@@ -36,7 +36,7 @@ for (const [name, place, words] of [["Bun", ["@oven", "bin/bun"], ["run"]], ["De
   });
 
   test(`${name} tries a port that refuses again soon, and reaches it once it listens`, () => {
-    for (const file of ["help.mjs", "refused.mjs"]) copyFileSync(join(import.meta.dirname, "..", file), join(project.root, file));
+    for (const file of ["help.mjs", "wait.mjs", "refused.mjs"]) copyFileSync(join(import.meta.dirname, "..", file), join(project.root, file));
     assert.equal(project.run(program(...place), ...words, "refused.mjs"), "crdt.v1");
   });
 }
