@@ -11,6 +11,7 @@ mod releases {
     mod logs;
     mod newer;
     mod nodes;
+    mod notebook;
     mod parcels;
     mod samples;
     mod stores;

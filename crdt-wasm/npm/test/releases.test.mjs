@@ -6,12 +6,15 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 
 import { connect, createDoc, openDoc, openPresence, t } from "crdt-wasm";
+import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore, splitRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
+import { authorsOf, openVersions } from "crdt-wasm/versions";
 
 import { make, until } from "./help.mjs";
-import { bytesOf, fixture, placeFiles, RELEASES } from "./releases/fixtures.mjs";
+import { bytesOf, fixture, packedFixtures, placeFiles, RELEASES, writeFiles } from "./releases/fixtures.mjs";
+import { readLibrary } from "./releases/library.mjs";
 import { dataOf, documentId, editAll, FIELDS, schemaOf } from "./releases/sample.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
@@ -82,6 +85,13 @@ for (const release of RELEASES) {
     doc.merge(bytesOf(recorded.whole));
     assert.deepEqual((await read(30_000)).value, recorded.data);
     assert.equal(doc.root.text.resolve(bytesOf(recorded.anchor.bytes)), recorded.anchor.at);
+  });
+}
+
+for (const [release, { files }] of packedFixtures("library")) {
+  test(`the list of documents and the versions of ${release} open whole in a fileStore`, async () => {
+    const store = fileStore(writeFiles(join(folder, `library of ${release}`), files.stored));
+    assert.deepEqual(await readLibrary({ openDocuments, openVersions, authorsOf, t }, store, files.expected.fields), files.expected);
   });
 }
 

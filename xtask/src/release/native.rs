@@ -4,9 +4,6 @@ use std::path::Path;
 
 use crate::run::{self, Outcome};
 
-/// The release without texts, lists, voters, feeds, tokens, engines and sequencers.
-const FIRST: &str = "b7c24c6";
-
 /// Builds the writer against the checkout, and runs it.
 pub(super) fn record(checkout: &Path, release: &str) -> Outcome {
     let samples = run::root().join("crdt-sync/tests/releases");
@@ -26,8 +23,6 @@ pub(super) fn record(checkout: &Path, release: &str) -> Outcome {
 fn manifest(checkout: &Path, main: &Path, release: &str) -> String {
     let [core, sync, main] = [checkout.join("crdt-core"), checkout.join("crdt-sync"), main.to_owned()]
         .map(|path| serde_json::Value::from(path.to_string_lossy()));
-    let (default, later) =
-        if release == FIRST { ("", "") } else { (r#""later""#, r#""crdt-sync/feed", "crdt-sync/engine""#) };
     format!(
         r#"[package]
 name = "writer-{release}"
@@ -39,16 +34,12 @@ path = {main}
 
 [dependencies]
 crdt-core = {{ path = {core}, features = ["serde"] }}
-crdt-sync = {{ path = {sync}, features = ["relay"] }}
+crdt-sync = {{ path = {sync}, features = ["relay", "feed", "engine"] }}
 futures-util = {{ version = "0.3", default-features = false }}
 miniz_oxide = "0.8"
 serde_json = "1"
 tempfile = "3"
 tokio = "1"
-
-[features]
-default = [{default}]
-later = [{later}]
 
 [workspace]
 "#

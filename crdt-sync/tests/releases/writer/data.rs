@@ -30,14 +30,11 @@ pub(crate) fn every_kind(document: &mut Edit<'_, Document>) {
     document.lww_map("settings").insert(stamp, "theme", "dark");
     document.lww_map("settings").remove(stamp, "font");
     document.record("address").register("city").write("Oslo");
-    #[cfg(feature = "later")]
-    {
-        document.grow_map("halls").g_counter("east").increment(8).unwrap();
-        document.text("note").push("hello, wide 🌍");
-        document.text("note").remove(5..11);
-        ["wash", "cook"].into_iter().for_each(|chore| document.list("chores").push().register(()).write(chore));
-        document.list("chores").move_to(1, 0);
-    }
+    document.grow_map("halls").g_counter("east").increment(8).unwrap();
+    document.text("note").push("hello, wide 🌍");
+    document.text("note").remove(5..11);
+    ["wash", "cook"].into_iter().for_each(|chore| document.list("chores").push().register(()).write(chore));
+    document.list("chores").move_to(1, 0);
 }
 
 /// What is done offline after [`every_kind`].
@@ -46,9 +43,6 @@ pub(crate) fn unsent(document: &mut Edit<'_, Document>) {
     document.register("draft").write("not sent yet");
     // Entries under a long key may share a row.
     (0..40_u64).for_each(|number| _ = document.map("stock").set("long ".repeat(100)).insert(number));
-    // Later releases make no such name, but have to keep it.
-    #[cfg(not(feature = "later"))]
-    document.flag("name ".repeat(300)).enable();
 }
 
 fn every_value() -> Value {
@@ -85,7 +79,6 @@ pub(crate) fn write() {
     save("alone.json", serde_json::to_vec(&state).unwrap());
     crate::save_list("alone.deltas", [first.encode(), second.encode()]);
     crate::save_list("alone.dots", [state.live().encode(), state.seen().version().encode(), state.summary().encode()]);
-    #[cfg(feature = "later")]
     save("alone.anchor", state.text("note").unwrap().anchor(3, crdt_core::Side::After).encode());
     let plain = [
         GCounter::new().increment(id(1), 3).unwrap().encode(),

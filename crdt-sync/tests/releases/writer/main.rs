@@ -1,16 +1,15 @@
 //! Writes a sample of all that a release stores and sends. `cargo xtask release add COMMIT native` builds it against that
-//! release. The feature `later` stands for what `b7c24c6` lacks.
+//! release.
 //!
 //! Each file is packed with zlib.
 
 #[path = "../common.rs"]
 mod common;
 mod data;
-#[cfg(feature = "later")]
 #[path = "../logs.rs"]
 mod logs;
-#[cfg(feature = "later")]
 mod nodes;
+mod notebook;
 mod replicas;
 
 use std::fs;
@@ -26,14 +25,23 @@ async fn main() {
     std::env::set_current_dir(&folder).unwrap();
     data::write();
     replicas::write();
+    notebook::write();
+    settings(checkout);
     relay().await;
-    #[cfg(feature = "later")]
     nodes::write().await;
     // The release's own tests prove that it writes these: a frame of every kind.
     for (link, _) in common::LINKS {
         fs::copy(checkout.join(format!("crdt-sync/tests/golden/{link}.v1.txt")), format!("{link}.kinds")).unwrap();
     }
     pack(folder.path(), to);
+}
+
+/// The examples of the relay's manual, which has each setting.
+fn settings(checkout: &Path) {
+    let pages = ["crdt-sync/RELAY.md", "docs/postgres.md"].map(|page| fs::read_to_string(checkout.join(page)).unwrap());
+    let blocks =
+        pages.iter().flat_map(|page| page.split("```toml\n").skip(1)).filter_map(|rest| rest.split("```").next());
+    save_list("settings", blocks.filter(|block| RelayConfig::parse(block).is_ok()).map(Vec::from));
 }
 
 async fn relay() {

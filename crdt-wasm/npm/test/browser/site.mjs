@@ -31,7 +31,7 @@ const POLICY = "default-src 'self'; script-src 'self' 'unsafe-inline' 'wasm-unsa
 
 /** The entries in a few files, by their URLs. A page takes a second longer to load each module alone. */
 async function bundled(dist) {
-  const entryPoints = ["index", "slim", "connect", "store", "documents"].map((name) => join(dist, `${name}.js`));
+  const entryPoints = ["index", "slim", "connect", "store", "documents", "versions"].map((name) => join(dist, `${name}.js`));
   const { outputFiles } = await build({ entryPoints, outdir: "/dist", bundle: true, splitting: true, format: "esm", write: false });
   return Object.fromEntries(outputFiles.map(({ path, contents }) => [`/dist/${basename(path)}`, contents]));
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { startRelay } from "../browser/relay.mjs";
 import { until } from "../wait.mjs";
-import { fixture, RELEASES } from "./fixtures.mjs";
+import { fixture, packedFixtures, RELEASES } from "./fixtures.mjs";
 
 /** Puts a database into a page, and gives the page `sample`, `dump` and the `options` of its document. */
 const prepare = (page, recorded) =>
@@ -50,6 +50,18 @@ export function testDatabases(tab) {
       await until(() => page.evaluate(() => other.root.orSet.has("unsent") && doc.status.snapshot().unacked === 0));
       assert.deepEqual(await page.evaluate(() => sample.dataOf(other)), expected.data);
       await page.evaluate(() => doc.dispose());
+    });
+  }
+
+  for (const [release, { indexedDb }] of packedFixtures("library")) {
+    test(`the list of documents and the versions of ${release} open whole in IndexedDB`, async (context) => {
+      const found = await (await tab(context)).evaluate(async ({ stored, expected }) => {
+        const [{ readLibrary }, { restore }] = [await import("/releases/library.mjs"), await import("/releases/database.mjs")];
+        await Promise.all(stored.map(restore));
+        const all = { ...crdt, ...(await import("/dist/documents.js")), ...(await import("/dist/versions.js")) };
+        return readLibrary(all, store.indexedDb(), expected.fields);
+      }, indexedDb);
+      assert.deepEqual(found, indexedDb.expected);
     });
   }
 

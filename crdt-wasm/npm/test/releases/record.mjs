@@ -2,6 +2,7 @@
 import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 
 import { startVoters } from "../browser/relay.mjs";
 import { startBrowser, startSite } from "../browser/site.mjs";
@@ -9,6 +10,8 @@ import { until } from "../wait.mjs";
 import { apiOf, reportOf } from "./api.mjs";
 import { loadCheckout } from "./checkout.mjs";
 import { PROGRAMS } from "./fixtures.mjs";
+import { fillLibrary, readLibrary } from "./library.mjs";
+import { filesOf, recordRelay } from "./relay.mjs";
 import { dataOf, documentId, editAll, fill, schemaOf } from "./sample.mjs";
 
 const [checkout, release] = process.argv.slice(2);
@@ -62,18 +65,38 @@ async function recordRows(initial) {
   return { ...expected, id: base64(kept.id), pieces: (await kept.load()).map(base64) };
 }
 
-async function recordDatabase(initial) {
+async function inPage(f, argument) {
   const [site, browser] = [await startSite(undefined, PROGRAMS, join(crdt.folder, "dist")), await startBrowser()];
   try {
-    return await (await browser.tab(site.url)).evaluate(async (bytes) => {
-      const [sample, { dump }] = [await import("/releases/sample.mjs"), await import("/releases/database.mjs")];
-      const expected = await sample.fill(window.crdt, window.store.indexedDb(), Uint8Array.from(bytes));
-      return { ...expected, database: await dump(`crdt:${sample.documentId}`) };
-    }, [...initial]);
+    return await (await browser.tab(site.url)).evaluate(f, argument);
   } finally {
     await browser.stop();
     site.stop();
   }
+}
+
+const recordDatabase = (initial) =>
+  inPage(async (bytes) => {
+    const [sample, { dump }] = [await import("/releases/sample.mjs"), await import("/releases/database.mjs")];
+    const expected = await sample.fill(window.crdt, window.store.indexedDb(), Uint8Array.from(bytes));
+    return { ...expected, database: await dump(`crdt:${sample.documentId}`) };
+  }, [...initial]);
+
+const recordLibraryInPage = () =>
+  inPage(async () => {
+    const [library, { dump }] = [await import("/releases/library.mjs"), await import("/releases/database.mjs")];
+    const all = { ...window.crdt, ...(await import("/dist/documents.js")), ...(await import("/dist/versions.js")) };
+    await library.fillLibrary(all, window.store.indexedDb());
+    const stored = await Promise.all((await indexedDB.databases()).map(({ name }) => dump(name)));
+    return { stored, expected: await library.readLibrary(all, window.store.indexedDb()) };
+  });
+
+async function recordLibraryInFiles() {
+  const root = mkdtempSync(join(tmpdir(), "crdt-library-"));
+  await fillLibrary(crdt, crdt.fileStore(root));
+  const recorded = { stored: filesOf(root), expected: await readLibrary(crdt, crdt.fileStore(root)) };
+  rmSync(root, { recursive: true });
+  return recorded;
 }
 
 // Elsewhere first, so that a failure leaves no half of a release.
@@ -85,6 +108,9 @@ save("bytes", bytes);
 save("rows", await recordRows(whole));
 save("files", await fill(crdt, crdt.fileStore(join(folder, "files")), whole));
 save("indexeddb", await recordDatabase(whole));
+const pack = (name, value) => writeFileSync(join(folder, `${name}.json.gz`), gzipSync(JSON.stringify(value)));
+pack("library", { files: await recordLibraryInFiles(), indexedDb: await recordLibraryInPage() });
+pack("relay", await recordRelay(crdt));
 writeFileSync(join(folder, "api.txt"), reportOf(apiOf(crdt.folder)));
 cpSync(folder, target, { recursive: true });
 rmSync(folder, { recursive: true });
