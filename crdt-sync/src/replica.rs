@@ -115,8 +115,8 @@ impl<S: DotStore> Replica<S> {
         self.journal.received()
     }
 
-    /// The dots of all edits made under the current id, and under the last three before it that this replica has used since
-    /// it was opened.
+    /// The dots of all edits made with this store, also under its earlier ids. Ids before the last three are left out once
+    /// all active replicas have their edits.
     #[must_use]
     pub fn written(&self) -> DotSet {
         self.view().written()

@@ -192,9 +192,10 @@ pub struct Meta {
     /// For each id, the first of the edits that were made here and not sent to anybody yet; see
     /// [`Event::Contested`](crate::Event::Contested).
     pub unshown: DotSet,
-    /// The last openings of this store, oldest first, each with the last counter of its id when it began.
+    /// The last openings of this store, oldest first, each with the last counter of its id when it began. A row with the
+    /// nonce 0 is an earlier id of this store, with its last counter.
     pub openings: Vec<Opening>,
-    /// Openings of other stores, each with the last counter that it was heard to have.
+    /// Openings of other stores, each with the last counter that it was heard to have. A row with the nonce 0 only names a peer.
     pub heard: Vec<Opening>,
 }
 

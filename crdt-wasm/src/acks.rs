@@ -66,6 +66,15 @@ impl Acks {
         self.0.iter().map(|writer| writer.last.saturating_sub(writer.acked)).fold(0, u64::saturating_add)
     }
 
+    /// The edits among these that are local and not confirmed.
+    pub(crate) fn unacked_among(&self, received: &DotSet) -> DotSet {
+        let mut dots = DotSet::new();
+        for (id, acked) in self.iter().filter(|(id, acked)| *acked < received.last(*id)) {
+            dots.insert_run(id, acked + 1, received.last(id));
+        }
+        dots
+    }
+
     /// Takes in what [`tell`](Self::tell) wrote in another tab.
     pub(crate) fn join(&mut self, acks: &[u8]) -> Result<(), Code> {
         if !acks.len().is_multiple_of(ACK_BYTES) {

@@ -676,7 +676,10 @@ pub fn health(doc: u32, steady: f64, wall: f64) -> Vec<u8> {
 /// Refuses new batches while others lack so many writes of this replica.
 #[wasm_bindgen]
 pub fn set_window(doc: u32, writes: f64) -> f64 {
-    done(with(doc, |doc| count(writes).map(|writes| doc.window = Some(Window::new(writes)))))
+    done(with(doc, |doc| {
+        let earlier = doc.acks.unacked_among(doc.replica.received());
+        count(writes).map(|writes| doc.window = Some(Window::new(writes, earlier)))
+    }))
 }
 
 fn call(answer: Result<Call, Code>) -> f64 {

@@ -13,6 +13,8 @@ const ASK_AGAIN_MS: u64 = 5_000;
 
 pub(crate) struct Window {
     writes_max: u64,
+    /// The writes of this device that nobody had confirmed when the document was opened. It may have another id by now.
+    earlier: DotSet,
     /// The own writes that most voters have confirmed.
     confirmed: DotSet,
     /// The question that they have not answered yet, and what it is about.
@@ -20,8 +22,8 @@ pub(crate) struct Window {
 }
 
 impl Window {
-    pub(crate) fn new(writes_max: u64) -> Self {
-        Self { writes_max, confirmed: DotSet::new(), asked: None }
+    pub(crate) fn new(writes_max: u64, earlier: DotSet) -> Self {
+        Self { writes_max, earlier, confirmed: DotSet::new(), asked: None }
     }
 
     /// Takes the answer to a call, and says whether the call was the window's own.
@@ -39,8 +41,14 @@ impl Doc {
         self.window.as_ref().is_some_and(|window| self.unconfirmed(window) >= window.writes_max)
     }
 
+    fn written(&self) -> DotSet {
+        let mut own = self.replica.written();
+        self.window.iter().for_each(|window| _ = own.union_with(&window.earlier.intersection(self.replica.received())));
+        own
+    }
+
     fn unconfirmed(&self, window: &Window) -> u64 {
-        let own = self.replica.written();
+        let own = self.written();
         let lacking = |known: &DotSet| own.difference(known).len();
         let others = self.replica.active_among(&own).filter(|(id, _)| *id != self.replica.id());
         let Some(voters) = &self.replica.config().voters else {
@@ -59,7 +67,7 @@ impl Doc {
         if self.replica.config().voters.is_none() || !self.window.as_ref().is_some_and(is_due) {
             return;
         }
-        let own = self.replica.written();
+        let own = self.written();
         let call = self.replica.acknowledge(&own, Ack::Majority, self.by(ASK_AGAIN_MS), self.now);
         if let (Ok(call), Some(window)) = (call, &mut self.window) {
             window.asked = Some((call, own));

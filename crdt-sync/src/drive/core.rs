@@ -8,7 +8,6 @@ pub(super) mod calls;
 mod clock;
 pub(super) mod disk;
 mod events;
-pub(super) mod have;
 #[cfg(feature = "websocket")]
 pub(super) mod home;
 pub(super) mod later;
@@ -45,7 +44,6 @@ use self::clock::Clock;
 pub(super) use self::clock::now_since;
 use self::disk::{Disk, Store, Task};
 pub(super) use self::events::Events;
-use self::have::Have;
 use self::link::Outgoing;
 use self::mailbox::Mailbox;
 use self::observer::Observer;
@@ -74,7 +72,10 @@ pub(super) struct Driver<R: ?Sized = dyn AnyReplica> {
     pub(super) limits: Limits,
     pub(super) disk: Disk,
     pub(super) durable: Arc<Watch<Durable>>,
-    pub(super) have: Arc<Watch<Have>>,
+    /// How often a peer has come, or has said that it has edits from here.
+    pub(super) confirmations: Watch<u64>,
+    /// Whether it was closed, or its store has failed.
+    pub(super) has_ended: Watch<bool>,
     /// How often the data has changed.
     pub(super) changes: Watch<u64>,
     this: Weak<Driver>,
@@ -143,7 +144,8 @@ impl<S: Data> Core<S> {
             closed: AtomicBool::new(false),
             disk: Disk::new(storage, workers.stores.jobs.clone(), store::reporter(this.clone())),
             durable: Arc::new(Watch::new(Durable { ticket, ..Durable::default() })),
-            have: Arc::default(),
+            confirmations: Watch::default(),
+            has_ended: Watch::default(),
             changes: Watch::default(),
             this: this.clone(),
             workers: workers.inputs.jobs.clone(),

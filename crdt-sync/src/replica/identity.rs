@@ -2,6 +2,7 @@
 
 mod former;
 mod lend;
+mod past;
 
 use core::time::Duration;
 use std::collections::VecDeque;
@@ -9,13 +10,12 @@ use std::collections::VecDeque;
 use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
 use self::former::Return;
+pub(super) use self::past::NO_OPENING;
+use self::past::Past;
+use super::roster::Roster;
 use crate::storage::{FormerId, Loaded};
 use crate::terms::few::Few;
 use crate::terms::{Config, Durability, Event, Now, Role, Steady};
-
-/// How many ids of this run, besides the present one, are asked about when a node wants to know how far its edits have
-/// spread.
-const EARLIER_MAX: usize = 3;
 
 /// Forged dots must not burn ids without end.
 const FRESH_ID_EVERY: Duration = Duration::from_secs(60);
@@ -25,8 +25,7 @@ pub(super) struct Identity {
     /// Who wrote here before, until a peer has shown how far.
     former: Option<FormerId>,
     back: Return,
-    /// The ids that it had before in this run.
-    earlier: Vec<ReplicaId>,
+    past: Past,
     /// Told to peers, so that two runs under one id are told apart.
     instance: u64,
     /// The identity is in doubt: no edits until `adopt_id`.
@@ -44,11 +43,12 @@ pub(super) struct Identity {
 impl Identity {
     pub(super) fn open(loaded: &Loaded, config: &Config, fresh: ReplicaId, instance: u64, now: Now) -> Self {
         let (writer, former) = writer_of(loaded, config, fresh);
+        let past = loaded.meta.as_ref().map(|meta| Past::open(meta, &loaded.received, writer.id()));
         let mut identity = Self {
             writer,
             former,
             back: Return::default(),
-            earlier: Vec::new(),
+            past: past.unwrap_or_default(),
             instance,
             frozen: false,
             fresh_id_due: now.steady,
@@ -97,8 +97,25 @@ impl Identity {
 
     /// The ids that it has and had, each with its last dot, where it wrote.
     pub(super) fn names(&self, received: &DotSet) -> impl Iterator<Item = (ReplicaId, u64)> {
-        let ids = self.earlier.iter().copied().chain([self.writer.id()]);
-        ids.map(|id| (id, received.last(id))).filter(|(_, last)| *last > 0)
+        self.past.ids().chain([(self.id(), received.last(self.id()))]).filter(|(_, last)| *last > 0)
+    }
+
+    /// Whether this store has or had an id. Peers may still tell of an earlier one as of another replica.
+    pub(super) fn was_own(&self, id: ReplicaId) -> bool {
+        self.is_own(id) || self.past.ids().any(|(earlier, _)| earlier == id)
+    }
+
+    pub(super) fn past(&self) -> &Past {
+        &self.past
+    }
+
+    /// Brings what is remembered up to date before it is stored. `linked` has all names of the peers that may write.
+    pub(super) fn review_past(&mut self, roster: &Roster, linked: impl Iterator<Item = ReplicaId>) {
+        self.past.forget_confirmed(roster);
+        // Whom it meets under a temporary id may have heard nothing of the former one.
+        if self.former.is_none() {
+            self.past.note_peers(linked);
+        }
     }
 
     /// Whether it is one of the voters, perhaps one that has no vote yet.
@@ -110,14 +127,7 @@ impl Identity {
     pub(super) fn switch_to(&mut self, received: &DotSet, writer: Writer) {
         let before = core::mem::replace(&mut self.writer, writer).id();
         self.former = None;
-        self.earlier.retain(|id| *id != self.writer.id());
-        if received.last(before) > 0 {
-            self.earlier.push(before);
-            // A peer that takes one id after the other away must not make this list long.
-            if self.earlier.len() > EARLIER_MAX {
-                self.earlier.remove(0);
-            }
-        }
+        self.past.switch(before, self.writer.id(), received);
     }
 
     /// Stops edits, and asks the driver for a fresh id.

@@ -44,6 +44,8 @@ struct Member {
     /// stable by then.
     repaired: bool,
     heard: Steady,
+    /// Only others have told of it. It may be one more name of a store that has changed its id.
+    is_hearsay: bool,
     known: Known,
     /// Runs that it was said to have since those of `known` were counted.
     runs_added: usize,
@@ -102,6 +104,7 @@ impl Roster {
                 standing: Standing::Active,
                 repaired: true,
                 heard: now,
+                is_hearsay: false,
                 known: Known::of(known.clone()),
                 runs_added: 0,
             })
@@ -122,7 +125,7 @@ impl Roster {
     pub(crate) fn heard(&mut self, replica: ReplicaId, has: &DotSet, now: Steady, limits: &Limits) -> bool {
         self.now = self.now.max(now);
         if let Some(member) = self.members.get_mut(&replica) {
-            member.heard = now;
+            (member.heard, member.is_hearsay) = (now, false);
             self.learn(replica, has, limits);
             return false;
         }
@@ -130,8 +133,14 @@ impl Roster {
         if self.members.len() >= limits.roster_max {
             return false;
         }
-        let joining =
-            Member { standing: Standing::Joining, repaired: false, heard: now, known: Known::default(), runs_added: 0 };
+        let joining = Member {
+            standing: Standing::Joining,
+            repaired: false,
+            heard: now,
+            is_hearsay: false,
+            known: Known::default(),
+            runs_added: 0,
+        };
         self.members.insert(replica, Box::new(joining));
         self.learn(replica, has, limits);
         true
@@ -203,6 +212,7 @@ impl Roster {
         } else if self.heard(replica, has, now, limits) {
             // Only those that count are told of.
             self.caught_up(replica, now);
+            self.members.get_mut(&replica).into_iter().for_each(|member| member.is_hearsay = true);
         }
     }
 
@@ -338,8 +348,27 @@ impl Roster {
         active.map(|(replica, member)| (*replica, &member.known))
     }
 
+    /// The replicas that may have said what they have, also those that do not count yet.
+    pub(crate) fn known(&self) -> impl Iterator<Item = (ReplicaId, &Known)> {
+        self.members.iter().map(|(replica, member)| (*replica, &member.known))
+    }
+
+    /// The peers that have these dots on disk.
+    #[cfg(feature = "drive")]
+    pub(crate) fn holders(&self, dots: &DotSet) -> impl Iterator<Item = ReplicaId> {
+        let holds = |member: &Member| !member.is_hearsay && member.known.has(dots);
+        self.members.iter().filter(move |(_, member)| holds(member)).map(|(replica, _)| *replica)
+    }
+
     pub(crate) fn standing(&self, replica: ReplicaId) -> Option<Standing> {
         self.members.get(&replica).map(|member| member.standing)
+    }
+
+    /// A replica has taken its former id back. It has what it had, and counts as it did.
+    pub(crate) fn rename(&mut self, temporary: ReplicaId, former: ReplicaId) {
+        if let Some(member) = self.members.remove(&temporary) {
+            self.members.insert(former, member);
+        }
     }
 
     /// Forgets a replica of our own that is no more: its old id.

@@ -47,7 +47,7 @@ impl View<'_> {
         self.config.durability != Durability::Memory
     }
 
-    /// The dots of the own edits of this run.
+    /// The dots of the edits that were made with this store.
     pub(super) fn written(&self) -> DotSet {
         let mut dots = DotSet::new();
         for (id, last) in self.identity.names(self.received) {

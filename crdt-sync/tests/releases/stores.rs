@@ -13,6 +13,7 @@ use super::samples::{Samples, replaced, until};
 fn assert_whole_and_sent(samples: &Samples, store: impl Storage + 'static) -> Stored {
     let (mut here, mut peer) = (Stored::open(store, config(), 30), samples.peer());
     assert_eq!(*here.replica.state(), samples.state("state"));
+    assert!(here.replica.health(NOW).unshared > 0, "whatever its id is now");
     here.replica.edit(NOW, |document| document.flag("upgraded").enable()).unwrap();
     here.link(&mut peer, LinkKind::Stream);
     assert_eq!(peer.replica.state(), here.replica.state());

@@ -18,6 +18,8 @@ mod feed;
 mod fits;
 mod graves;
 mod identity;
+#[path = "../../../crdt-core/tests/growth/instructions.rs"]
+mod instructions;
 mod layout;
 mod leaf;
 mod lend;
@@ -31,6 +33,7 @@ mod quota;
 #[cfg(feature = "sim")]
 mod ranks;
 mod reading;
+mod reboots;
 mod reclaim;
 mod reopened;
 mod resting;

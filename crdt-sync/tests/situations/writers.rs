@@ -1,7 +1,6 @@
 //! Documents that very many replicas have written to. `WRITERS=100000` runs these with the default limits.
 
-#[path = "../../../crdt-core/tests/growth/instructions.rs"]
-mod instructions;
+use crate::instructions;
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -253,6 +252,7 @@ fn merge_a_visitor(net: &mut Net, at: usize, n: u64) {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
 fn an_edit_or_a_merge_costs_what_it_does_with_ten_writers() {
     if !instructions::is_counted_here() {
         return;

@@ -8,6 +8,8 @@ mod hosted;
 mod losses;
 mod memory;
 mod pace;
+#[cfg(feature = "relay")]
+mod reboots;
 mod storm;
 mod tricks;
 

@@ -127,3 +127,19 @@ test("each call with a time limit is reported once, with what became of it", asy
   const { asked, achieved, ms } = spans[2];
   assert.deepEqual([asked, achieved, ms >= 25], [["quorum"], ["eventual", "session"], true]);
 });
+
+test("the window stays full over a reload under a new id, until the voter has the edits", async (context) => {
+  const [kept, options] = [memoryStore(), { voters: [voters[0]] }];
+  const store = { open: async (...given) => ({ ...(await kept.open(...given)), id: undefined }) };
+  const open = () => openDoc({ ...options, schema, documentId: "a document", store, window: 2 });
+  const before = await open();
+  for (const tag of "ab") before.root.tags.add(tag);
+  const { replicaId } = before;
+  await before.dispose();
+  const [doc, voter] = [await open(), await server(0, options)];
+  context.after(() => Promise.all([doc.dispose(), voter.dispose()]));
+  assert.notEqual(doc.replicaId, replicaId);
+  assert.throws(() => doc.root.tags.add("c"), { code: "UNAVAILABLE" });
+  link(doc, voter);
+  await until(() => doc.health().takesEdits);
+});

@@ -3,7 +3,7 @@
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Data;
-use crate::replica::{Health, Replica, Standing, Transmit};
+use crate::replica::{Health, Replica, Transmit};
 use crate::storage::{Fetch, LogRecord, Persist};
 use crate::terms::{Call, Config, Event, FrameError, LinkKind, Now, PeerId, Steady, Ticket};
 use crate::wire::Stats;
@@ -13,21 +13,12 @@ macro_rules! any_replica {
     ($($(#[$only:meta])? fn $name:ident(self: $this:ty $(, $argument:ident: $kind:ty)*) $(-> $answer:ty)?;)*) => {
         pub(in crate::drive) trait AnyReplica: Send {
             $($(#[$only])? fn $name(self: $this $(, $argument: $kind)*) $(-> $answer)?;)*
-
-            /// How many of its own edits the peer that lags most is not known to have.
-            fn behind(&self) -> u64;
         }
 
         impl<S: Data> AnyReplica for Replica<S> {
             $($(#[$only])? fn $name(self: $this $(, $argument: $kind)*) $(-> $answer)? {
                 Replica::$name(self $(, $argument)*)
             })*
-
-            fn behind(&self) -> u64 {
-                let own = self.written();
-                let others = self.active_among(&own).filter(|(other, _)| *other != self.id());
-                others.map(|(_, has)| own.difference(&has).len()).max().unwrap_or(0)
-            }
         }
     };
 }
@@ -38,7 +29,8 @@ any_replica! {
     fn stats(self: &Self) -> Stats;
     fn health(self: &Self, now: Now) -> Health;
     fn written(self: &Self) -> DotSet;
-    fn standing(self: &Self, replica: ReplicaId) -> Option<Standing>;
+    fn behind(self: &Self) -> u64;
+    fn holders(self: &Self, own: &DotSet) -> usize;
     fn needs_sequencer(self: &Self) -> bool;
     fn adopt_id(self: &mut Self, fresh: ReplicaId, now: Now);
     fn wake_at(self: &mut Self, by: Steady, now: Now) -> Call;

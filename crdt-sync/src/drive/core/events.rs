@@ -57,22 +57,10 @@ impl Driver {
             }
             Event::PeerOpened { peer, replica } => {
                 machine.observers.iter_mut().for_each(|observer| observer.link_opened(*peer, self.now().steady));
-                // It goes on under a fresh id, and is one peer as before.
-                let before = machine.ends.insert(*peer, *replica).filter(|before| before != replica);
-                if let Some(before) = before {
-                    self.have.update(|have| have.by.remove(&before));
-                }
-                // Nor does it count twice if it comes by a new link after a start of its machine.
-                self.have.update(|have| have.by.retain(|id, _| machine.replica.standing(*id).is_some()));
+                machine.ends.insert(*peer, *replica);
+                self.confirmations.update(|count| *count += 1);
             }
-            // Others are served, and not counted.
-            Event::PeerHas { replica, dots } if machine.replica.standing(*replica).is_some() => {
-                let own = machine.replica.written();
-                self.have.update(|have| have.note(*replica, &own, dots));
-            }
-            Event::Dormant(replica) | Event::Retired(replica) => {
-                self.have.update(|have| have.by.remove(replica));
-            }
+            Event::PeerHas { .. } => self.confirmations.update(|count| *count += 1),
             Event::Incompatible { peer, reason } => {
                 if let Some(link) = machine.links.get(peer) {
                     link.refuse(Refusal::of(*reason));
@@ -95,10 +83,7 @@ impl Driver {
                 #[cfg(feature = "tracing")]
                 super::tell::adopted(machine.replica.id(), fresh);
                 machine.replica.adopt_id(fresh, self.now());
-                let own = machine.replica.written();
-                self.have.update(|have| have.keep(&own));
             }
-            Event::Reissued { from, to } => self.have.update(|have| have.reissued = Some((*from, *to))),
             _ => {}
         }
         let is_kept = matches!(event, Event::RolledBack { .. } | Event::Reissued { .. } | Event::Contested { .. });

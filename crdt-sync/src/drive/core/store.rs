@@ -88,8 +88,7 @@ impl Driver {
         machine.replica.persist_failed(machine.given);
         machine.tell_stopped();
         machine.links.values().for_each(Outgoing::cut);
-        // Nobody will say any more that they have something.
-        self.have.update(|have| have.closed = true);
+        self.has_ended.update(|has_ended| *has_ended = true);
     }
 
     #[inline]
@@ -146,7 +145,7 @@ impl Driver {
         for subscriber in machine.subscribers.iter().filter_map(Weak::upgrade) {
             subscriber.update(|events| events.closed = true);
         }
-        self.have.update(|have| have.closed = true);
+        self.has_ended.update(|has_ended| *has_ended = true);
         machine.clock.stopped = true;
         self.set_clock(&mut machine.clock, None);
         self.disk.stop();

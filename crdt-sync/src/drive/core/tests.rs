@@ -70,9 +70,7 @@ fn made_up_ids_and_claims_cost_bounded_memory() {
         other.has(&node, claims.clone());
         node.core.link_down(other.peer);
     }
-    let (replicas, runs) =
-        node.core.have.read(|have| (have.by.len(), have.by.values().map(DotSet::run_count).sum::<usize>()));
-    assert!((1..=8).contains(&replicas) && runs == replicas, "{replicas} replicas, {runs} runs");
+    assert!(spread(&node, 8) && !spread(&node, 9), "only those in the roster are kept");
 }
 
 #[test]

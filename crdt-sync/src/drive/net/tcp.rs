@@ -110,7 +110,7 @@ fn keep_connected(core: Arc<Driver>, address: String, security: Security) -> Ser
 
 /// Waits before the next attempt, unless nothing more comes of the node.
 pub(in crate::drive) async fn pause(core: &Driver, wait: Duration) {
-    let _ = timeout(wait, core.have.when(|have| have.closed.then_some(()))).await;
+    let _ = timeout(wait, core.has_ended.when(|has_ended| has_ended.then_some(()))).await;
 }
 
 /// As many sockets as may be links, and as many again that have not said who they are: strangers that say nothing take

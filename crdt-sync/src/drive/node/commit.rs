@@ -14,6 +14,7 @@ use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
+use crate::replica::Replica;
 use crate::terms::{Call, EditError, Level, NodeError, Outcome, OverQuota, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
@@ -276,7 +277,7 @@ impl<S: Data> Shared<S> {
     /// its caller commit once more.
     async fn show_commit(&self) -> Result<(), NodeError> {
         match self.show().await {
-            Err(NodeError::StoreStalled) if !self.read(crate::replica::Replica::votes_alone) => Ok(()),
+            Err(NodeError::StoreStalled) if !self.read(Replica::votes_alone) => Ok(()),
             shown => shown,
         }
     }
@@ -302,7 +303,18 @@ pub(super) async fn commit<S: Data, R, E>(
     rank: Rank,
     f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
 ) -> Result<(R, Option<Own>), CommitError<E>> {
-    let committed = decide(core, by, rank, f).await;
+    commit_seeing(core, by, rank, f, &mut |_| ()).await
+}
+
+/// The same. After each run of `f`, `drafted` sees the replica on whose state it ran.
+pub(super) async fn commit_seeing<S: Data, R, E>(
+    core: &Arc<Shared<S>>,
+    by: Steady,
+    rank: Rank,
+    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
+    drafted: &mut (dyn FnMut(&Replica<S>) + Send),
+) -> Result<(R, Option<Own>), CommitError<E>> {
+    let committed = decide(core, by, rank, f, drafted).await;
     #[cfg(feature = "metrics")]
     super::meter::count_commit(&committed);
     committed
@@ -313,6 +325,7 @@ async fn decide<S: Data, R, E>(
     by: Steady,
     rank: Rank,
     mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
+    drafted: &mut (dyn FnMut(&Replica<S>) + Send),
 ) -> Result<(R, Option<Own>), CommitError<E>> {
     let turn = Turn::take(core, by, rank);
     if !turn.comes(by).await.map_err(CommitError::Node)? {
@@ -326,12 +339,10 @@ async fn decide<S: Data, R, E>(
     loop {
         let proposed = core.ask(|replica, calls, now| {
             let proposed = replica.propose(now, by, &mut f)?;
+            drafted(replica);
             Ok(proposed.map(|(value, call)| (value, call.map(|call| (call, calls.expect(call))))))
         });
-        if matches!(proposed, Ok(Err(EditError::NoOrder)))
-            && !is_up_to_date
-            && !core.read(crate::replica::Replica::is_sequenced)
-        {
+        if matches!(proposed, Ok(Err(EditError::NoOrder))) && !is_up_to_date && !core.read(Replica::is_sequenced) {
             // A relay may still announce voters.
             catch_up(core, by).await?;
             is_up_to_date = true;
@@ -375,7 +386,7 @@ async fn decide<S: Data, R, E>(
 
 /// Has every commit here that was answered before.
 async fn catch_up<S: Data, E>(core: &Shared<S>, by: Steady) -> Result<(), CommitError<E>> {
-    let outcome = if core.read(crate::replica::Replica::is_sequenced) {
+    let outcome = if core.read(Replica::is_sequenced) {
         core.follow_sequencer(by).await.map_err(CommitError::Node)?
     } else {
         let asked: Result<Result<Answering, _>, _> = core.ask(|replica, calls, now| {

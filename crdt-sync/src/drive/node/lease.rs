@@ -24,7 +24,7 @@ use crdt_core::{Element, MvRegister, OrMap, ReplicaId, Value};
 pub(in crate::drive) use self::term::Seen;
 use self::term::{Moment, Term};
 use super::Node;
-use super::commit::{CommitError, Rank, commit};
+use super::commit::{CommitError, Rank, commit, commit_seeing};
 use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
@@ -289,7 +289,7 @@ where
             }
         }
         let (mut asked, replica) = (Moment::now(), core.read(Replica::id));
-        let taken = commit(core, by, Rank::Usual, |cursor| {
+        let claim = |cursor: &mut S::Cursor<'_>| {
             asked = Moment::now();
             let holder = place.holder::<S>(cursor);
             if holder.is_some() && holder != silent {
@@ -298,13 +298,15 @@ where
             let mine = Holder { replica, key, renewed: 0, lasts_ms };
             (place.leases)(cursor).entry(place.name.as_str()).write(mine);
             Ok(())
-        });
-        match taken.await {
+        };
+        let mut before = 0;
+        let mut drafted = |replica: &Replica<S>| before = replica.dots_of_earlier_groups();
+        match commit_seeing(core, by, Rank::Usual, claim, &mut drafted).await {
             Ok(((), own)) => {
                 let lasts = Duration::from_millis(lasts_ms.into());
                 let term = Arc::new(Watch::new(Term::new(asked, lasts)));
                 let keeper = Keeper { core: Arc::downgrade(core), place, key, term: Arc::clone(&term) };
-                let (keeper, fence) = (Arc::new(keeper), own.map_or(0, |own| own.last));
+                let (keeper, fence) = (Arc::new(keeper), before.saturating_add(own.map_or(0, |own| own.last)));
                 let thread = thread::Builder::new().name("crdt-sync lease".to_owned());
                 let kept = Arc::clone(&keeper);
                 thread.spawn(move || kept.keep()).map_err(|error| LeaseError::Node(NodeError::Store(error.into())))?;

@@ -69,7 +69,7 @@ impl Calls {
             return view
                 .roster
                 .active()
-                .filter(|(id, _)| *id != view.id())
+                .filter(|(id, _)| !view.identity.was_own(*id))
                 .map(|(_, known)| known.lacking(&own).len())
                 .max()
                 .unwrap_or(0);

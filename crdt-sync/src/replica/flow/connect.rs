@@ -148,6 +148,8 @@ impl<S: DotStore> Replica<S> {
         }
         let goes_on = peer.open.as_ref().is_some_and(|before| before.instance == open.instance);
         let (replica, former) = (open.replica, open.former.filter(|_| !in_use && !peer.only_reads()));
+        let is_back =
+            goes_on && !peer.only_reads() && peer.open.as_ref().is_some_and(|before| before.former == Some(replica));
         let before = self.links.note_open(from, open).map(|before| before.replica);
         let (first, same) = (before.is_none(), before == Some(replica));
         if !(same && goes_on) {
@@ -159,6 +161,9 @@ impl<S: DotStore> Replica<S> {
                 self.with_rescue(|rescue, cx| rescue.tell_opening(cx, from));
             }
             return;
+        }
+        if let Some(temporary) = before.filter(|_| is_back) {
+            self.roster.rename(temporary, replica);
         }
         // One that goes by another name is not two that count.
         let gone = before.filter(|before| goes_on || self.state.seen().last(*before) == 0);

@@ -102,7 +102,7 @@ impl<S: DotStore> Replica<S> {
         // One that may only read here has brought nothing.
         let witness = self.links.get(peer).filter(|peer| peer.member().is_some() && !peer.only_reads());
         let Some(open) = witness.filter(|peer| !peer.knows_another).and_then(|peer| peer.open.as_ref()) else { return };
-        if self.identity.meet_witness(&self.config, open) {
+        if self.identity.meet_witness(&self.config, open, witness.is_some_and(|peer| peer.is_home)) {
             self.journal.save_meta();
         }
         self.look_at_former(false, now);

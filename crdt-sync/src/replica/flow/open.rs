@@ -143,10 +143,12 @@ impl<S: DotStore> Replica<S> {
         self.identity.set_frozen(true);
     }
 
-    pub(super) fn meta(&self) -> Meta {
+    pub(super) fn meta(&mut self) -> Meta {
+        let writers = self.links.peers().values().filter(|peer| peer.member().is_some() && !peer.only_reads());
+        self.identity.review_past(&self.roster, writers.flat_map(|peer| peer.names()));
         let (acked, stable) = self.roster.to_store(self.journal.received(), &self.written());
         let (last, time_hi, clean, marker) = self.journal.to_store(self.identity.writer());
-        Meta {
+        self.identity.past().store_in(Meta {
             scope: self.config.scope,
             replica: self.id(),
             last,
@@ -160,7 +162,7 @@ impl<S: DotStore> Replica<S> {
             unshown: self.rescue.first_unshown(&self.view()),
             openings: self.rescue.own_openings().to_vec(),
             heard: self.rescue.heard_openings(&self.view()),
-        }
+        })
     }
 }
 

@@ -88,6 +88,16 @@ impl<S: DotStore> Replica<S> {
         Ok(Ok((answer, self.propose_delta(delta, by, now)?)))
     }
 
+    /// How many dots the commits of all other groups have taken. A group begins after all earlier commits. So this, plus the counter
+    /// of a commit that was drafted on this state, is that commit's position in the whole order. It looks at every writer.
+    #[cfg(feature = "drive")]
+    pub(crate) fn dots_of_earlier_groups(&self) -> u64 {
+        let is_earlier = |id| id != self.voting.group() && crate::terms::is_group(self.config.scope, id);
+        let received = self.journal.received();
+        let ends = received.runs().filter(|(id, _, last)| is_earlier(*id) && *last == received.last(*id));
+        ends.fold(0, |sum, (.., last)| sum.saturating_add(last))
+    }
+
     /// The writer of a commit for the slot that is open.
     fn writer_in_order(&mut self, now: Now) -> Result<Writer, EditError> {
         self.check_editable()?;

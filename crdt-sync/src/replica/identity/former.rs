@@ -41,14 +41,17 @@ pub(super) struct Return {
 
 impl Identity {
     /// All that this peer had is here. Returns whether that makes it a new witness.
-    pub(crate) fn meet_witness(&mut self, config: &Config, open: &Open) -> bool {
+    ///
+    /// A home is known by its address, under whatever id: a relay takes a new one whenever its database restarts.
+    pub(crate) fn meet_witness(&mut self, config: &Config, open: &Open, is_home: bool) -> bool {
         let Some(former) = self.former.as_mut() else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
         let votes = |id: &ReplicaId| *id != former.replica && voters.is_some_and(|voters| voters.contains(*id));
         let before = former.met.len();
+        let known = || former.witnesses.iter().chain(self.past.peers());
         // The peer's machine may have been started as well.
         for name in open.names() {
-            if !former.met.contains(&name) && (votes(&name) || former.witnesses.contains(&name)) {
+            if !former.met.contains(&name) && (votes(&name) || known().any(|id| is_home || *id == name)) {
                 former.met.push(name);
             }
         }

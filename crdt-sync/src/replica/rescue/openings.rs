@@ -16,6 +16,7 @@
 use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
 
 use super::{Action, Context, Rescue};
+use crate::replica::identity::NO_OPENING;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
 use crate::storage::Meta;
@@ -55,7 +56,7 @@ impl Heard {
     fn add(&mut self, new: Opening, is_from_writer: bool) -> bool {
         let Self(rows) = self;
         let known = rows.iter().rposition(|old| (old.replica, old.nonce) == (new.replica, new.nonce));
-        if new.last <= known.map_or(0, |at| rows[at].last) {
+        if new.nonce == NO_OPENING || new.last <= known.map_or(0, |at| rows[at].last) {
             return false;
         }
         let mut place = known.unwrap_or(0);
@@ -103,7 +104,8 @@ impl Openings {
         ids: impl Iterator<Item = (ReplicaId, u64)>,
         now: Steady,
     ) -> Self {
-        let (own, heard) = meta.map(|meta| (meta.openings.clone(), meta.heard.clone())).unwrap_or_default();
+        let real = |rows: &[Opening]| rows.iter().copied().filter(|row| row.nonce != NO_OPENING).collect::<Vec<_>>();
+        let (own, heard) = meta.map(|meta| (real(&meta.openings), real(&meta.heard))).unwrap_or_default();
         let (heard, saves) = (Heard(heard), Allowance::new(Steady(0)));
         let mut openings = Self { own, heard, is_unsaved: false, saves, passed_on: now };
         let ids: Vec<_> = ids.collect();

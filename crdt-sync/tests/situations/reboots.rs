@@ -1,0 +1,53 @@
+//! Computers that restart at any moment, with intact disks. What a store was promised does not depend on its id of the moment.
+
+use crdt_core::DotSet;
+
+use crate::asking::{id, put};
+use crate::net::Net;
+
+#[test]
+fn unshared_edits_are_counted_and_each_store_gets_its_id_back() {
+    for seed in 1..=std::env::var("HISTORIES").map_or(60_u64, |count| count.parse().unwrap()) {
+        let mut state = seed * 7_919;
+        let mut below = |bound: usize| {
+            state = state * 48_271 % 0x7FFF_FFFF;
+            state as usize % bound
+        };
+        // The first one is linked with each of the others, as a server is.
+        let count = 2 + below(2);
+        let (mut net, mut made) = (Net::new(count), vec![DotSet::new(); count]);
+        heal(&mut net);
+        for step in 0..30 {
+            let (at, other) = (below(count), 1 + below(count - 1));
+            match below(6) {
+                0 | 1 => net.reboot(at, net.replicas[at].1.clone(), 100 + step),
+                2 | 3 if net.is_linked(0, other) => net.cut(0, other),
+                2 | 3 => net.link(0, other),
+                4 => net.pass([10, 1_000, 4_000][below(3)]),
+                _ => {
+                    put(&mut net, at, &step.to_string());
+                    net.pass(10);
+                    let replica = &net.replicas[at].0;
+                    made[at].insert_run(replica.id(), 1, replica.received().last(replica.id()));
+                }
+            }
+            let others = (0..count).filter(|other| *other != at);
+            let alone = others.fold(made[at].clone(), |left, other| left.difference(net.replicas[other].0.received()));
+            assert!(net.replicas[at].0.health(net.now()).unshared >= alone.len(), "seed {seed}, step {step}");
+        }
+        heal(&mut net);
+        net.assert_equal();
+        for (at, (replica, _)) in net.replicas.iter().enumerate() {
+            assert_eq!((replica.id(), replica.health(net.now()).unshared), (id(at), 0), "seed {seed}");
+        }
+    }
+}
+
+fn heal(net: &mut Net) {
+    for other in 1..net.replicas.len() {
+        if !net.is_linked(0, other) {
+            net.link(0, other);
+        }
+    }
+    net.pass(15_000);
+}
