@@ -94,7 +94,7 @@ impl Postgres {
             let opening = Session::open(config, tls.clone());
             Box::pin(async move {
                 let session = opening.await.map_err(|error| explain(&error))?;
-                session.client.batch_execute(SET_UP).await.map_err(|error| explain(&error))?;
+                session.query("", SET_UP, &[]).await.map_err(|error| explain(&error))?;
                 Ok(session)
             })
         };
@@ -117,7 +117,7 @@ impl Postgres {
                 Some(session) => session,
                 None => self.hosts.connect(&self.open).await?,
             };
-            let rows = session.client.query_typed(sql, values).await.map_err(|error| explain(&error))?;
+            let rows = session.query("", sql, values).await.map_err(|error| explain(&error))?;
             session.check_replicated().map(|()| (rows, session))
         };
         let why = match runtime.block_on(async { tokio::time::timeout(within, query).await }) {

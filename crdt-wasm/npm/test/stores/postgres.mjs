@@ -1,7 +1,7 @@
 // A PostgreSQL server of the test's own, in a temporary folder. It ends with the test's process.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 
@@ -10,7 +10,7 @@ import { sleep, until } from "../wait.mjs";
 
 /** Debian keeps the programs off the path. */
 const DEBIAN = "/usr/lib/postgresql";
-const folders = [...(existsSync(DEBIAN) ? readdirSync(DEBIAN).map((version) => join(DEBIAN, version, "bin")) : []), ...process.env.PATH.split(delimiter)];
+const folders = [...(existsSync(DEBIAN) ? readdirSync(DEBIAN).map((version) => join(DEBIAN, version, "bin")) : []), ...process.env.PATH.split(delimiter), "/usr/sbin"];
 const program = (name) => folders.map((folder) => join(folder, name)).find(existsSync) ?? name;
 /** PostgreSQL refuses to run as root. */
 const user = process.getuid() === 0 ? { uid: 65_534, gid: 65_534 } : {};
@@ -39,6 +39,17 @@ export async function startPostgres() {
     async crash() {
       keeper.stdin.end();
       if (keeper.exitCode === null) await once(keeper, "exit");
+    },
+    /** PgBouncer in transaction mode, with these lines in its configuration, until the test ends. Gives the way through it to a database. */
+    async pool(context, { name }, lines) {
+      const front = await freePort();
+      const settings = `listen_addr = 127.0.0.1\nlisten_port = ${front}\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nserver_login_retry = 1`;
+      writeFileSync(join(folder, `${front}.ini`), `[databases]\n* = host=127.0.0.1 port=${port} user=postgres\n[pgbouncer]\n${settings}\n${lines}\n`);
+      const pooler = spawn("sh", ["-c", KEEPER.replace("QUIT", "KILL"), "keeper", program("pgbouncer"), `${front}.ini`], { cwd: folder, stdio: ["pipe", "ignore", "ignore"], ...user });
+      context.after(() => pooler.stdin.end());
+      const pooled = `postgresql://postgres@127.0.0.1:${front}/${name}`;
+      await until(() => spawnSync(program("pg_isready"), ["-d", pooled]).status === 0 || sleep(50), "PgBouncer answers");
+      return { url: pooled, sql: (text) => sql(pooled, text) };
     },
     /** A new, empty database. */
     create() {

@@ -8,14 +8,18 @@ use std::time::Duration;
 use tokio::time::timeout;
 use tokio_postgres::config::LoadBalanceHosts;
 use tokio_postgres::tls::MakeTlsConnect;
-use tokio_postgres::{AsyncMessage, Client, Config, Error, Socket};
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{AsyncMessage, Client, Config, Error, Row, Socket};
 
-/// Runs on each new connection.
-const SETTINGS: &str = "
-    set lock_timeout = '3s';
-    set client_min_messages = 'warning';
-    set default_transaction_isolation = 'read committed';
-    select set_config('synchronous_commit', 'on', false) where current_setting('synchronous_commit') <> 'remote_apply'";
+/// Begins each transaction. Nothing is set for the session: behind a pooler, the next transaction may get another one.
+///
+/// A process that is paused before it has sent its `commit` must not keep its locks.
+const BEGIN: &str = "
+    begin isolation level read committed;
+    set local lock_timeout = '3s';
+    set local idle_in_transaction_session_timeout = '5s';
+    set local client_min_messages = 'warning';
+    select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') <> 'remote_apply'";
 
 /// The least time for the whole handshake with one of several hosts.
 const HANDSHAKE_MIN: Duration = Duration::from_secs(2);
@@ -28,7 +32,7 @@ pub(in crate::drive) struct Hosts {
 }
 
 pub(in crate::drive) struct Session {
-    pub(in crate::drive) client: Client,
+    client: Client,
     /// Is set when the server stops waiting for its standby. It then warns, and still reports success.
     unreplicated: Arc<AtomicBool>,
 }
@@ -83,8 +87,26 @@ impl Session {
                 }
             }
         });
-        client.batch_execute(SETTINGS).await?;
         Ok(Self { client, unreplicated })
+    }
+
+    /// Runs a statement in a durable transaction of its own, in one round trip. `settings` has more statements of `set local`.
+    pub(in crate::drive) async fn query(
+        &self,
+        settings: &str,
+        sql: &str,
+        values: &[(&(dyn ToSql + Sync), Type)],
+    ) -> Result<Vec<Row>, Error> {
+        let (client, begin) = (&self.client, format!("{BEGIN}; {settings}"));
+        // Each is sent when it is first polled. After an error, the `commit` rolls back.
+        let (begun, rows, committed) =
+            tokio::join!(client.batch_execute(&begin), client.query_typed(sql, values), client.batch_execute("commit"));
+        begun.and(rows).and_then(|rows| committed.map(|()| rows))
+    }
+
+    #[cfg(feature = "relay")]
+    pub(in crate::drive) fn is_closed(&self) -> bool {
+        self.client.is_closed()
     }
 
     /// Fails if a write of this session may be missing at a synchronous standby.

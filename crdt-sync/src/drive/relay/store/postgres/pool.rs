@@ -22,8 +22,11 @@ static RUNTIME: LazyLock<io::Result<Runtime>> = LazyLock::new(|| {
 });
 
 /// Each statement finds its rows by a key. A plan that was made while a table was small must do so, too.
-const SETTINGS: &str =
-    "set enable_seqscan = off; set jit = off; set plan_cache_mode = force_generic_plan; set lock_timeout = '30s'";
+const SETTINGS: &str = "
+    set local enable_seqscan = off;
+    set local jit = off;
+    set local plan_cache_mode = force_generic_plan;
+    set local lock_timeout = '30s'";
 
 /// A parameter of a statement.
 pub(super) type Value = (Box<dyn ToSql + Send + Sync>, Type);
@@ -46,11 +49,7 @@ impl Manager for Dialer {
     type Error = String;
 
     async fn create(&self) -> Result<Session, String> {
-        let open = |config| async {
-            let session = Session::open(config, self.tls.clone()).await.map_err(|error| explain(&error))?;
-            session.client.batch_execute(SETTINGS).await.map_err(|error| explain(&error))?;
-            Ok(session)
-        };
+        let open = |config| async { Session::open(config, self.tls.clone()).await.map_err(|error| explain(&error)) };
         let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let session = hosts.connect(open).await?;
         *self.hosts.lock().unwrap_or_else(PoisonError::into_inner) = hosts;
@@ -58,7 +57,7 @@ impl Manager for Dialer {
     }
 
     async fn recycle(&self, session: &mut Session, _: &Metrics) -> RecycleResult<String> {
-        if session.client.is_closed() { Err(RecycleError::message("closed")) } else { Ok(()) }
+        if session.is_closed() { Err(RecycleError::message("closed")) } else { Ok(()) }
     }
 }
 
@@ -110,8 +109,8 @@ impl Pool {
         })?;
         let values: Vec<_> =
             values.iter().map(|(value, kind)| (&**value as &(dyn ToSql + Sync), kind.clone())).collect();
-        let rows = timeout(self.within, session.client.query_typed(sql, &values)).await.map_err(late);
-        if !rows.as_ref().is_ok_and(|rows| rows.as_ref().err().is_none_or(|error| error.code().is_some())) {
+        let rows = timeout(self.within, session.query(SETTINGS, sql, &values)).await.map_err(late);
+        if !rows.as_ref().is_ok_and(|rows| rows.as_ref().err().is_none_or(is_refusal)) {
             self.is_in_doubt.store(true, Ordering::SeqCst);
         }
         let rows = rows.and_then(|rows| session.check_replicated().and(rows.map_err(|error| explain(&error))));
@@ -120,4 +119,10 @@ impl Pool {
         }
         rows
     }
+}
+
+/// Whether the statement surely had no effect. A pooler reports a lost server with a code of the class 08, and a server that is
+/// shut down may have committed first.
+fn is_refusal(error: &tokio_postgres::Error) -> bool {
+    error.code().is_some_and(|state| !["08", "57P"].iter().any(|class| state.code().starts_with(class)))
 }
