@@ -61,7 +61,7 @@ fn is_known(kind: u8) -> bool {
 }
 
 const OPEN: u8 = 0;
-const REFUSE: u8 = 1;
+pub(crate) const REFUSE: u8 = 1;
 pub(crate) const PUSH: u8 = 2;
 
 /// The bytes of a frame or record, with the version that their data needs in the first one.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 
 use crate::drive::net::websocket::NOT_LET_IN;
@@ -28,6 +29,8 @@ impl Farewell {
     pub(super) const NOT_OURS: Self = Self::new(1002, "not_ours", "the first frame must open a document");
     /// Not 4001, which such a client would report as a wrong token.
     pub(super) const OUTDATED: Self = Self::new(1002, "outdated", crate::terms::OUTDATED);
+    const NEWER_TYPE: Self =
+        Self::new(1002, "newer_type", "the document has a type of a newer version: update this program");
     pub(super) const SILENT: Self = Self::new(1008, "silent", "no document was opened in time");
     pub(super) const STORE_FAILED: Self =
         Self::new(1011, "store_failed", "the store of this document failed: connect again");
@@ -60,6 +63,14 @@ impl Farewell {
 
     const fn new(code: u16, why: &'static str, text: &'static str) -> Self {
         Self { code, why, text }
+    }
+
+    /// A page of `acf4c4a` shows the reason of a closed socket, but not that of a Refuse frame. So this replaces the frame that asks
+    /// for an update.
+    pub(super) fn in_place_of(message: &Message) -> Option<Self> {
+        let Message::Binary(frame) = message else { return None };
+        let [_version, crate::wire::frame::REFUSE, body @ .., _, _, _, _] = &frame[..] else { return None };
+        body.ends_with(crate::wire::Refuse::NEWER_TYPE.as_bytes()).then_some(Self::NEWER_TYPE)
     }
 
     pub(super) fn frame(self) -> CloseFrame {

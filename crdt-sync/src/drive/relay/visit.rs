@@ -57,8 +57,18 @@ pub(super) struct Visit {
     pub(super) trusts_writers: bool,
     /// A page with a socket of its own takes a silence for a dead line. Voters learn of each other by repairs.
     pub(super) may_rest: bool,
+    /// It is a page with a socket of its own, as all of `acf4c4a` are.
+    pub(super) is_plain_page: bool,
     /// What it uses of the limits of its token.
     pub(super) by_token: Option<Share>,
+}
+
+impl Visit {
+    /// A message in the form that this client shows to its user.
+    pub(super) fn adapt(&self, message: Message) -> Message {
+        let farewell = Farewell::in_place_of(&message).filter(|_| self.is_plain_page);
+        farewell.map_or(message, |farewell| Message::Close(Some(farewell.frame())))
+    }
 }
 
 impl Relay {
@@ -289,6 +299,7 @@ impl Relay {
             pass,
             trusts_writers,
             may_rest,
+            is_plain_page: asked.has_protocol && !asked.is_channel,
             by_token,
         })
     }
@@ -378,6 +389,7 @@ impl Relay {
             shares.map(|share| share.take(bytes as u64, edits, limits)).max().unwrap_or(Duration::ZERO)
         };
         let (outgoing, incoming) = link.split();
+        let outgoing = outgoing.with(|message| ready(Ok(visit.adapt(message))));
         let frames = stream::once(ready(Ok(visit.open.clone()))).chain(websocket::frames_in(incoming));
         let farewell = tokio::select! {
             ended = tcp::run(core, frames, websocket::frames_out(outgoing), prepare, &delay) => {

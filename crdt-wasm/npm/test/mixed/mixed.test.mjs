@@ -148,10 +148,11 @@ const NEWER = { code: "UNSUPPORTED_FORMAT" };
 
 async function isToldToUpdate({ status }, context) {
   let refusal;
-  status.subscribe(() => (refusal ??= status.snapshot().state === "refused" ? status.snapshot() : undefined));
+  status.subscribe(() => (refusal ??= status.snapshot().cause && status.snapshot()));
   await until(() => refusal, "the link is refused");
   context.diagnostic(refusal.cause.message);
   assert.match(refusal.cause.message, /version/);
+  return refusal.state;
 }
 
 test(`a client of ${RELEASE} that meets a new type is refused, and its edits arrive after its update`, unknown, async (context) => {
@@ -163,10 +164,8 @@ test(`a client of ${RELEASE} that meets a new type is refused, and its edits arr
   writer.root.orSet.add("before");
   await until(() => doc.root.orSet.has("before"));
   writer.root.pages.create("root", "new");
-  // The `webSocket` of acf4c4a shows a Refuse frame as `offline`.
-  const isRefused = RELEASE === "acf4c4a" ? ({ status }) => until(() => status.snapshot().state === "offline") : isToldToUpdate;
-  await isRefused(link, context);
-  await isRefused(old.link(await open(old), relay), context);
+  await isToldToUpdate(link, context);
+  await isToldToUpdate(old.link(await open(old), relay), context);
   await doc.edit(() => doc.root.orSet.add("unsent")).stored;
   await doc.dispose();
   const updated = await open(today, { ...withTree, store: today.fileStore(join(folder, "linked")) });
@@ -179,7 +178,7 @@ test(`a new type waits in its client until the relay of ${RELEASE} is updated`, 
   context.after(relay.stop);
   const [writer, reader] = [await open(today, withTree), await open(today, withTree)];
   writer.root.pages.create("root", "new");
-  await isToldToUpdate(today.link(writer, relay), context);
+  assert.equal(await isToldToUpdate(today.link(writer, relay), context), "refused");
   await relay.kill();
   await relay.start(today.relay);
   writer.reconnect();

@@ -174,6 +174,7 @@ impl Relay {
             open,
             token,
             is_local: false,
+            is_plain_page: false,
             is_forwarded: true,
             pass,
             trusts_writers,
@@ -231,6 +232,7 @@ impl ToOwner {
             .filter(|message| ready(matches!(message, Ok(Message::Binary(_) | Message::Text(_)))));
         let down = async {
             while let Some(Ok(message)) = from_owner.next().await {
+                let message = visit.adapt(message);
                 let is_last = message.is_close();
                 if to_client.send(message).await.is_err() || is_last {
                     // The client's own close ends this sooner.
