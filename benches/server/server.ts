@@ -11,6 +11,7 @@ import { sleep, until } from "./wait.ts";
 
 /** All clients come from one address here. */
 const RELAY = `data = "data"
+others = true
 documents_max = 1_000_000
 documents_open_max = 1_000_000
 sockets_max = 1_000_000

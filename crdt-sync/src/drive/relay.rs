@@ -77,6 +77,7 @@ mod shared;
 mod shelf;
 mod signed;
 mod store;
+mod tokens;
 mod versions;
 mod visit;
 mod vitals;
@@ -158,6 +159,8 @@ struct Settings {
 impl Settings {
     fn read(config: RelayConfig) -> Result<Arc<Self>, RelayConfigError> {
         config.check()?;
+        mistakes::check_key_files(&config)?;
+        mistakes::warnings(&config).iter().for_each(|warning| tracing::warn!("{warning}"));
         peers::check_authorities(&config.peers)?;
         let read =
             |path: &Path| std::fs::read_to_string(path).map_err(|error| RelayConfigError::File(path.to_owned(), error));

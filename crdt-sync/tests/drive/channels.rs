@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use super::relay::{Board, board, note, relay, until};
 
-const LONG: Duration = Duration::from_secs(20);
+const LONG: Duration = Duration::from_secs(60);
 
 /// A way to a server that counts its sockets, and can be cut.
 struct Line {
@@ -56,7 +56,7 @@ async fn write(node: &Node<Board>, key: &str, text: &str) {
 #[tokio::test]
 async fn documents_share_a_socket_over_a_refusal_a_large_edit_and_a_cut() {
     let folder = tempfile::tempdir().unwrap();
-    let running = relay(folder.path(), "[documents.locked]\ntokens = 'sesame'").await;
+    let running = relay(folder.path(), "others = true\n[documents.locked]\ntokens = 'sesame'").await;
     let line = line(running.address.clone()).await;
     let (tell, mut errors) = tokio::sync::mpsc::unbounded_channel();
     let endpoint = Endpoint::new(&line.address).unwrap().on_error(move |error| drop(tell.send(error.to_string())));

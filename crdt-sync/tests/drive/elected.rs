@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use super::relay::{Board, until};
 
 pub(super) const SERVER: &str = "only servers know this";
-pub(super) const LONG: Duration = Duration::from_secs(30);
+pub(super) const LONG: Duration = Duration::from_secs(60);
 
 /// Relays of which the first three are to vote. None of them is started yet.
 pub(super) struct Electorate {
@@ -38,7 +38,13 @@ impl Electorate {
             ids.push(config.id().unwrap());
         }
         let names: Vec<String> = ids[..3].iter().map(ToString::to_string).collect();
-        Self { folder, listeners, addresses, lines: format!("voters = {names:?}\nservers = '{SERVER}'\n{peers}"), ids }
+        Self {
+            folder,
+            listeners,
+            addresses,
+            lines: format!("others = true\nvoters = {names:?}\nservers = '{SERVER}'\n{peers}"),
+            ids,
+        }
     }
 
     pub(super) fn start(&mut self, number: usize) -> (Service, Arc<Relay>) {

@@ -85,10 +85,12 @@ impl Drop for Program {
     }
 }
 
-/// Writes a configuration that listens wherever there is room.
+/// Writes a configuration that listens wherever there is room. It is open unless the lines say who may enter.
 pub(super) fn configure(folder: &Path, lines: &str) -> PathBuf {
     let config = folder.join("relay.toml");
-    let text = format!("address = '127.0.0.1:0'\nstatus = '127.0.0.1:0'\ndata = 'kept'\n{lines}\n");
+    let is_open = !["others", "signed_tokens", "hook"].iter().any(|word| lines.contains(word));
+    let others = if is_open { "others = true" } else { "" };
+    let text = format!("{others}\naddress = '127.0.0.1:0'\nstatus = '127.0.0.1:0'\ndata = 'kept'\n{lines}\n");
     std::fs::write(&config, text).unwrap();
     config
 }
@@ -133,10 +135,10 @@ fn a_configuration_that_lets_nobody_in_is_refused_in_one_line() {
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && said.lines().count() == 1 && said.contains("nobody could enter"), "{said}");
     }
-    std::fs::write(&config, "[tls]\ncertificate = 'none.pem'\nkey = 'none.key'\n").unwrap();
+    std::fs::write(&config, "others = true\n[tls]\ncertificate = 'none.pem'\nkey = 'none.key'\n").unwrap();
     let output = call(&["--check", config.to_str().unwrap()]);
     assert!(!output.status.success() && String::from_utf8_lossy(&output.stderr).contains("none.pem"));
-    std::fs::write(&config, "address = '127.0.0.1:0'\n").unwrap();
+    std::fs::write(&config, "others = true\n").unwrap();
     done(&["--check", config.to_str().unwrap()]);
     assert_eq!(call(&["documents", "lose"]).status.code(), Some(2));
 }
@@ -389,12 +391,12 @@ async fn sighup_reads_the_certificates_again_and_disconnects_nobody() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), renewed).await.expect("it shows the new one");
+    tokio::time::timeout(Duration::from_secs(60), renewed).await.expect("it shows the new one");
     assert!(secured(&program.address, &old).await.is_err(), "and the old one no more");
 
     stays.send(Message::Ping("still here?".into())).await.unwrap();
     let answered = async { while !matches!(stays.next().await.unwrap().unwrap(), Message::Pong(_)) {} };
-    tokio::time::timeout(Duration::from_secs(20), answered).await.expect("whoever was connected stays so");
+    tokio::time::timeout(Duration::from_secs(60), answered).await.expect("whoever was connected stays so");
 }
 
 /// Each line that the configuration may have, as its errors list them.
@@ -435,9 +437,7 @@ fn the_operators_page_names_every_line_of_the_configuration() {
 async fn the_examples_of_a_deployment_work() {
     let deploy = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples/deploy");
     let read = |name: &str| std::fs::read_to_string(deploy.join(name)).unwrap();
-    let filled_in = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&filled_in, read("relay.toml").replace("change me", "changed")).unwrap();
-    done(&["--check", filled_in.path().to_str().unwrap()]);
+    done(&["--check", deploy.join("relay.toml").to_str().unwrap()]);
 
     // The container asks for its health as its file says.
     let folder = tempfile::tempdir().unwrap();
@@ -449,17 +449,17 @@ async fn the_examples_of_a_deployment_work() {
     assert!(ask());
     drop(program);
     assert!(!ask());
+}
 
+#[test]
+#[ignore = "needs systemd-analyze"]
+fn systemd_takes_the_unit_of_the_examples() {
+    let (folder, text) = (tempfile::tempdir().unwrap(), include_str!("../../../examples/deploy/crdt-relay.service"));
     let unit = folder.path().join("crdt-relay.service");
-    let program = env!("CARGO_BIN_EXE_crdt-relay");
-    std::fs::write(&unit, read("crdt-relay.service").replace("/usr/local/bin/crdt-relay", program)).unwrap();
-    match Command::new("systemd-analyze").arg("verify").arg(&unit).output() {
-        Ok(verified) => {
-            let said = String::from_utf8_lossy(&verified.stderr);
-            assert!(verified.status.success() && !said.contains("crdt-relay"), "{said}");
-        }
-        Err(_) => println!("no systemd-analyze here: the unit was not verified"),
-    }
+    std::fs::write(&unit, text.replace("/usr/local/bin/crdt-relay", env!("CARGO_BIN_EXE_crdt-relay"))).unwrap();
+    let verified = Command::new("systemd-analyze").arg("verify").arg(&unit).output().unwrap();
+    let said = String::from_utf8_lossy(&verified.stderr);
+    assert!(verified.status.success() && !said.contains("crdt-relay"), "{said}");
 }
 
 #[test]

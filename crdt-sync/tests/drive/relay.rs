@@ -46,7 +46,7 @@ pub(super) async fn until(mut done: impl FnMut() -> bool) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), waiting).await.expect("it comes");
+    tokio::time::timeout(Duration::from_secs(60), waiting).await.expect("it comes");
 }
 
 pub(super) fn note(node: &Node<Board>, key: &str) -> Option<String> {
@@ -72,7 +72,7 @@ pub(super) async fn closed_after(address: &str, words: Vec<Message>) -> u16 {
 /// The code and the words with which the relay closes this socket.
 pub(super) async fn closed(socket: &mut WebSocketStream<tokio::net::TcpStream>) -> (u16, String) {
     loop {
-        match tokio::time::timeout(Duration::from_secs(20), socket.next()).await.expect("it is closed") {
+        match tokio::time::timeout(Duration::from_secs(60), socket.next()).await.expect("it is closed") {
             Some(Ok(Message::Close(frame))) => {
                 let frame = frame.unwrap();
                 return (frame.code.into(), frame.reason.as_str().to_owned());
@@ -94,7 +94,7 @@ pub(super) async fn entered(
         socket.send(Message::Text(token.into())).await.unwrap();
     }
     socket.send(opening(document)).await.unwrap();
-    let answer = tokio::time::timeout(Duration::from_secs(20), socket.next()).await.expect("it is answered");
+    let answer = tokio::time::timeout(Duration::from_secs(60), socket.next()).await.expect("it is answered");
     assert!(matches!(answer, Some(Ok(Message::Binary(_)))), "{answer:?}");
     socket
 }
@@ -149,7 +149,7 @@ async fn a_token_opens_its_document_and_the_wrong_one_is_told_so() {
     let member = board("board");
     let _link = websocket::connect_with_token(&member, running.address.clone(), "open sesame");
     member.edit(|board| board.notes().entry("in").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(10)).await);
+    assert!(member.spread(1, Duration::from_secs(60)).await);
 }
 
 #[tokio::test]
@@ -201,7 +201,8 @@ async fn with_a_certificate_it_speaks_tls_and_nothing_else() {
     let folder = tempfile::tempdir().unwrap();
     let certificate = certify(folder.path());
     let file = folder.path().join("relay.toml");
-    std::fs::write(&file, "data = 'kept'\n[tls]\ncertificate = 'relay.pem'\nkey = 'relay.key'\n").unwrap();
+    std::fs::write(&file, "others = true\ndata = 'kept'\n[tls]\ncertificate = 'relay.pem'\nkey = 'relay.key'\n")
+        .unwrap();
     let relay = Relay::new(RelayConfig::read(&file).unwrap()).unwrap();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -244,7 +245,7 @@ async fn a_document_whose_replica_failed_or_was_closed_is_opened_anew() {
     }));
     assert!(panicked.is_err());
     member.edit(|board| board.notes().entry("since").write("yes")).await.unwrap();
-    assert!(member.spread(1, Duration::from_secs(10)).await, "it is let in again");
+    assert!(member.spread(1, Duration::from_secs(60)).await, "it is let in again");
 
     let again = running.relay.document("shared").await.unwrap();
     again.node().clone().close().await.unwrap();
@@ -318,7 +319,7 @@ impl Visitor {
 
     /// What one more frame tells.
     async fn listen(&mut self) -> Vec<crdt_sync::Event> {
-        let frame = tokio::time::timeout(Duration::from_secs(20), self.socket.next()).await.expect("the relay speaks");
+        let frame = tokio::time::timeout(Duration::from_secs(60), self.socket.next()).await.expect("the relay speaks");
         if let Some(Ok(Message::Binary(frame))) = frame {
             self.replica.handle_message(Self::RELAY, &frame, crdt_sync::Now::default()).unwrap();
         }

@@ -53,7 +53,7 @@ async function freePort() {
 async function startRelay(folder) {
   const address = `127.0.0.1:${await freePort()}`;
   const config = join(folder, "relay.toml");
-  writeFileSync(config, `address = "${address}"\ndata = "relay"\n`);
+  writeFileSync(config, `address = "${address}"\ndata = "relay"\nothers = true\n`);
   let program;
   const relay = {
     address,

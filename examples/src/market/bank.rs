@@ -61,7 +61,7 @@ impl Bank {
         // It opens every document, so nobody may guess it. The operating system draws the keys of this hash.
         let token = RandomState::new().hash_one(&document);
         for (from, folder) in folders.iter().enumerate() {
-            let mut config = format!("data = 'data'\nvoters = {ids:?}\n");
+            let mut config = format!("data = 'data'\nothers = true\nvoters = {ids:?}\n");
             for to in (0..folders.len()).filter(|to| *to != from) {
                 let way = Way { to, is_on_line: from == 0 || to == 0, network: network.subscribe() };
                 let peer = way.open(Ipv4Addr::LOCALHOST.into()).await?;

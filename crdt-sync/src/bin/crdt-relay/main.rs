@@ -92,7 +92,9 @@ fn read(file: Option<&Path>) -> Result<RelayConfig, RelayConfigError> {
 }
 
 fn check(file: Option<&Path>) -> Result<(), Box<dyn Error>> {
-    Relay::check(read(file)?)?;
+    let config = read(file)?;
+    log::start(config.log);
+    Relay::check(config)?;
     say!("the configuration is valid")?;
     Ok(())
 }

@@ -55,6 +55,10 @@ impl Pass {
 }
 
 impl DocumentAccess {
+    pub(super) fn needs_token(&self) -> bool {
+        self.tokens.is_set() || self.readers.is_set()
+    }
+
     fn of(&self, token: &str) -> Option<Access> {
         if self.tokens.contain(token) {
             Some(Access::Write)
@@ -136,7 +140,7 @@ impl Rules {
         let listed = match self.documents.get(&document) {
             None => (self.others || self.others_if_local && is_local).then_some(Access::Write),
             // That a document has a name here does not open it to those whom the application's own server may refuse.
-            Some((_, access)) if access.tokens.is_empty() && access.readers.is_empty() => {
+            Some((_, access)) if !access.needs_token() => {
                 (self.signed.is_none() && self.hook.is_none() && self.above(name).next().is_none())
                     .then_some(Access::Write)
             }
@@ -215,7 +219,7 @@ mod tests {
             assert_eq!(access(&rules, "a", wrong), None);
         }
         assert_eq!(access(&rules, "b", None), Some(Access::Write));
-        assert_eq!(access(&rules, "c", None), Some(Access::Write), "the default address is a loopback one");
+        assert_eq!(access(&rules, "c", None), None, "a proxy may look like a local client");
     }
 
     #[test]

@@ -51,11 +51,13 @@ pub struct RelayApi {
     pub admins: Tokens,
     /// The maximum size of a patch. Default: 1 MiB.
     pub body_bytes_max: usize,
+    /// How long a connection stays open between requests. It must be longer than a load balancer reuses one. Default: 75.
+    pub idle_seconds: u32,
 }
 
 impl Default for RelayApi {
     fn default() -> Self {
-        Self { admins: Tokens::default(), body_bytes_max: 1 << 20 }
+        Self { admins: Tokens::default(), body_bytes_max: 1 << 20, idle_seconds: 75 }
     }
 }
 

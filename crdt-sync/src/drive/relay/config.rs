@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
 
 use crdt_core::ReplicaId;
@@ -14,6 +13,7 @@ use serde::de::Error as _;
 
 use super::api::RelayApi;
 use super::engine::{Engine, RelayEngine};
+pub use super::tokens::Tokens;
 use super::voters;
 use super::webhook::RelayWebhook;
 use crate::terms::Voters;
@@ -62,9 +62,9 @@ pub struct RelayConfig {
     pub tls: Option<RelayTls>,
     /// Access rules for documents, by name.
     pub documents: BTreeMap<String, DocumentAccess>,
-    /// Whether documents that are not in `documents` are open to everybody who knows their name. Default: only to
-    /// clients on this computer that come through no proxy, and only if `address` is a loopback address and neither
-    /// `signed_tokens` nor `hook` is set.
+    /// Whether documents that are not in `documents` are open to everybody who knows their name. Default: no. But
+    /// a relay on a loopback address, without a configuration file and without any rule of access, serves the programs
+    /// and pages of its own computer.
     pub others: Option<bool>,
     /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
     /// Default: false.
@@ -120,10 +120,20 @@ pub struct RelayConfig {
     pub document_sockets_max: usize,
     /// The [quota](crate::Replica::set_quota) of each document. A larger document still opens, and can shrink. Default: 128 MiB.
     pub document_bytes_max: u64,
+    #[serde(skip)]
+    pub(super) source: Source,
 }
 
-/// The tokens that permit access to a document. If there are none of either kind, everybody who knows the name of the
-/// document may read and write.
+/// Where a configuration was read.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Source {
+    pub(super) has_file: bool,
+    /// About variables that may not do what was meant.
+    pub(super) warnings: Vec<String>,
+}
+
+/// The tokens that permit access to a document. If neither list is set, everybody who knows the name of the document may
+/// read and write. An empty list admits nobody.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
@@ -135,70 +145,6 @@ pub struct DocumentAccess {
     /// The voters of this document, if they are others than those of all documents.
     #[serde(deserialize_with = "relays")]
     pub voters: Option<Voters>,
-}
-
-/// A list of secret tokens. `Debug` prints only their number.
-#[derive(Clone, Default, Deserialize)]
-#[serde(from = "OneOrMore")]
-pub struct Tokens(Vec<String>);
-
-#[derive(Deserialize)]
-#[serde(untagged, expecting = "expected a token or a list of tokens")]
-enum OneOrMore {
-    One(String),
-    More(Vec<String>),
-}
-
-impl From<OneOrMore> for Tokens {
-    fn from(tokens: OneOrMore) -> Self {
-        match tokens {
-            OneOrMore::One(token) => Self(vec![token]),
-            OneOrMore::More(tokens) => Self(tokens),
-        }
-    }
-}
-
-impl From<Vec<String>> for Tokens {
-    fn from(tokens: Vec<String>) -> Self {
-        Self(tokens)
-    }
-}
-
-impl Deref for Tokens {
-    type Target = Vec<String>;
-
-    fn deref(&self) -> &Vec<String> {
-        &self.0
-    }
-}
-
-impl DerefMut for Tokens {
-    fn deref_mut(&mut self) -> &mut Vec<String> {
-        &mut self.0
-    }
-}
-
-impl fmt::Debug for Tokens {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} tokens", self.0.len())
-    }
-}
-
-impl Tokens {
-    /// The one to show to others.
-    pub(super) fn first(&self) -> &str {
-        self.0.first().map_or("", String::as_str)
-    }
-
-    /// Takes as long for a token that is wrong early as for one that is wrong late.
-    pub(super) fn contain(&self, shown: &str) -> bool {
-        let same = |ours: &str| {
-            let (ours, shown) = (ours.as_bytes(), shown.as_bytes());
-            let differing = ours.iter().zip(shown).fold(0, |differing, (left, right)| differing | (left ^ right));
-            ours.len() == shown.len() && differing == 0
-        };
-        self.0.iter().any(|ours| same(ours))
-    }
 }
 
 /// An IP address, or a network such as `10.0.0.0/8`.
@@ -283,8 +229,12 @@ pub struct RelayTls {
 pub struct SignedTokens {
     /// The signature algorithm.
     pub algorithm: TokenAlgorithm,
-    /// The file with the secret (for HS256), with public keys in PEM format, or with a JWK Set.
+    /// The file with the secret (for HS256), with public keys in PEM format, or with a JWK or JWK Set.
+    #[serde(default)]
     pub key: PathBuf,
+    /// In place of `key`: what that file would hold, for hosts that have only environment variables.
+    #[serde(default)]
+    pub secret: Tokens,
     /// Only tokens for this audience (`aud`) are valid. If it is not set, only tokens without an audience are.
     pub audience: Option<String>,
     /// If this is set, only tokens of this issuer (`iss`) are valid.
@@ -484,6 +434,7 @@ impl Default for RelayConfig {
             sockets_max: 16_384,
             document_sockets_max: 1_024,
             document_bytes_max: 128 << 20,
+            source: Source::default(),
         }
     }
 }
@@ -520,10 +471,11 @@ impl RelayConfig {
         }
         let mut config =
             parse(&text).map_err(|error| RelayConfigError::Text(format!("{}: {error}", path.display())))?;
+        config.source.has_file = true;
         let folder = path.parent().unwrap_or(Path::new(""));
         let mut files = vec![&mut config.data];
         files.extend(config.tls.as_mut().into_iter().flat_map(|tls| [&mut tls.certificate, &mut tls.key]));
-        files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key));
+        files.extend(config.signed_tokens.as_mut().map(|tokens| &mut tokens.key).filter(|key| *key != Path::new("")));
         files.extend(config.webhook.as_mut().and_then(|webhook| webhook.authority.as_mut()));
         files.extend(config.postgres.as_mut().and_then(|postgres| postgres.authority.as_mut()));
         files.extend(config.hook.as_mut().and_then(|hook| hook.authority.as_mut()));
@@ -543,8 +495,7 @@ impl RelayConfig {
     /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
-        let is_listed = !self.documents.is_empty() || self.api.as_ref().is_some_and(|api| !api.admins.is_empty());
-        if !is_listed && !self.allows_others() && self.signed_tokens.is_none() && self.hook.is_none() {
+        if !self.has_access_rules() && !self.allows_others() {
             return no("nobody could enter any document: add a table such as [documents.NAME], or set `others = true`"
                 .to_owned());
         }
@@ -560,7 +511,7 @@ impl RelayConfig {
         if totals.contains(&0) || self.document_bytes_max == 0 || clients.iter().any(none) {
             return no("a limit must not be 0".to_owned());
         }
-        let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.0.iter().any(|token| token.len() < 16);
+        let is_weak = |peer: &RelayPeer| peer.tokens.is_empty() || peer.tokens.iter().any(|token| token.len() < 16);
         if let Some(peer) = self.peers.iter().find(|peer| is_weak(peer)) {
             return no(format!(
                 "the peer {} needs a token of at least 16 characters, as it opens every document",
@@ -608,17 +559,25 @@ impl RelayConfig {
             .filter_map(|(name, access)| Some((name.strip_suffix('*')?, access)))
     }
 
+    fn has_access_rules(&self) -> bool {
+        let has_tokens = self.servers.is_set() || self.api.as_ref().is_some_and(|api| api.admins.is_set());
+        has_tokens || !self.documents.is_empty() || self.signed_tokens.is_some() || self.hook.is_some()
+    }
+
+    /// A proxy on this computer may look like any local client. So only a relay that nobody has set up admits those by default.
     pub(super) fn allows_others(&self) -> bool {
-        let decides = self.signed_tokens.is_some() || self.hook.is_some() || self.prefixes().next().is_some();
-        self.others.unwrap_or(self.address.ip().is_loopback() && !decides)
+        self.others.unwrap_or(self.address.ip().is_loopback() && !self.source.has_file && !self.has_access_rules())
     }
 }
 
-/// An error message without the text that it is about.
+/// An error message without the value that it is about.
 pub(super) fn without_value(message: &str) -> String {
-    let Some((before, rest)) = message.split_once("string \"") else { return message.trim_end().to_owned() };
-    let after = rest.rsplit_once("\", expected").map_or("", |(_, after)| after);
-    format!("{before}text, expected{after}").trim_end().to_owned()
+    let kinds =
+        [("string \"", "text"), ("integer `", "number"), ("floating point `", "number"), ("variant `", "value")];
+    let found = kinds.iter().filter_map(|(mark, kind)| Some((message.find(mark)?, kind))).min();
+    let Some((at, kind)) = found else { return message.trim_end().to_owned() };
+    let expected = message.rfind(", expected").map_or("", |from| &message[from..]);
+    format!("{}{kind}{expected}", &message[..at]).trim_end().to_owned()
 }
 
 #[cfg(test)]

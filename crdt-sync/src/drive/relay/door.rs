@@ -11,6 +11,7 @@ use tokio_tungstenite::tungstenite::http::{HeaderMap, StatusCode, header};
 use super::cluster::{SEATS, Seats};
 use super::config::Network;
 use super::documents::Who;
+use super::hook::is_on_this_computer;
 use super::peers::{FOR_CATALOG, FOR_VOTE, FROM_RELAY, Peers};
 use super::{RelayConfig, count_refused};
 use crate::drive::net::websocket::mux::{self, Label};
@@ -18,7 +19,7 @@ use crate::drive::net::websocket::{NAME, agree_on, echo_protocol};
 use crate::terms::ScopeId;
 
 /// A request with one of these has come through a proxy.
-pub(super) const OF_PROXIES: [&str; 6] =
+const OF_PROXIES: [&str; 6] =
     ["forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-real-ip"];
 
 /// The slashes of a document's name that are looked for in a path. Each costs a hash of the path.
@@ -135,8 +136,7 @@ pub(super) fn check<'a>(
         asked.relay = headers.get(FROM_RELAY).map(|why| comes_as(why.as_bytes()));
         let bearer = headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok()?.strip_prefix("Bearer "));
         asked.bearer = bearer.map(|token| percent_decode_str(token).decode_utf8_lossy().into_owned());
-        asked.is_local =
-            peer.to_canonical().is_loopback() && !OF_PROXIES.iter().any(|name| headers.contains_key(*name));
+        asked.is_local = is_local(headers, peer, origins);
         asked.path = match headers.get(NAME).and_then(|name| name.to_str().ok()) {
             Some(name) => format!("/{name}").into(),
             None => request.uri().path().into(),
@@ -146,6 +146,21 @@ pub(super) fn check<'a>(
         asked.has_protocol = response.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         Ok(response)
     }
+}
+
+/// Whether a request shows no sign of coming from elsewhere: through a proxy, or from a foreign page in a browser on this computer.
+pub(super) fn is_local(headers: &HeaderMap, peer: IpAddr, origins: &[String]) -> bool {
+    let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or("null"));
+    // Any site can get the origin `null`, by a sandboxed frame. Schemes of installed applications it can't get.
+    let is_foreign = |origin: &str| {
+        (origin == "null" || origin.starts_with("http") && !is_on_this_computer(origin))
+            && !origins.iter().any(|ours| as_sent(ours) == as_sent(origin))
+    };
+    peer.to_canonical().is_loopback()
+        && !OF_PROXIES.iter().any(|name| headers.contains_key(*name))
+        // A foreign page that points its own name at this computer may send no `Origin`, but that name as the host.
+        && text(header::HOST).is_some_and(is_on_this_computer)
+        && !text(header::ORIGIN).is_some_and(is_foreign)
 }
 
 /// Each proxy adds who connected to it, so the last one that is no proxy of ours is the client. What stands before it may

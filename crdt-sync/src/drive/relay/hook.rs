@@ -163,7 +163,8 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
 pub(super) fn is_on_this_computer(url: &str) -> bool {
     let url = url.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
-    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+    host.rsplit('.').next().is_some_and(|top| top.eq_ignore_ascii_case("localhost"))
+        || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 fn authority(path: &std::path::Path) -> std::io::Result<Vec<Certificate<'static>>> {

@@ -1,9 +1,11 @@
-//! The file with the keys that verify signed tokens: one secret, public keys in PEM, or a JWK Set (RFC 7517).
+//! The file with the keys that verify signed tokens: one secret, public keys in PEM, a JWK or a JWK Set (RFC 7517).
 
+use base64::prelude::{BASE64_STANDARD_NO_PAD, BASE64_URL_SAFE_NO_PAD, Engine as _};
 use jsonwebtoken::DecodingKey;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, PublicKeyUse};
 
 use super::config::TokenAlgorithm;
+use super::tokens::is_placeholder;
 
 const SECRET_BYTES_MIN: usize = 32;
 
@@ -22,11 +24,15 @@ impl Key {
 
 /// The keys for this algorithm: at least one.
 pub(super) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, String> {
+    if matches!(file, [0xFF, 0xFE, _, 0, ..] | [0xFE, 0xFF, 0, _, 0, ..] | [_, 0, _, 0, _, 0, _, 0, ..]) {
+        return Err("this is UTF-16: save it as UTF-8".to_owned());
+    }
+    let file = file.strip_prefix("\u{feff}".as_bytes()).unwrap_or(file);
     let text = String::from_utf8_lossy(file);
-    let text = text.trim_start_matches('\u{feff}').trim();
-    let is_set = text.starts_with('{') && text.contains("\"keys\"");
+    let text = text.trim();
+    let is_jwk = text.starts_with('{') && (text.contains("\"keys\"") || text.contains("\"kty\""));
     let keys = match algorithm {
-        _ if is_set => of_set(algorithm, text),
+        _ if is_jwk => of_set(algorithm, text),
         TokenAlgorithm::HS256 => of_secret(file, text),
         TokenAlgorithm::EdDSA => of_pem(text, DecodingKey::from_ed_pem),
         TokenAlgorithm::ES256 => of_pem(text, DecodingKey::from_ec_pem),
@@ -40,11 +46,40 @@ pub(super) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
 }
 
 fn of_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
-    if text.contains("PUBLIC KEY-----") || text.contains("CERTIFICATE-----") {
+    if is_placeholder(text) {
+        return Err("the secret is empty or a placeholder: make one with `openssl rand -hex 32`".to_owned());
+    }
+    if is_public(file) || decodings(text).any(|bytes| is_public(&bytes)) {
         return Err("HS256 needs a secret: with a public key, anybody could sign tokens".to_owned());
     }
     let key = DecodingKey::from_secret(file.trim_ascii_end()).map_err(|_| "the secret is empty")?;
     Ok(vec![Key { id: None, key }])
+}
+
+/// Whether this is a public key or a certificate in PEM, JSON, XML, OpenSSH or DER, or the address of one.
+fn is_public(bytes: &[u8]) -> bool {
+    const INSIDE: [&str; 6] = ["PUBLIC KEY", "CERTIFICATE-----", "PKCS7-----", "\"kty", "\"jwks_uri\"", "<Modulus>"];
+    const AT_START: [&str; 5] = ["ssh-rsa ", "ssh-ed25519 ", "ecdsa-sha2-", "https://", "http://"];
+    // A sequence that fills the file, but for a line end, and begins with a number or another sequence.
+    let fills = |length: usize, rest: &[u8]| {
+        matches!(rest, [0x02 | 0x30, ..]) && matches!(rest.get(length..), Some(b"" | b"\n" | b"\r\n"))
+    };
+    let is_der = match bytes {
+        [0x30, 0x82, high, low, rest @ ..] => fills(u16::from_be_bytes([*high, *low]).into(), rest),
+        [0x30, 0x81, length, rest @ ..] | [0x30, length, rest @ ..] => fills((*length).into(), rest),
+        _ => false,
+    };
+    let text = String::from_utf8_lossy(bytes);
+    is_der && !bytes.trim_ascii_end().iter().all(u8::is_ascii_graphic)
+        || INSIDE.iter().any(|mark| text.contains(mark))
+        || AT_START.iter().any(|mark| text.trim_start().starts_with(mark))
+}
+
+/// What a text stands for if it is base64 or hexadecimal. Consoles of issuers show public keys so.
+fn decodings(text: &str) -> impl Iterator<Item = Vec<u8>> {
+    let text = text.replace(|letter: char| letter.is_whitespace() || "=:\"".contains(letter), "");
+    let hex = (0..text.len()).step_by(2).map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok()).collect();
+    [BASE64_STANDARD_NO_PAD.decode(&text).ok(), BASE64_URL_SAFE_NO_PAD.decode(&text).ok(), hex].into_iter().flatten()
 }
 
 fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKey>) -> Result<Vec<Key>, String> {
@@ -67,7 +102,9 @@ fn of_pem(text: &str, read: fn(&[u8]) -> jsonwebtoken::errors::Result<DecodingKe
 /// Issuers list keys for other algorithms and for encryption, too.
 fn of_set(algorithm: TokenAlgorithm, text: &str) -> Result<Vec<Key>, String> {
     // The error's own text could quote a secret.
-    let set: JwkSet = serde_json::from_str(text).map_err(|error| format!("line {}: not a JWK Set", error.line()))?;
+    let one = || serde_json::from_str(text).map(|key| JwkSet { keys: vec![key] });
+    let set = if text.contains("\"keys\"") { serde_json::from_str(text) } else { one() };
+    let set = set.map_err(|error| format!("line {}: not a JWK Set or JWK", error.line()))?;
     let signs = |jwk: &&Jwk| matches!(jwk.common.public_key_use, None | Some(PublicKeyUse::Signature));
     let fits = |jwk: &&Jwk| match (&jwk.algorithm, algorithm) {
         (AlgorithmParameters::OctetKeyPair(key), TokenAlgorithm::EdDSA) => key.curve == EllipticCurve::Ed25519,

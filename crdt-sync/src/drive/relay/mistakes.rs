@@ -1,10 +1,16 @@
 //! Values in a configuration that parse, but cannot do what was meant.
 
+use std::path::Path;
+
 use tokio_tungstenite::tungstenite::http::uri::Authority;
 
-use super::config::{RelayConfig, Tokens};
+use super::config::{RelayConfig, RelayConfigError};
 use super::door;
+use super::tokens::{Tokens, is_placeholder};
 use crate::drive::net::websocket::Route;
+
+/// A value with such an extension is a path, and may be printed.
+const KEY_FILES: [&str; 6] = ["pem", "key", "crt", "pub", "json", "creds"];
 
 /// Describes the first one, and never repeats a token.
 pub(super) fn find(config: &RelayConfig) -> Option<String> {
@@ -33,9 +39,13 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
                 "a token of `admins` can delete every document: make one with `openssl rand -hex 32`".to_owned(),
             );
         }
-        if api.body_bytes_max == 0 {
+        if api.body_bytes_max == 0 || api.idle_seconds == 0 {
             return Some("a limit must not be 0".to_owned());
         }
+    }
+    if config.signed_tokens.as_ref().is_some_and(|signed| signed.key.as_os_str().is_empty() == signed.secret.is_empty())
+    {
+        return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
     }
     if config.wildcards && config.engine.is_some() {
         return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
@@ -44,7 +54,7 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
         if config.others == Some(true) {
             return Some(format!("with `others = true`, a client that names no document would get past \"{prefix}*\""));
         }
-        if access.voters.is_some() || access.tokens.is_empty() && access.readers.is_empty() {
+        if access.voters.is_some() || !access.needs_token() {
             return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
         }
     }
@@ -61,16 +71,59 @@ pub(super) fn find(config: &RelayConfig) -> Option<String> {
     Some(format!("a token of {name:?} is empty or a placeholder: make one with `openssl rand -hex 32`"))
 }
 
+/// What works, but may not be what was meant.
+pub(super) fn warnings(config: &RelayConfig) -> Vec<String> {
+    let mut warnings = config.source.warnings.clone();
+    let is_asked = config.signed_tokens.is_some() || config.hook.is_some() || config.prefixes().next().is_some();
+    if config.others.is_none() && !config.allows_others() && config.address.ip().is_loopback() && !is_asked {
+        let advice = "to open them to everybody, set `others = true`; to keep them closed, `others = false`";
+        warnings.push(format!("unlisted documents are closed, also to clients on this computer: {advice}"));
+    }
+    for (name, access) in &config.documents {
+        if is_open(config, name) && config.others != Some(true) {
+            warnings.push(format!("everybody can edit {name:?}, as it has no `tokens`"));
+        }
+        if access.tokens.iter().chain(access.readers.iter()).any(|token| token.len() < 16) {
+            warnings
+                .push(format!("a token of {name:?} is short enough to guess: make one with `openssl rand -hex 32`"));
+        }
+    }
+    warnings
+}
+
+/// Names the setting whose file is missing, and not its value: somebody may have put the secret itself there.
+pub(super) fn check_key_files(config: &RelayConfig) -> Result<(), RelayConfigError> {
+    let (signed, tls, engine) = (config.signed_tokens.as_ref(), config.tls.as_ref(), config.engine.as_ref());
+    let signed = signed.filter(|signed| signed.secret.is_empty());
+    let files = [
+        ("signed_tokens.key", signed.map(|signed| &signed.key), "; the key itself belongs in `signed_tokens.secret`"),
+        ("tls.certificate", tls.map(|tls| &tls.certificate), ""),
+        ("tls.key", tls.map(|tls| &tls.key), ""),
+        ("engine.credentials", engine.and_then(|engine| engine.credentials.as_ref()), ""),
+        ("engine.certificate", engine.and_then(|engine| engine.certificate.as_ref()), ""),
+        ("engine.key", engine.and_then(|engine| engine.key.as_ref()), ""),
+    ];
+    for (setting, path, advice) in files {
+        let is_file_name =
+            |path: &Path| path.extension().is_some_and(|end| KEY_FILES.iter().any(|known| end == *known));
+        if let Some(Err(error)) = path.filter(|path| !is_file_name(path)).map(std::fs::metadata) {
+            let why = format!("this setting must be the path of a file: {error}{advice}");
+            return Err(RelayConfigError::File(setting.into(), std::io::Error::new(error.kind(), why)));
+        }
+    }
+    Ok(())
+}
+
+fn is_open(config: &RelayConfig, name: &str) -> bool {
+    let Some(listed) = config.documents.get(name) else { return config.allows_others() };
+    !listed.needs_token()
+        && config.signed_tokens.is_none()
+        && config.hook.is_none()
+        && !config.prefixes().any(|(prefix, _)| name.starts_with(prefix))
+}
+
 /// A document that needs a token only in the old configuration. A file that was cut short has such.
 pub(super) fn unguarded<'c>(old: &'c RelayConfig, new: &RelayConfig) -> Option<&'c String> {
-    let is_open = |config: &RelayConfig, name: &str| {
-        let Some(listed) = config.documents.get(name) else { return config.allows_others() };
-        !config.prefixes().any(|(prefix, _)| name.starts_with(prefix))
-            && listed.tokens.is_empty()
-            && listed.readers.is_empty()
-            && config.signed_tokens.is_none()
-            && config.hook.is_none()
-    };
     let is_bare = |name: &str| old.wildcards && name.ends_with('*') && new.allows_others();
     old.documents.keys().find(|name| is_bare(name) || is_open(new, name) && !is_open(old, name))
 }
@@ -83,10 +136,6 @@ fn is_host_and_port(address: &str) -> bool {
     address.parse().is_ok_and(|parsed: Authority| !parsed.host().is_empty() && parsed.port().is_some())
 }
 
-/// What a template leaves if a variable is not set or not filled in, and what the example has.
 fn has_placeholder(tokens: &Tokens) -> bool {
-    tokens.iter().map(|token| token.trim()).any(|token| {
-        let is_variable = (token.starts_with("${") || token.starts_with("{{")) && token.ends_with('}');
-        token.is_empty() || is_variable || token.starts_with("change me")
-    })
+    tokens.iter().any(|token| is_placeholder(token))
 }

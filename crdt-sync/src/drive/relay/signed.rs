@@ -72,9 +72,16 @@ pub(super) enum Unfit {
 impl Signed {
     pub(super) fn new(config: &SignedTokens) -> Result<Self, RelayConfigError> {
         install_ring();
-        let file = |error| RelayConfigError::File(config.key.clone(), error);
-        let unfit = |why: String| file(std::io::Error::new(std::io::ErrorKind::InvalidData, why));
-        let keys = keys::parse(config.algorithm, &std::fs::read(&config.key).map_err(file)?).map_err(unfit)?;
+        let mut keys = Vec::new();
+        for secret in config.secret.iter() {
+            let unfit = |why| RelayConfigError::Contradiction(format!("`signed_tokens.secret`: {why}"));
+            keys.extend(keys::parse(config.algorithm, secret.as_bytes()).map_err(unfit)?);
+        }
+        if keys.is_empty() {
+            let file = |error| RelayConfigError::File(config.key.clone(), error);
+            let unfit = |why: String| file(std::io::Error::new(std::io::ErrorKind::InvalidData, why));
+            keys = keys::parse(config.algorithm, &std::fs::read(&config.key).map_err(file)?).map_err(unfit)?;
+        }
         let mut validation = Validation::new(match config.algorithm {
             TokenAlgorithm::HS256 => Algorithm::HS256,
             TokenAlgorithm::EdDSA => Algorithm::EdDSA,
@@ -232,7 +239,7 @@ gwIDAQAB
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("key");
         std::fs::write(&file, key).unwrap();
-        Signed::new(&SignedTokens { algorithm, key: file, audience: None, issuer: None })
+        Signed::new(&SignedTokens { algorithm, key: file, secret: Default::default(), audience: None, issuer: None })
     }
 
     #[test]

@@ -183,7 +183,7 @@ fn a_check_reads_the_files_beside_the_configuration() {
         ("domain = 'a.b'", "domain"),
         ("max_bytes = 16", "at least"),
     ] {
-        fs::write(&file, format!("[engine]\nnats = 'nats://127.0.0.1:1'\n{line}")).unwrap();
+        fs::write(&file, format!("others = true\n[engine]\nnats = 'nats://127.0.0.1:1'\n{line}")).unwrap();
         let told = Relay::check(RelayConfig::read(&file).unwrap()).unwrap_err().to_string();
         assert!(told.contains(words) && !told.contains("sesame"), "{told}");
     }

@@ -85,7 +85,11 @@ test("a prefix does not open a document whose name is unknown", async (context) 
 });
 
 test("origins, locality and limits hold as for sockets", async (context) => {
-  const relay = await startApi(context, `origins = ["https://app.example"]\n${API}[limits.address]\nnew_documents_per_minute = 1\n`);
+  // Only a relay without a file and without tokens admits local callers.
+  const relay = await makeApi(context);
+  const settings = { ADDRESS: new URL(relay.url).host, DATA: relay.file("data"), API: "{}", ORIGINS: '["https://app.example"]', LIMITS__ADDRESS__NEW_DOCUMENTS_PER_MINUTE: "1" };
+  for (const [name, value] of Object.entries(settings)) relay.env[`CRDT_RELAY__${name}`] = value;
+  await relay.start(relay.program, []);
   assert.deepEqual([(await relay.count("a", { token: null })).status, (await relay.count("b")).status], [200, 429]);
   assert.equal((await relay.get("a", as(null))).status, 401);
   assert.equal(await raw(context, relay)("GET /v1/documents/a HTTP/1.1", "Host: other.example"), 401);

@@ -1,6 +1,6 @@
 // The native relay, built from the workspace, that can be killed and started again at the same address.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { appendFileSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -32,12 +32,17 @@ function build() {
   return built.trim().split("\n").map((line) => JSON.parse(line)).find(({ executable }) => executable)?.executable;
 }
 
-/** A relay with these lines in its configuration. It is built, unless `RELAY` or `CRDT_RELAY` names the program. */
+/** A relay with these lines in its configuration, open unless they say who may enter. It is built, unless `RELAY` or `CRDT_RELAY` names the program. */
 export async function makeRelay(settings = "", program = process.env.RELAY ?? process.env.CRDT_RELAY ?? build()) {
   const folder = mkdtempSync(join(tmpdir(), "crdt-relay-"));
   const port = await freePort();
   const config = join(folder, "relay.toml");
-  writeFileSync(config, `address = "127.0.0.1:${port}"\ndata = "${join(folder, "data")}"\n${settings}`);
+  const configure = (lines) => {
+    settings += lines;
+    const others = /others|signed_tokens|\bhook\b|wildcards/.test(settings) ? "" : "others = true\n";
+    writeFileSync(config, `address = "127.0.0.1:${port}"\ndata = "${join(folder, "data")}"\n${others}${settings}`);
+  };
+  configure("");
   let running;
   const relay = {
     url: `ws://127.0.0.1:${port}`,
@@ -48,7 +53,7 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
     program,
     signal: (name) => running.kill(name),
     id: () => execFileSync(program, ["--id", config], { encoding: "utf8" }).trim(),
-    configure: (lines) => appendFileSync(config, lines),
+    configure,
     /** It stands still, and its connections stay open. */
     pause() {
       running.kill("SIGSTOP");
@@ -57,9 +62,9 @@ export async function makeRelay(settings = "", program = process.env.RELAY ?? pr
     },
     resume: () => running.kill("SIGCONT"),
     /** Starts it, or another program on the same data. */
-    async start(next = program) {
+    async start(next = program, args = [config]) {
       program = next;
-      running = spawn(program, [config], { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, ...relay.env } });
+      running = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"], env: { ...process.env, ...relay.env } });
       let out = "";
       running.stdout.on("data", (text) => (out += text));
       await until(() => out.includes("listening"), "the relay listens");

@@ -175,7 +175,7 @@ test("a relay that would serve wrongly does not start, and says why without the 
     [`${tableOf(url)}advertise = "http://localhost"`, /advertise/],
     [`${tableOf(url)}[[peers]]\naddress = "127.0.0.1:1"\ntokens = "a long random word"`, /remove \[\[peers/],
   ]) {
-    writeFileSync(relay.config, `address = "127.0.0.1:0"\n${settings.replace("@", ":sesame@")}`);
+    writeFileSync(relay.config, `address = "127.0.0.1:0"\nothers = true\n${settings.replace("@", ":sesame@")}`);
     const { status, text } = await run(relay, relay.config);
     assert.match(text, expected);
     assert.deepEqual([status, text.includes("sesame")], [1, false]);

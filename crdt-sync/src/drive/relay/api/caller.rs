@@ -12,7 +12,7 @@ use super::reply::Reply;
 use crate::drive::relay::access::{Access, Pass};
 use crate::drive::relay::clients::{Seat, Share, Who};
 use crate::drive::relay::farewell::Farewell;
-use crate::drive::relay::hook::{Question, is_on_this_computer};
+use crate::drive::relay::hook::Question;
 use crate::drive::relay::{Relay, Settings, door};
 use crate::terms::ScopeId;
 
@@ -44,10 +44,7 @@ impl<'r> Caller<'r> {
             _ => Err(Reply::problem(401, "unauthorized", "send the token as `Authorization: Bearer TOKEN`")),
         });
         let address = door::forwarded_for(headers, peer, &settings.config.proxies).unwrap_or(peer);
-        // A foreign page that points its own name at this computer sends no `Origin`, but that name as the host.
-        let is_local = peer.to_canonical().is_loopback()
-            && !door::OF_PROXIES.iter().any(|name| headers.contains_key(*name))
-            && text(header::HOST).is_some_and(is_on_this_computer);
+        let is_local = door::is_local(headers, peer, &settings.config.origins);
         let mut limits = settings.config.limits.clone();
         if address == peer {
             // Its connection has passed this limit already.

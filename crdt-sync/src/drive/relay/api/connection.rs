@@ -4,7 +4,9 @@ use std::convert::Infallible;
 use std::future::pending;
 use std::io;
 use std::net::IpAddr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use hyper::body::Incoming;
@@ -14,7 +16,7 @@ use hyper::{Request, header};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::io::{AsyncWriteExt as _, copy, sink};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::stream::{Impatient, Rewound, Socket};
 use crate::drive::net::{FAREWELL_WITHIN, GREETING_WITHIN};
@@ -41,7 +43,16 @@ impl Relay {
 
     async fn until_upgrade(&self, stream: &mut dyn Socket, seat: &Seat, peer: IpAddr) -> io::Result<Option<Vec<u8>>> {
         let (upgrade, mut upgrades) = mpsc::channel(1);
+        let idle = self.settings.borrow().config.api.as_ref().map(|api| Duration::from_secs(api.idle_seconds.into()));
+        let has_asked = AtomicBool::new(false);
+        let mut stays_silent = pin!(async {
+            sleep(GREETING_WITHIN).await;
+            if has_asked.load(Ordering::Relaxed) {
+                pending().await
+            }
+        });
         let service = service_fn(|request: Request<Incoming>| {
+            has_asked.store(true, Ordering::Relaxed);
             if request.headers().get(header::UPGRADE).is_some_and(|to| to.as_bytes().eq_ignore_ascii_case(b"websocket"))
             {
                 let _ = upgrade.try_send(head_of(&request));
@@ -51,7 +62,7 @@ impl Relay {
         });
         let mut connection = http1::Builder::new()
             .timer(TokioTimer::new())
-            .header_read_timeout(GREETING_WITHIN)
+            .header_read_timeout(idle.unwrap_or(GREETING_WITHIN))
             .max_buf_size(HEAD_BYTES_MAX)
             .max_headers(HEADERS_MAX)
             .serve_connection(TokioIo::new(Impatient::new(stream)), service);
@@ -60,6 +71,7 @@ impl Relay {
             tokio::select! {
                 ended = &mut connection => break ended,
                 Some(head) = upgrades.recv() => return Ok(Some([&head[..], &connection.into_parts().read_buf].concat())),
+                () = &mut stays_silent => return Err(io::ErrorKind::TimedOut.into()),
                 () = seat.evicted() => {
                     count_refused(Farewell::SILENT.why);
                     return Ok(None);

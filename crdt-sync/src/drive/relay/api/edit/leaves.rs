@@ -8,8 +8,8 @@ use crdt_core::{
 };
 use serde_json::Value as Json;
 
+use super::super::values::{from_json, to_json};
 use super::{Act, Done, Step, UNFIT, conflict, test};
-use crate::drive::relay::api::values::{from_json, to_json};
 
 const ONLY_GROWS: &str = "this type only grows";
 

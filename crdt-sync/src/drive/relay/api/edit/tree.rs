@@ -3,9 +3,9 @@
 use crdt_core::{DocumentTree, Dot, Edit, Parent};
 use serde_json::Value as Json;
 
+use super::super::read::TOPS;
+use super::super::schema::Type;
 use super::{Act, Done, Step, UNFIT, at, conflict};
-use crate::drive::relay::api::read::TOPS;
-use crate::drive::relay::api::schema::Type;
 
 impl Step<'_> {
     pub(super) fn tree(self, tree: &mut Edit<'_, DocumentTree>, item: &Type) -> Done {
