@@ -151,3 +151,7 @@ pub use wire::{
     Message, ParcelError, Payload, Promise, Record, Refuse, RepairId, Reply, SlotMessage, Stats, SummaryOf, Tier,
     Traffic, Verdict, Violations, with_check,
 };
+
+#[path = "../../crdt-core/tests/growth/instructions.rs"]
+#[cfg(test)]
+mod instructions;

@@ -12,7 +12,7 @@ pub(crate) fn is_counted_here() -> bool {
         return true;
     }
     let test = thread::current().name().expect("a test has a name").to_owned();
-    let files = format!("{}/{}-{test}", env!("CARGO_TARGET_TMPDIR"), process::id());
+    let files = format!("{}/callgrind-{}-{test}", env::temp_dir().display(), process::id());
     let run = Command::new("valgrind")
         .args(["--quiet", "--tool=callgrind", "--instr-atstart=no", "--collect-atstart=no", "--dump-line=no"])
         .args(["--toggle-collect=*counted_call", "--dump-after=*counted_call"])
@@ -22,15 +22,10 @@ pub(crate) fn is_counted_here() -> bool {
         .envs([(FILES, &*files), ("RUST_BACKTRACE", "0")])
         .output();
     let _ = fs::remove_file(files);
-    match run {
-        Ok(run) => {
-            let [out, errors] = [&run.stdout, &run.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-            eprintln!("{errors}");
-            assert!(run.status.success() && out.contains("1 passed"), "{out}");
-        }
-        Err(error) if env::var_os("CI").is_some() && cfg!(target_os = "linux") => panic!("install valgrind: {error}"),
-        Err(error) => eprintln!("{test} is skipped, as it needs valgrind: {error}"),
-    }
+    let run = run.expect("this test needs valgrind, which `cargo xtask test` installs");
+    let [out, errors] = [&run.stdout, &run.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    eprintln!("{errors}");
+    assert!(run.status.success() && out.contains("1 passed"), "{out}");
     false
 }
 
@@ -66,4 +61,14 @@ fn counted_call(f: &mut dyn FnMut()) {
     std::hint::black_box(f)();
     // So that the call above is no jump.
     std::hint::black_box(());
+}
+
+/// Fails if ten times as much takes over twenty times the instructions. `prepare` returns the work for a size.
+#[allow(dead_code, reason = "not each program that includes this file needs it")]
+pub(crate) fn assert_about_linear<F: FnMut()>(n: u64, prepare: impl Fn(u64) -> F) {
+    if is_counted_here() {
+        let (works, mut meter) = ([n, 10 * n].map(prepare), Meter::start());
+        let [few, many] = works.map(|work| meter.count(work));
+        assert!(many <= 20 * few, "{few} instructions for {n}, and {many} for ten times as many");
+    }
 }

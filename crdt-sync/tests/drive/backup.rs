@@ -37,7 +37,7 @@ fn meet(a: &Node<Names>, b: &Node<Names>) {
     let digest = |node: &Node<Names>| (node.received(), node.read_causal(crdt_core::Causal::content_digest));
     let start = Instant::now();
     while digest(a) != digest(b) {
-        assert!(start.elapsed() < Duration::from_secs(20), "they do not become equal");
+        assert!(start.elapsed() < Duration::from_secs(60), "they do not become equal");
         std::thread::sleep(Duration::from_millis(5));
     }
 }

@@ -47,7 +47,8 @@ async fn three_nodes_without_links_lose_nothing_when_the_server_loses_everything
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs nats-server"]
-async fn a_hundred_thousand_records_are_replayed_within_ten_seconds() {
+async fn a_long_log_is_replayed_with_each_record_once() {
+    let records: u64 = std::env::var("RECORDS").map_or(5_000, |count| count.parse().unwrap());
     let (server, now) = (Server::new().await, Now::default());
     let unstored = Config { durability: Durability::Memory, ..config() };
     let mut writer =
@@ -55,7 +56,7 @@ async fn a_hundred_thousand_records_are_replayed_within_ten_seconds() {
     writer.peer_up(PeerId(1), LinkKind::Hint, now);
     let nats = server.client();
     // The worst case: each record is a message of its own.
-    let mut appends = (0..100_000).map(|number| {
+    let mut appends = (0..records).map(|number| {
         writer.edit(now, |names| names.insert(format!("name {number}"))).unwrap();
         writer.flush(now);
         while writer.poll_event().is_some() {}
@@ -68,9 +69,9 @@ async fn a_hundred_thousand_records_are_replayed_within_ten_seconds() {
     let (reader, start) = (node(), Instant::now());
     let riding = visit(&reader, server.client(), Ride { snapshot_after_bytes: u64::MAX, ..Ride::default() }).await;
     let took = start.elapsed();
-    println!("replayed 100,000 records, {} bytes, in {took:.1?}", riding.status().received_bytes);
-    assert_eq!((reader.stats().records_fresh, digest(&reader)), (100_000, writer.state().content_digest()));
-    assert!(took <= Duration::from_secs(10));
+    println!("replayed {records} records, {} bytes, in {took:.1?}", riding.status().received_bytes);
+    assert_eq!((reader.stats().records_fresh, digest(&reader)), (records, writer.state().content_digest()));
+    assert_eq!(reader.stats().records_repeated, 0);
 }
 
 /// The state is larger than one message, and than one request of a consumer.

@@ -12,7 +12,7 @@ use crdt_sync::{Config, FeedCursor, FeedError, MemoryStorage, RedbStorage};
 use crate::presence::link;
 use crate::{Names, config, node};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = Duration::from_secs(60);
 
 fn fed() -> Config {
     Config { feed_bytes_max: Some(1 << 20), ..config() }

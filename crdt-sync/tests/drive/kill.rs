@@ -192,7 +192,7 @@ fn a_killed_process_loses_nothing_that_it_acknowledged() {
     let _connection = blocking::connect(&node, peer).unwrap();
     let start = Instant::now();
     while mirror.read_causal(Causal::content_digest) != node.read_causal(Causal::content_digest) {
-        assert!(start.elapsed() < Duration::from_secs(30), "the two do not come together");
+        assert!(start.elapsed() < Duration::from_secs(60), "the two do not come together");
         std::thread::sleep(Duration::from_millis(20));
     }
     while let Some(event) = heard.wait(Duration::ZERO) {

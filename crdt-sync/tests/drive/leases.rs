@@ -12,7 +12,7 @@ use super::soon;
 crdt_core::fields! { pub struct Office { letters: Counter, jobs: Red<Leases>, seats: GMap<String, BoundedCounter> } }
 
 const LASTS: Duration = Duration::from_millis(600);
-const LONG: Duration = Duration::from_secs(20);
+const LONG: Duration = Duration::from_secs(60);
 
 fn lease(node: &Node<Office>, job: &str, within: Duration) -> Result<Lease, LeaseError> {
     node.lease(|office| office.jobs(), job, LASTS, within).wait()

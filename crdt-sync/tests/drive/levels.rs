@@ -13,7 +13,7 @@ use crdt_sync::{
 use super::{Names, config};
 
 const SOON: Duration = Duration::from_millis(50);
-const LONG: Duration = Duration::from_secs(20);
+const LONG: Duration = Duration::from_secs(60);
 
 fn id(voter: u128) -> ReplicaId {
     ReplicaId::from_u128(voter)

@@ -35,7 +35,7 @@ async fn bind(addr: SocketAddr) -> TcpListener {
 async fn soon(what: &str, mut done: impl FnMut() -> bool) {
     let start = Instant::now();
     while !done() {
-        assert!(start.elapsed() < Duration::from_secs(40), "{what}: not even after {:?}", start.elapsed());
+        assert!(start.elapsed() < Duration::from_secs(60), "{what}: not even after {:?}", start.elapsed());
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }

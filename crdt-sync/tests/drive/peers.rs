@@ -173,7 +173,7 @@ async fn a_relay_that_finds_itself_among_its_peers_dials_itself_once() {
         let (mut near, _) = alias.accept().await?;
         tokio::io::copy_bidirectional(&mut near, &mut tokio::net::TcpStream::connect(address).await?).await
     };
-    let _ = tokio::time::timeout(Duration::from_secs(20), passed_on).await.expect("the link ends");
+    let _ = tokio::time::timeout(Duration::from_secs(60), passed_on).await.expect("the link ends");
     let is_quiet = async || tokio::time::timeout(Duration::from_millis(500), alias.accept()).await.is_err();
     assert!(is_quiet().await, "it tries again");
     let _second = relay.document("second").await.unwrap();

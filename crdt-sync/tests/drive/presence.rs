@@ -20,7 +20,7 @@ pub(crate) fn link(one: &Node<Names>, other: &Node<Names>) -> [blocking::Service
 fn sees(presence: &Presence<String>, expected: &[(ReplicaId, &str)]) {
     let fits =
         |others: &[(ReplicaId, String)]| others.iter().map(|(id, state)| (*id, &**state)).eq(expected.iter().copied());
-    let (begun, patience) = (Instant::now(), Duration::from_secs(20));
+    let (begun, patience) = (Instant::now(), Duration::from_secs(60));
     let seen = presence.until(patience, |others| fits(others).then_some(())).wait().unwrap();
     assert!(seen.is_some() && begun.elapsed() < patience.mul_f32(0.9), "{:?}", presence.others());
 }

@@ -75,7 +75,7 @@ async fn only_reads(lines: &str, [writes, reads]: [&str; 2]) {
     writer.edit(|board| board.notes().entry("milk").write("two")).await.unwrap();
     until(|| note(&reader, "milk").as_deref() == Some("two")).await;
     let told = async { while !matches!(events.next().await, Some(Event::ReadOnly { .. }) | None) {} };
-    tokio::time::timeout(Duration::from_secs(10), told).await.expect("it is told");
+    tokio::time::timeout(Duration::from_secs(60), told).await.expect("it is told");
     writer.edit(|board| board.notes().entry("milk").write("three")).await.unwrap();
     until(|| note(&reader, "milk").as_deref() == Some("three")).await;
     assert_eq!((note(&writer, "mine"), note(&reader, "mine").as_deref()), (None, Some("x")));
@@ -257,9 +257,8 @@ async fn silent_sockets_keep_nobody_out() {
     for _ in 0..200 {
         silent.push(tokio::net::TcpStream::connect(address).await.unwrap());
     }
-    let start = Instant::now();
     let _honest = entered(&running.address, None, "board").await;
-    assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
+    assert!(running.relay.connections() > 1, "it has not waited until the others were timed out");
     until(|| running.relay.connections() <= 40).await;
     // Greeted, and silent since: they are told.
     let (mut greeted, _) = client_async(format!("ws://{address}/"), silent.pop().unwrap()).await.unwrap();

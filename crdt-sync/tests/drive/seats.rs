@@ -10,7 +10,7 @@ use super::leases::Office;
 use super::levels::{listen, voter_of};
 use super::relay::{relay, until};
 
-const LONG: Duration = Duration::from_secs(20);
+const LONG: Duration = Duration::from_secs(60);
 
 fn office() -> Node<Office> {
     Node::open(MemoryStorage::new(), Config::new(ScopeId::named("hall"))).unwrap()

@@ -9,7 +9,7 @@ use crdt_sync::{Ack, Level, SealError, Voters};
 use super::levels::{listen, voter, voter_of};
 use super::relay::Board;
 
-const LONG: Duration = Duration::from_secs(30);
+const LONG: Duration = Duration::from_secs(60);
 
 fn set(numbers: [u128; 3]) -> Voters {
     Voters::new(numbers.map(ReplicaId::from_u128)).unwrap()

@@ -254,28 +254,18 @@ mod another_language {
     };
     use std::process::Command;
 
-    /// What the decoder prints of these files; none where there is no Python and whoever runs this has said so.
-    pub(super) fn decoded(files: &[PathBuf]) -> Option<serde_json::Value> {
+    /// What the decoder prints of these files.
+    pub(super) fn decoded(files: &[PathBuf]) -> serde_json::Value {
         let decoder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/decoder/decode.py");
-        let output = match Command::new("python3").arg(decoder).args(files).output() {
-            Ok(output) => output,
-            // A check that leaves itself out is none.
-            Err(error) if env::var_os("CRDT_WITHOUT_PYTHON").is_some() => {
-                println!("skipped, as CRDT_WITHOUT_PYTHON asks: no python3 ({error})");
-                return None;
-            }
-            Err(error) => {
-                panic!("the decoder in another language needs python3 ({error}); CRDT_WITHOUT_PYTHON=1 skips it")
-            }
-        };
+        let output = Command::new("python3").arg(decoder).args(files).output().expect("this test needs python3");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        Some(serde_json::from_slice(&output.stdout).expect("it prints JSON"))
+        serde_json::from_slice(&output.stdout).expect("it prints JSON")
     }
 
     #[test]
     fn a_decoder_in_another_language_sees_the_same_frames() {
         let files = LINKS.map(|(name, _)| folder().join(format!("{name}.v1.txt")));
-        let (Some(seen), meant) = (decoded(&files), meant()) else { return };
+        let (seen, meant) = (decoded(&files), meant());
         for (name, _) in LINKS {
             let Some(seen) = seen[name].as_array() else { panic!("{name} is missing") };
             assert_eq!(meant.len(), seen.len());
@@ -322,7 +312,7 @@ mod another_language {
         let file = |name: &str| format!("{name}.state.hex");
         let states = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crdt-core/tests/golden/v1");
         let paths: Vec<PathBuf> = kinds.iter().map(|(name, _)| states.join(file(name))).collect();
-        let Some(read) = decoded(&paths) else { return };
+        let read = decoded(&paths);
         for ((name, dots), path) in kinds.iter().zip(&paths) {
             let hex: String =
                 fs::read_to_string(path).expect("golden files are committed").split_whitespace().collect();

@@ -1,7 +1,6 @@
 //! Frames that somebody made up: each is refused with its reason, and nothing is taken in beyond the limits.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use crate::samples::{self, A, B, C, MS, Page, SCOPE, dots, varint};
 use crdt_core::{Causal, Counter, DecodeErrorKind, Delta, Dot, DotSet, OrMap, OrSet, ReplicaId, Writer};
@@ -260,18 +259,20 @@ fn runs_of_a_set_are_bounded() {
     }
 }
 
-/// 36: 40 000 ids that had one hash, whatever the seed. Each would have been compared with all before it: 800 million
-/// comparisons. Linear work takes a few hundredths of a second even without optimisation.
+/// 36: ids that have one hash under a careless function, whatever the seed. Each would be compared with all before it.
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
 fn ids_that_were_chosen_to_collide_cost_no_more_than_others() {
-    let chosen = |n: u64| ReplicaId::from_u128(u128::from(n) << 64 | 0xc0ac_29b7_c97c_50dd);
-    let all: Vec<(ReplicaId, u64, u64)> = (1..=40_000).map(|n| (chosen(n), 1, 1)).collect();
-    let message = Message::<Set>::Have(dots(&all));
-    let frame = FrameWriter::new(LinkKind::Hint, SCOPE, &Limits::default()).seeded(7).write(&message);
-    let start = Instant::now();
-    let read = FrameReader::new(LinkKind::Hint, SCOPE, &Limits::default()).seeded(7).read::<Set>(&frame);
-    assert_eq!(read, Ok(Some(message)));
-    assert!(start.elapsed() < Duration::from_secs(1), "{:?}", start.elapsed());
+    crate::instructions::assert_about_linear(1_000, |count| {
+        let chosen = |n: u64| ReplicaId::from_u128(u128::from(n) << 64 | 0xc0ac_29b7_c97c_50dd);
+        let all: Vec<(ReplicaId, u64, u64)> = (1..=count).map(|n| (chosen(n), 1, 1)).collect();
+        let message = Message::<Set>::Have(dots(&all));
+        let frame = FrameWriter::new(LinkKind::Hint, SCOPE, &Limits::default()).seeded(7).write(&message);
+        move || {
+            let read = FrameReader::new(LinkKind::Hint, SCOPE, &Limits::default()).seeded(7).read::<Set>(&frame);
+            assert_eq!(read.unwrap().as_ref(), Some(&message));
+        }
+    });
 }
 
 /// 40: sketches of no cells, of 2^31 cells, of all ones.

@@ -3,4 +3,6 @@
 mod frames;
 mod golden;
 mod hostile;
+#[path = "../../../crdt-core/tests/growth/instructions.rs"]
+mod instructions;
 mod samples;

@@ -250,13 +250,15 @@ mod tests {
 
     /// Each was once held against all that still waited: a megabyte of records took minutes.
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
     fn a_long_dialogue_is_brought_into_its_order_at_once() {
-        let said = 10_000;
+        crate::instructions::assert_about_linear(200, |said| move || order_dialogue(said));
+    }
+
+    fn order_dialogue(said: u64) {
         let of_a = (1..=said).map(|turn| record(A, turn, turn, &[(B, turn - 1)][usize::from(turn == 1)..]));
         let of_b = (1..=said).map(|turn| record(B, turn, turn, &[(A, turn)]));
-        let start = std::time::Instant::now();
         let ordered = in_causal_order(of_a.chain(of_b.clone()).collect(), DotSet::new(), Mode::Causal).unwrap();
-        assert!(start.elapsed() < std::time::Duration::from_secs(10), "{:?}", start.elapsed());
         let turns = (1..=said).flat_map(|turn| [(A, turn), (B, turn)]);
         assert!(ordered.iter().map(|record| (record.own.replica, record.own.first)).eq(turns));
         assert!(in_causal_order(of_b.collect(), DotSet::new(), Mode::Causal).is_none(), "it has no beginning");

@@ -3,7 +3,6 @@
 use super::{History, Object, Unexplained};
 use crate::sim::Chance;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialConsistencyTester, SequentialSpec};
-use std::time::{Duration, UNIX_EPOCH};
 
 /// A register that begins at 0.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
@@ -256,17 +255,9 @@ fn random_histories_are_judged_as_by_stateright() {
     assert!(verdicts.iter().all(|verdict| *verdict > count / 100), "{verdicts:?}");
 }
 
-/// How long this thread has had a processor, as a busy machine takes longer for the same; the clock's time where nobody
-/// says so.
-fn busy() -> Duration {
-    let spent = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
-    let nanoseconds = spent.as_deref().and_then(|spent| spent.split(' ').next()?.parse().ok());
-    nanoseconds.map_or_else(|| UNIX_EPOCH.elapsed().unwrap_or_default(), Duration::from_nanos)
-}
-
+/// The search counts its steps: it would give up after `STATES_MAX`.
 #[test]
-fn two_thousand_calls_of_ten_clients_are_judged_within_two_seconds() {
-    let start = busy();
+fn two_thousand_calls_of_ten_clients_are_decided() {
     let mut chance = Chance::new(3);
     // One in a hundred has no known outcome.
     let Random { history, .. } = random(&mut chance, 10, 2_000, 1, 0);
@@ -278,7 +269,4 @@ fn two_thousand_calls_of_ten_clients_are_judged_within_two_seconds() {
     history.end(last, 1 << 41, 99);
     let refused = history.linearizable(&Register::default());
     assert!(matches!(refused, Err(Unexplained::Impossible(_))), "{refused:?}");
-    let spent = busy().saturating_sub(start);
-    // The two seconds are for an optimised build, which `soak` runs.
-    assert!(spent < Duration::from_secs(if cfg!(debug_assertions) { 6 } else { 2 }), "{spent:?}");
 }

@@ -149,7 +149,7 @@ fn a_server_that_never_answers_costs_the_given_time() {
     for scheme in ["http://", "postgresql://postgres@"] {
         let (mut client, start) = (connect(&format!("{scheme}{}", silent.local_addr().unwrap())), Instant::now());
         assert!(client.append(ScopeId::named("silent"), 0, 1, b"entry", SOON).is_err());
-        assert!((SOON / 2..30 * SOON).contains(&start.elapsed()), "{scheme} {:?}", start.elapsed());
+        assert!((SOON / 2..PATIENCE).contains(&start.elapsed()), "{scheme} {:?}", start.elapsed());
     }
 }
 

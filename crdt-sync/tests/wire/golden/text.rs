@@ -96,7 +96,7 @@ fn a_packed_frame_that_is_cut_is_refused_and_no_changed_byte_panics() {
 #[cfg(not(target_family = "wasm"))]
 #[test]
 fn a_decoder_in_another_language_reads_the_same_text() {
-    let Some(seen) = another_language::decoded(&[folder().join(FILE)]) else { return };
+    let seen = another_language::decoded(&[folder().join(FILE)]);
     let body = |at: usize| &seen["stream-of-text"][at][1]["body"];
     let text = |entries: &serde_json::Value| -> String {
         let mut entries: Vec<_> = entries.as_array().expect("entries").iter().collect();

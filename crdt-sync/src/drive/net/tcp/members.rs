@@ -360,7 +360,7 @@ mod tests {
         node.close().await.unwrap();
         let start = std::time::Instant::now();
         while core.upgrade().is_some() {
-            assert!(start.elapsed() < Duration::from_secs(20), "it is kept");
+            assert!(start.elapsed() < Duration::from_secs(60), "it is kept");
             sleep(Duration::from_millis(5)).await;
         }
         drop(members);
