@@ -7,8 +7,8 @@ use crdt_core::{Causal, Delta, Document, EditError, History, Merge, ReplicaId, W
 use super::table::{Call, Change, Type, Work};
 use crate::instructions::Meter;
 
-/// How often a small operation runs for one count.
-const CALLS: usize = 4;
+/// How often a small operation runs for one count. All calls are added up, so work that only some of them do counts, too.
+const CALLS: usize = 16;
 
 #[derive(Clone, Copy)]
 pub(super) struct Scale {
@@ -70,10 +70,17 @@ impl Field {
                 }
             }),
             Work::Visit(change) => {
-                let mut visitor = Causal::<Document>::new();
-                self.calls += 1;
-                let _ = visitor.edit(&mut Writer::new(id(u64::MAX - self.calls)), |root| change(root, 0));
-                meter.count(|| _ = (self.here.merge(visitor.diff_to(&self.here)), self.there.merge(&visitor)))
+                let visitors = [(); CALLS].map(|()| {
+                    let mut visitor = Causal::<Document>::new();
+                    self.calls += 1;
+                    let _ = visitor.edit(&mut Writer::new(id(u64::MAX - self.calls)), |root| change(root, 0));
+                    visitor
+                });
+                meter.count(|| {
+                    for visitor in &visitors {
+                        _ = (self.here.merge(visitor.diff_to(&self.here)), self.there.merge(visitor));
+                    }
+                })
             }
         };
         vec![("call", count)]

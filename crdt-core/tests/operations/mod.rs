@@ -10,7 +10,6 @@ mod rich;
 mod table;
 mod typed;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::{env, fs};
 
@@ -23,10 +22,8 @@ use table::{Operation, Type, Work};
 /// What a logarithm and fuller leaves may add. A cost in proportion would be ten times as high.
 const SLACK: u64 = 2;
 
-/// A table that doubles is paid for by one call in thousands.
-const TRIES: usize = 5;
-
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs valgrind")]
 fn no_operation_grows_with_size_writers_or_history() {
     if !is_counted_here() {
         return;
@@ -49,30 +46,20 @@ fn no_operation_grows_with_size_writers_or_history() {
     std::mem::forget(all);
 }
 
-/// Returns the costs that grow too much in every try.
+/// Returns the costs that grow too much.
 fn check(of: &Type, operation: &Operation, fields: &mut [Field; 2], meter: &mut Meter) -> Vec<String> {
-    let (factor, tries) = match operation.work {
-        Work::ReadAll(_) | Work::EditAll(_) => (10 * SLACK, 1),
+    let factor = match operation.work {
+        Work::ReadAll(_) | Work::EditAll(_) => 10 * SLACK,
         // Putting an old entry back doubles in cost once, below 500 elements. `GROWTH_N=1000` shows that it is flat above.
-        Work::Refused(_) => (SLACK + 1, TRIES),
-        _ => (SLACK, TRIES),
+        Work::Refused(_) => SLACK + 1,
+        _ => SLACK,
     };
-    let (mut passed, mut faults) = (BTreeSet::new(), Vec::new());
-    for _ in 0..tries {
-        faults.clear();
-        let [small, large] = fields.each_mut().map(|field| field.costs(&operation.work, meter));
-        for ((what, small), (_, large)) in small.into_iter().zip(large) {
-            let line = format!("{:?} {}, {what}: {small} -> {large}", of.kind, operation.name);
-            eprintln!("{:5.2} {line}", large as f64 / small as f64);
-            if large <= factor * small {
-                passed.insert(what);
-            } else if !passed.contains(what) {
-                faults.push(line);
-            }
-        }
-        if faults.is_empty() {
-            break;
-        }
+    let [small, large] = fields.each_mut().map(|field| field.costs(&operation.work, meter));
+    let mut faults = Vec::new();
+    for ((what, small), (_, large)) in small.into_iter().zip(large) {
+        let line = format!("{:?} {}, {what}: {small} -> {large}", of.kind, operation.name);
+        eprintln!("{:5.2} {line}", large as f64 / small as f64);
+        faults.extend((large > factor * small).then_some(line));
     }
     faults
 }

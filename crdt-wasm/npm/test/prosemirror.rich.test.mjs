@@ -160,14 +160,18 @@ test("a keystroke makes and compares as many nodes in a long text as in a short 
     const base = replica(9);
     base.root.body.assign("words\n".repeat(paragraphs));
     const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
-    for (const spy of spies) spy.resetCalls();
-    for (const key of [(tr) => tr.insertText("x", 38), (tr) => tr.split(38), (tr) => tr.join(39)]) {
+    const keys = [(tr) => tr.insertText("x", 38), (tr) => tr.split(38), (tr) => tr.join(39)];
+    const take = () => spies.map((spy) => [spy.callCount(), spy.resetCalls()][0]);
+    take();
+    keys.reduce((tr, key) => key(tr), here.state.tr);
+    const withoutBinding = take();
+    for (const key of keys) {
       await here.dispatch(key(here.state.tr));
       there.doc.merge(here.doc.deltaSince(there.doc.version()));
     }
     assert.match(there.state.doc.textContent, /woxrds/);
-    // To split or join, ProseMirror itself copies the list of blocks.
-    return spies.map((spy) => spy.calls.filter(({ stack }) => !stack.stack.includes("at addRange ")).length);
+    // To split or join, ProseMirror itself copies the list of blocks. Each of the two editors may have it do that once.
+    return take().map((count, at) => count - 2 * withoutBinding[at]);
   };
   assert.deepEqual(await count(200), await count(20));
 });

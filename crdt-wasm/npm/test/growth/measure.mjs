@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { createDoc, elementsOf, takeBlocks, takeInstructions } from "./meter.mjs";
 import { NEVER_UNDONE } from "./table.mjs";
 
-/** The cheapest round counts: now and then a table grows, or a log is cut. */
-const ROUNDS = 3;
+/** The costs of so many rounds are added up, so that work which only some calls do counts, too. */
+const ROUNDS = 5;
 /** The size of each field on the other axes. */
 const SMALL = 12;
 /** The nodes of a tree on the way to some keys have no more. */
@@ -62,7 +62,9 @@ export async function measure(rows, axis, n, isHeard) {
   const costs = new Map([...wholeDocument(pair.there), visitorMerged(pair.there, rows)]);
   for (const operation of all.sort((a, b) => Boolean(a.empties) - Boolean(b.empties))) {
     const counts = {};
-    const note = (what, count) => (counts[what] = Math.min(counts[what] ?? Infinity, count));
+    const note = (what, count) => (counts[what] = (counts[what] ?? 0) + count);
+    // The first read of a field reads all of it, which `wholeDocument` bounds.
+    if (!operation.empties) await round(pair, operation, () => {}, false);
     for (let left = operation.empties ? 1 : ROUNDS; left > 0; left--) await round(pair, operation, note, left === 1);
     costs.set(`${operation.name}.${operation.member}`, { counts, mayGrow: operation.growsWith?.includes(axis) });
   }
@@ -104,7 +106,7 @@ function visitorMerged(source, [[name, row]]) {
     return { instructions: takeInstructions(), "blocks of JavaScript": takeBlocks() };
   });
   hub.dispose();
-  return ["merge of a visitor", { counts: rounds.sort((a, b) => a.instructions - b.instructions)[0] }];
+  return ["merge of a visitor", { counts: Object.fromEntries(Object.keys(rounds[0]).map((what) => [what, rounds.reduce((sum, counts) => sum + counts[what], 0)])) }];
 }
 
 async function round({ here, there, history, sent }, { name, row, before, run }, note, countsBlocks) {

@@ -129,8 +129,7 @@ export const TABLE = {
     delete: (f) => f.delete(middle(f), 1),
     splice: (f) => f.splice(middle(f), 2, "yz"),
     apply: (f) => f.apply([{ retain: 1 }, { insert: "x" }, { retain: middle(f) }, { delete: 1 }]),
-    // The cost of its undo varies by a factor of two, but is about the same after 30 steps and after 10,000. `apply` keeps the strict bound.
-    update: { ...whole((f, n) => f.update(`${n} ${f} ${n}`)), growsWith: ["size", "history"] },
+    update: whole((f, n) => f.update(`${n} ${f} ${n}`)),
     anchor: (f) => f.anchor(middle(f), "after"),
     resolve: { before: (f) => f.anchor(middle(f), "after"), run: (f, _, anchor) => f.resolve(anchor) },
     onSplice: (f) => f.onSplice(() => {})(),
