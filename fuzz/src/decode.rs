@@ -4,9 +4,9 @@
 use crate::history::{World, assert_valid};
 use crate::sample::{Record, Sample};
 use crdt_core::{
-    Anchor, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EditError, EwFlag,
-    Fields, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter, ReplicaId,
-    RwSet, Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap, Writer,
+    Anchor, Archive, BoundedCounter, Canonical, Causal, Counter, Delta, Document, DotSet, DotStore, DwFlag, EditError,
+    EwFlag, Fields, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Merge, MvRegister, OrMap, OrSet, PnCounter,
+    ReplicaId, RwSet, Side, Summary, Text, Timestamp, Value, VersionVector, WholeList, WholeMap, Writer,
 };
 use std::fmt::Debug;
 
@@ -78,6 +78,8 @@ pub const TARGETS: &[Target] = &[
     used::<crdt_core::Tree<Text>>("state-tree"),
     delta::<crdt_core::Tree<Text>>("delta-tree"),
     used::<crdt_core::Json>("state-json"),
+    delta::<crdt_core::Json>("delta-json"),
+    Target { name: "versions", check: check_archive, seeds: archives },
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.
@@ -155,6 +157,29 @@ fn check_document(bytes: &[u8]) -> bool {
 
 fn check_document_delta(bytes: &[u8]) -> bool {
     check_causal_delta(bytes, &lawful_document())
+}
+
+/// The input lacks the checksum: whoever makes an archive can make that fit.
+fn check_archive(bytes: &[u8]) -> bool {
+    let sealed = [bytes, &xxhash_rust::xxh3::xxh3_64(bytes).to_le_bytes()].concat();
+    let Ok(mut archive) = Archive::<Document>::decode(&sealed) else { return false };
+    archive.versions().for_each(|version| assert_valid(&archive.view(version.id).expect("it is listed")));
+    let state = lawful_document();
+    if let Ok(id) = archive.save(&state, Some("now"), 1, crdt_core::Retention::default()) {
+        archive.erase(&state, &[]);
+        let again = Archive::<Document>::decode(&archive.encode()).expect("own bytes");
+        assert_eq!(again.view(id).expect("it was saved").live(), state.live());
+    }
+    true
+}
+
+fn archives() -> Vec<Vec<u8>> {
+    let mut archive = Archive::<Record>::new();
+    let save = |(state, name)| {
+        archive.save(state, name, 1, crdt_core::Retention::default()).expect("there is room");
+        archive.encode().split_last_chunk::<8>().expect("it has a checksum").0.to_vec()
+    };
+    world::<Record>().states().zip([Some("named"), None]).map(save).collect()
 }
 
 fn lawful_document() -> Causal<Document> {

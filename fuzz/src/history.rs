@@ -3,7 +3,9 @@
 //! order must end in the same bytes.
 
 use crate::sample::{Record, Sample};
-use crdt_core::{Causal, Delta, DotStore, EditError, List, Merge, ReplicaId, Text, WholeList, WholeMap, Writer};
+use crdt_core::{
+    Archive, Causal, Delta, DotStore, EditError, List, Merge, ReplicaId, Retention, Text, WholeList, WholeMap, Writer,
+};
 use std::fmt::Debug;
 
 const REPLICAS: usize = 3;
@@ -137,6 +139,18 @@ impl<S: Sample> World<S> {
         assert_eq!(self.replicas[who].state.encode(), whole.encode(), "what was lacking is not all");
     }
 
+    /// Each copy is saved as a version, and reads back as it was.
+    fn check_versions(&self) {
+        let mut archive = Archive::<S>::new();
+        let copies: Vec<_> = self.stale.iter().take(3).chain(self.states()).collect();
+        let save = |copy: &&Causal<S>| archive.save(copy, Some("a"), 0, Retention::default()).expect("there is room");
+        let ids: Vec<u64> = copies.iter().map(save).collect();
+        let archive = Archive::<S>::decode(&archive.encode()).expect("own bytes");
+        for (id, copy) in ids.into_iter().zip(&copies) {
+            assert_eq!(archive.view(id).expect("it was saved").encode(), copy.encode(), "a version has changed");
+        }
+    }
+
     /// The replicas as they are now.
     pub fn states(&self) -> impl Iterator<Item = &Causal<S>> {
         self.replicas.iter().map(|replica| &replica.state)
@@ -149,6 +163,7 @@ impl<S: Sample> World<S> {
 
     /// Exchanges everything in several orders and groupings.
     pub fn check_all_ends(&self) {
+        self.check_versions();
         let in_order = fold(&self.deltas);
         let end = in_order.encode();
 

@@ -5,12 +5,13 @@
 //! merges; [`sample`] says how to edit each type. [`frames`] reads what a peer may
 //! have sent, [`parcel`] what may come in a file; [`repair`] drives whole replicas
 //! beside a peer that means harm; [`sketch`] makes sets that differ and reads their
-//! difference off.
+//! difference off; [`patch`] applies the bodies of HTTP requests.
 
 pub mod decode;
 pub mod frames;
 pub mod history;
 pub mod parcel;
+pub mod patch;
 pub mod repair;
 /// How to edit each type; the same as the tests of `crdt-core` use.
 #[path = "../../crdt-core/tests/sample/mod.rs"]

@@ -1,6 +1,6 @@
 //! The committed seeds, and inputs that were once found, without a fuzzer.
 
-use crdt_fuzz::{decode, frames, history, parcel, repair, sketch};
+use crdt_fuzz::{decode, frames, history, parcel, patch, repair, sketch};
 use std::path::{Path, PathBuf};
 
 fn files(folder: &str) -> Vec<PathBuf> {
@@ -37,19 +37,39 @@ fn every_decode_seed_is_what_would_be_written_today() {
     assert_eq!(count, committed.len(), "a committed seed has no source");
 }
 
-#[test]
-fn every_decode_seed_survives_being_cut_short_and_having_a_bit_flipped() {
-    for file in files("seeds/decode") {
+/// Cuts each seed short, and flips its bits. With `SHORT`, it does so at every eleventh place.
+fn mutate<R>(folder: &str, length_max: usize, check: fn(&[u8]) -> R) {
+    let step = if std::env::var_os("SHORT").is_some() { 11 } else { 1 };
+    for (number, file) in files(folder).into_iter().enumerate() {
         let input = std::fs::read(&file).unwrap();
-        for length in 0..input.len().min(120) {
-            decode::check(&input[..length]);
+        for length in (number % step..input.len().min(length_max)).step_by(step) {
+            check(&input[..length]);
             // The highest bit ends or continues a varint. The fuzzer tries the others.
             for bit in [length % 7, 7] {
                 let mut flipped = input.clone();
                 flipped[length] ^= 1 << bit;
-                decode::check(&flipped);
+                check(&flipped);
             }
         }
+    }
+}
+
+#[test]
+fn every_decode_seed_survives_being_cut_short_and_having_a_bit_flipped() {
+    mutate("seeds/decode", 120, decode::check);
+}
+
+#[test]
+fn so_do_frames_and_patches() {
+    mutate("seeds/frames", 400, frames::check);
+    mutate("seeds/patch", 400, patch::check);
+}
+
+#[test]
+fn every_patch_seed_is_accepted() {
+    for file in files("seeds/patch") {
+        let input = std::fs::read_to_string(&file).unwrap();
+        assert_eq!(patch::check(input.as_bytes()), input.matches("schema").count(), "{}", file.display());
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64) -> Result<Verdict, F
             .arg(format!("fuzz/seeds/{name}"))
             .arg("--")
             .arg(format!("-max_total_time={seconds}"))
-            .args(["-max_len=4096", "-rss_limit_mb=1024", "-print_final_stats=1"]);
+            .args(["-max_len=4096", "-rss_limit_mb=1024", "-timeout=120", "-print_final_stats=1"]);
         run::run(&mut command)?;
     }
     Ok(Verdict::Passed)
@@ -49,11 +49,9 @@ pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64) -> Result<Verdict, F
 
 /// A command of cargo-fuzz, or what is missing for it.
 fn cargo_fuzz() -> Result<Command, String> {
-    if !tools::toolchain_runs("nightly") {
-        return Err("no nightly toolchain: `rustup toolchain install nightly --profile minimal`".into());
-    }
     let path = tools::CARGO_FUZZ.path().map_err(|_| tools::CARGO_FUZZ.missing())?;
-    let mut command = run::cargo_of("nightly", ["fuzz", "run", "--fuzz-dir", "fuzz"]);
+    // The libraries forbid unsafe code. Without a sanitizer, it tries more inputs, and needs no nightly toolchain.
+    let mut command = run::cargo(["fuzz", "run", "--fuzz-dir=fuzz", "--sanitizer=none"]);
     command.env("PATH", path);
     Ok(command)
 }

@@ -92,3 +92,25 @@ fn many_structs_with_many_fields_are_read_in_each_spelling_and_in_no_other() {
         assert!(Causal::<Document>::decode(&[&bytes[..], &[0]].concat()).is_err());
     }
 }
+
+/// The decoders that no fuzz target reaches.
+#[test]
+fn stored_bytes_that_are_cut_or_have_a_bit_flipped_cause_no_panic() {
+    let samples = Samples::all().last().unwrap();
+    type Accepts = fn(&[u8]) -> bool;
+    let decoders: [(Vec<u8>, Accepts); 4] = [
+        (samples.bytes("own.meta"), |bytes| crdt_sync::Meta::decode(bytes).is_ok()),
+        (samples.list("own.log").remove(0), |bytes| crdt_sync::Record::<Document>::decode(bytes).is_ok()),
+        (samples.bytes("voter.token"), |bytes| String::from_utf8_lossy(bytes).parse::<crdt_sync::Token>().is_ok()),
+        (samples.bytes("notebook.json"), |bytes| serde_json::from_slice::<Causal<Document>>(bytes).is_ok()),
+    ];
+    for (bytes, accepts) in decoders {
+        assert!(accepts(&bytes));
+        let mut refused = 0;
+        for at in 0..bytes.len() {
+            let flipped = [&bytes[..at], &[bytes[at] ^ 1 << (at % 8)], &bytes[at + 1..]].concat();
+            refused += usize::from(!accepts(&flipped)) + usize::from(!accepts(&bytes[..at]));
+        }
+        assert!(refused > bytes.len(), "{refused} of {}", 2 * bytes.len());
+    }
+}
