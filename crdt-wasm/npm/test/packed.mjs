@@ -8,7 +8,8 @@ const here = new URL("..", import.meta.url).pathname;
 
 /** Packs it into a folder; what npm says of the tarball. */
 export function pack(folder) {
-  const [packed] = JSON.parse(execFileSync("npm", ["pack", "--json", "--pack-destination", folder], { cwd: here, encoding: "utf8" }));
+  // From version 12 on, npm gives an object in place of a list.
+  const [packed] = Object.values(JSON.parse(execFileSync("npm", ["pack", "--json", "--pack-destination", folder], { cwd: here, encoding: "utf8" })));
   return packed;
 }
 

@@ -16,8 +16,21 @@ const { version } = JSON.parse(readFileSync(join(checkout, "package.json")));
 const scratch = mkdtempSync(join(tmpdir(), "crdt-install-"));
 after(() => rmSync(scratch, { recursive: true }));
 const target = join(scratch, "target");
+// Today's package managers, on a Node that both support.
+execFileSync("npm", ["install", "--no-audit", "--no-fund", "--prefix", join(scratch, "tools"), "npm@latest", "pnpm@latest", `node-${process.platform}-${process.arch}@22`]);
+const tools = [".bin", `node-${process.platform}-${process.arch}/bin`].map((folder) => join(scratch, "tools/node_modules", folder));
+process.env.PATH = [...tools, process.env.PATH].join(delimiter);
 const withoutRust = { ...process.env, PATH: process.env.PATH.split(delimiter).filter((folder) => !existsSync(join(folder, "cargo"))).join(delimiter) };
 const run = (cwd, [program, ...args], env) => execFileSync(program, args, { cwd, env, stdio: ["ignore", "pipe", "inherit"] });
+
+/** The words of the line of a page that begins so, with what the reader has to fill in. */
+function printed(page, start) {
+  const lines = readFileSync(join(checkout, page), "utf8").split("\n").filter((line) => line.startsWith(`${start} `));
+  assert.equal(lines.length, 1, `${page}: ${start}`);
+  return lines[0].replace(/ +#.*/, "").split(" ").map((word) => word.replace("CLONE/target/dist", process.env.DIST).replaceAll("URL", url));
+}
+
+const IMPORT = ["node", "--input-type=module", "-e", 'import { createDoc, t } from "crdt-wasm"; createDoc({ schema: { a: t.text() } }).dispose()'];
 
 /** A folder with both programs. The Rust one has these lines among its dependencies. */
 function project(name, dependencies) {
@@ -59,19 +72,39 @@ test("from dist, where the npm package needs no Rust", async (t) => {
   const dist = (name) => join(process.env.DIST, name);
   const folder = project("dist", `crdt-sync = { path = "crdt-sync-${version}", features = ["websocket"] }\n[patch.crates-io]\ncrdt-core = { path = "crdt-core-${version}" }`);
   for (const name of ["core", "sync"]) run(folder, ["tar", "xzf", dist(`crdt-${name}-${version}.crate`)]);
-  run(folder, ["npm", "install", "--no-audit", "ws", dist(`crdt-wasm-${version}.tgz`)], withoutRust);
+  run(folder, printed("README.md", "npm install"), withoutRust);
+  run(folder, ["npm", "install", "ws"]);
   await editTogether(t, folder, dist("crdt-relay"));
 });
 
 test("without Rust, an installation from git says what is missing", () => {
-  const { status, stderr } = spawnSync("npm", ["install", `git+${url}`], { cwd: project("bare", ""), env: withoutRust, encoding: "utf8" });
+  const { status, stderr } = spawnSync("npm", printed("docs/installing.md", "npm install").slice(1), { cwd: project("bare", ""), env: withoutRust, encoding: "utf8" });
   assert.notEqual(status, 0);
   assert.match(stderr, /^(npm \S+ )+crdt-wasm needs Rust to install from git/m);
 });
 
+test("with pnpm, from dist and from a git URL", () => {
+  // The next test builds the package from git. Here a stand-in for cargo copies it: what counts is that pnpm runs the script.
+  const bin = join(scratch, "bin");
+  mkdirSync(bin);
+  writeFileSync(join(bin, "cargo"), `#!/bin/sh\ncp -R "${checkout}/crdt-wasm/npm/dist" .\n`, { mode: 0o755 });
+  for (const [page, PATH] of [["README.md", withoutRust.PATH], ["docs/installing.md", bin + delimiter + withoutRust.PATH]]) {
+    const folder = project(`pnpm-${parse(page).name}`, "");
+    run(folder, printed(page, "pnpm add"), { ...process.env, PATH });
+    run(folder, IMPORT);
+  }
+});
+
 test("from a git URL", async (t) => {
-  const folder = project("git", `crdt-sync = { git = "${url}", features = ["websocket"] }`);
-  run(folder, ["npm", "install", "--no-audit", "ws", `git+${url}`]);
-  run(folder, ["cargo", "install", "--git", url, "crdt-sync", "--features", "relay", "--locked", "--debug", "--quiet", "--root", ".", "--target-dir", target]);
+  const folder = project("git", "");
+  run(folder, ["npm", "install", "ws"]);
+  run(folder, printed("docs/installing.md", "npm install"));
+  // The optimiser has had its turn in `dist`.
+  const env = { ...process.env, CARGO_INSTALL_ROOT: folder, CARGO_PROFILE_RELEASE_OPT_LEVEL: "0", CARGO_PROFILE_RELEASE_DEBUG: "0" };
+  for (const command of ["cargo add", "cargo install"]) {
+    assert.deepEqual(printed("docs/installing.md", command), printed("README.md", command));
+    run(folder, printed("README.md", command), env);
+  }
+  run(folder, ["cargo", "add", "crdt-sync", "--features", "websocket"]);
   await editTogether(t, folder, join(folder, "bin/crdt-relay"));
 });
