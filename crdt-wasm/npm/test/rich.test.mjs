@@ -121,12 +121,16 @@ test("text in a table that another one removed shows at the end, where it can be
   }
 });
 
-test("a character shows 64 marks at most, and a text no tables beyond its limit of cells", () => {
+test("a character shows 64 marks at most", () => {
   const { body } = make().root;
   body.insert(0, "a", Object.fromEntries(Array.from({ length: 70 }, (_, at) => [at ? `comment:${at}` : "underline", true])));
   const [{ marks }] = body.snapshot()[0].content;
   assert.deepEqual([Object.keys(marks).length, marks.underline], [64, true]);
-  if (process.env.SHORT) return;
+});
+
+test("a text shows no tables beyond its limit of cells", () => {
+  const { body } = make().root;
+  body.insert(0, "a");
   body.insertTable(1, 256, 256);
   body.insertTable(2, 1, 1);
   assert.deepEqual(body.tables().map(({ rows }) => rows), [256]);

@@ -8,9 +8,9 @@ const APART = ["firefox", "hosts", "install", "mixed", "stores"];
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** In a short run, only these run on both builds. */
-const TWICE = /^(doc|golden|newer|releases|stack|trap|values)\./;
-/** A short run leaves these out. It has a bundler in `readme`, editors in `conformance`, and restores in `image`. `controls` tests other tests. */
-const LONG = /^(backup|bundlers|controls|editors|examples)\./;
+const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
+/** A short run leaves these out. It has a bundler in `readme`. `controls` tests other tests. */
+const LONG = /^(bundlers|controls|examples)\./;
 /** These measure time, so nothing runs beside them. */
 const TIMED = /^(cost|leaf|shapes|store|text)\./;
 
@@ -27,6 +27,11 @@ const runTests = (folder, tests, atOnce = 1, flags = []) => {
   if (tests.length === 0) return;
   const options = ["--import=./test/watchdog.mjs", "--expose-gc", "--test", `--test-concurrency=${atOnce}`, "--test-reporter=spec"];
   run(...flags, ...options, ...tests.map((name) => `test/${folder}${name}`));
+};
+const withoutLong = (tests) => {
+  const long = tests.filter((name) => short && LONG.test(name));
+  for (const name of long) console.log(`skipped, as \`soak\` runs it: ${name}`);
+  return tests.filter((name) => !long.includes(name));
 };
 const runInNode = (tests, flags) => {
   runTests("", tests.filter((name) => !TIMED.test(name)), 2, flags);
@@ -46,10 +51,10 @@ if (APART.includes(which)) {
 }
 if (which !== "browser") {
   if (!word) for (const types of ["test/types", "test/types/dom", "test/types/editors", "test/types/status-page"]) run("node_modules/typescript/bin/tsc", "-p", types);
-  runInNode(testsIn("").filter((name) => !(short && LONG.test(name))));
+  runInNode(withoutLong(testsIn("")));
   // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
   runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);
 }
 // Node 20 has a WebSocket only with this flag.
 const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
-if (which !== "node") runTests("browser/", testsIn("browser/").filter((name) => !(short && LONG.test(name))), 1, sockets);
+if (which !== "node") runTests("browser/", withoutLong(testsIn("browser/")), 1, sockets);

@@ -31,7 +31,7 @@ test("random stories keep every promise", async (context) => {
 for (const [name, steps] of Object.entries(CASES)) test(name, () => holds({ seed: SEED, steps }));
 
 for (const [check, [inject, steps]] of Object.entries(FAULTS)) {
-  test(`a fault breaks the check "${check}"`, { skip: Boolean(SHORT) }, async ({ mock }) => {
+  test(`a fault breaks the check "${check}"`, async ({ mock }) => {
     await holds({ seed: SEED, steps });
     inject(mock);
     const failures = await play({ seed: SEED, steps });

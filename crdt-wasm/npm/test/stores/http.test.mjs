@@ -9,5 +9,5 @@ after(postgres.stop);
 useStore(() => ({ CRDT_RELAY__POSTGRES__URL: postgres.create().url, CRDT_RELAY__POSTGRES__LEASE_SECONDS: "2" }));
 
 describe("on PostgreSQL", async () => {
-  for (const part of process.env.SHORT ? ["store"] : ["store", "documents", "access"]) await import(`../browser/http-${part}.test.mjs`);
+  for (const part of ["store", "documents", "access"]) await import(`../browser/http-${part}.test.mjs`);
 });
