@@ -548,56 +548,42 @@ fn the_program_says_in_one_line_what_is_wrong_and_ends_with_2() {
 #[test]
 fn the_history_of_this_repository_replays() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    match Repository::open(here)
-        .map_err(HistoryError::from)
-        .and_then(|it| run(&it, &Selection::default(), &mut Progress::silent()))
-    {
-        Ok(report) => assert!(report.holds(), "{report}"),
-        Err(error) => eprintln!("not replayed: this checkout has no history ({error})"),
-    }
+    let report = run(&Repository::open(here).unwrap(), &Selection::default(), &mut Progress::silent()).unwrap();
+    assert!(report.holds(), "{report}");
 }
 
-/// A repository made of a compressed stream beside the workspace, if it is there.
-fn beside_the_workspace(name: &str) -> Option<(Scratch, Repository)> {
+/// A repository made of a compressed stream beside the workspace.
+fn beside_the_workspace(name: &str) -> (Scratch, Repository) {
     let stream: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data").join(name);
-    if !stream.is_file() {
-        eprintln!("not replayed: {name} is not beside the workspace");
-        return None;
-    }
+    assert!(stream.is_file(), "{name} is not beside the workspace");
     let folder = Scratch::new("real-history").unwrap();
     assert!(git(folder.path(), &["init", "--quiet", "--bare", "."]).unwrap().status.success());
-    let unpacked = match Command::new("xz").arg("-dc").arg(&stream).stdout(Stdio::piped()).spawn() {
-        Ok(unpacking) => unpacking,
-        Err(error) => {
-            eprintln!("not replayed: {name} cannot be unpacked without xz ({error})");
-            return None;
-        }
-    };
+    let mut unpacked = Command::new("xz").arg("-dc").arg(&stream).stdout(Stdio::piped()).spawn().expect("xz runs");
     let imported = Command::new("git")
         .arg("-C")
         .arg(folder.path())
         .args(["fast-import", "--quiet"])
-        .stdin(unpacked.stdout.expect("standard output was asked for"))
+        .stdin(unpacked.stdout.take().expect("standard output was asked for"))
         .status();
-    assert!(imported.unwrap().success());
+    assert!(imported.unwrap().success() && unpacked.wait().unwrap().success());
     let repository = Repository::open(folder.path()).unwrap();
-    Some((folder, repository))
+    (folder, repository)
 }
 
 #[test]
+#[ignore = "needs a recorded history"]
 fn the_history_of_a_project_with_many_merges_replays() {
-    if let Some((_folder, repository)) = beside_the_workspace("history-a.fi.xz") {
-        let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
-        assert_eq!(report.commits, 2_050);
-        assert_merges(&report, 484, 410, 236, 238);
-    }
+    let (_folder, repository) = beside_the_workspace("history-a.fi.xz");
+    let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
+    assert_eq!(report.commits, 2_050);
+    assert_merges(&report, 484, 410, 236, 238);
 }
 
 #[test]
+#[ignore = "needs a recorded history"]
 fn the_history_of_a_project_with_many_branches_replays() {
-    if let Some((_folder, repository)) = beside_the_workspace("history-b.fi.xz") {
-        let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
-        assert_eq!(report.commits, 5_598);
-        assert_merges(&report, 696, 642, 172, 216);
-    }
+    let (_folder, repository) = beside_the_workspace("history-b.fi.xz");
+    let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
+    assert_eq!(report.commits, 5_598);
+    assert_merges(&report, 696, 642, 172, 216);
 }

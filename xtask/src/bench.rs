@@ -23,7 +23,6 @@
 
 use crate::figures;
 use crate::run::{self, Failure, Outcome};
-use crate::soak::sync_tests;
 use crate::wasm;
 use std::path::PathBuf;
 use std::process::Command;
@@ -161,4 +160,9 @@ fn web(program: &str, arguments: &[String]) -> Result<Command, Failure> {
     let mut measure = Command::new("node");
     measure.args(["--expose-gc", program]).args(arguments).current_dir(&folder);
     Ok(measure)
+}
+
+/// The tests of crdt-sync, optimised. All measurements take the same features, so they share one build.
+fn sync_tests() -> Command {
+    run::cargo(["test", "--locked", "--release", "-p", "crdt-sync", "--all-features"])
 }

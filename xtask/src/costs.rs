@@ -3,18 +3,20 @@
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps};
+use crate::test;
 use std::process::Command;
 
-/// Package, test program, and which of its tests.
-const TESTS: [(&str, &str, &[&str]); 2] = [
-    ("crdt-core", "cost", &["--skip", "l16_", "--skip", "constant_memory", "--skip", "operations::"]),
-    ("crdt-sync", "situations", &["costs::"]),
+/// A test program, and which of its tests.
+const TESTS: [(&str, &[&str]); 2] = [
+    ("cost", &["--skip", "l16_", "--skip", "constant_memory", "--skip", "operations::"]),
+    ("situations", &["costs::"]),
 ];
 
 pub(crate) fn costs(arguments: &[String]) -> Outcome {
     if !arguments.is_empty() {
         return Err(Failure::new("costs takes no arguments"));
     }
+    test::set_up()?;
     run_steps("costs", &[Step::new("counted costs", count)])
 }
 
@@ -25,14 +27,14 @@ pub(crate) fn count() -> Result<Verdict, Failure> {
     let files = run::target_dir().join("steps");
     let to = format!("--callgrind-out-file={}", files.display());
     let runner = ["valgrind", "--quiet", "--tool=callgrind", "--dump-before=*steps_since_last", &to];
-    for (package, program, tests) in TESTS {
-        let mut command = run::cargo(["test", "--locked", "--all-features", "-p", package, "--test", program]);
+    for (program, tests) in TESTS {
+        let mut command = test::built(&["--test", program])?;
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
         run::run_tests(command.args(["--", "--nocapture", "--test-threads", "1"]).args(tests))?;
     }
     // These start callgrind by themselves. `test` runs them at a smaller size.
-    for (package, program, tests) in [("crdt-core", "cost", "operations::"), ("crdt-sync", "situations", "writers::")] {
-        let mut command = run::cargo(["test", "--locked", "--all-features", "-p", package, "--test", program, tests]);
+    for (program, tests) in [("cost", "operations::"), ("situations", "writers::")] {
+        let mut command = test::built(&["--test", program, tests])?;
         run::run_tests(command.envs([("GROWTH_N", "1000"), ("WRITERS", "100000")]))?;
     }
     Ok(Verdict::Passed)

@@ -9,14 +9,21 @@
 //!
 //! `--nats` plays the stall over a `nats-server`, which is killed and loses its store.
 
-use crate::run::{self, Failure, Outcome};
-use crate::{engine, page, wasm, workspace};
+use crate::run::{self, Outcome};
+use crate::{page, setup, wasm, workspace};
 
 /// Always the same, if it is free: a browser keeps data by address.
 const PORT: &str = "8088";
 
 pub(crate) fn demo(arguments: &[String]) -> Outcome {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    setup::build_once();
+    setup::ensure(match arguments[..] {
+        [] | ["--listen", _] => &[setup::NODE],
+        ["--check"] => &[setup::NODE, setup::CHROMIUM, setup::FIREFOX],
+        ["--nats"] => &[setup::NATS],
+        _ => &[],
+    })?;
     match arguments.as_slice() {
         [] => match wasm::missing() {
             None => serve(&[]),
@@ -48,9 +55,8 @@ fn serve(options: &[&str]) -> Outcome {
 }
 
 fn nats() -> Outcome {
-    let path = engine::path_with(&[engine::NATS]).map_err(Failure::new)?;
     let mut command = run::cargo(["run", "--locked", "--package", "crdt-examples", "--features", "nats"]);
-    run::run(command.args(["--bin", "market", "--", "nats"]).env("PATH", path))
+    run::run(command.args(["--bin", "market", "--", "nats"]))
 }
 
 fn replicas(options: &[&str]) -> Outcome {

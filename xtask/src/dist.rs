@@ -19,7 +19,7 @@ const OWN_FIELDS: [&str; 5] = ["devDependencies", "files", "private", "publishCo
 
 pub(crate) fn dist(arguments: &[String]) -> Outcome {
     match arguments {
-        [] => build(),
+        [] => crate::setup::ensure(&[crate::setup::NODE]).and_then(|()| build()),
         [flag] if flag == "--from-git" => from_git(),
         _ => Err(Failure::new("dist takes no arguments")),
     }

@@ -26,6 +26,7 @@ mod programs;
 mod quick;
 mod release;
 mod run;
+mod setup;
 mod soak;
 mod steps;
 mod test;
@@ -65,7 +66,7 @@ usage: cargo xtask COMMAND
   bench --readme                 write the newest stored figures into the README
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
-  soak [filter] [--minutes N]    the long checks: laws, schedules, models, Miri, the storm, fuzzing, mutation (several hours)
+  soak [filter] [--minutes N]    the long checks: laws, schedules, models, Miri, the storm, fuzzing, seeded faults (hours)
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it
@@ -77,6 +78,7 @@ fn main() -> ExitCode {
     if let Some(code) = passes::wrap(&arguments) {
         return code;
     }
+    setup::extend_paths();
     match dispatch(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

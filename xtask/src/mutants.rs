@@ -6,21 +6,20 @@
 
 mod fault;
 mod outcome;
+mod switch;
+mod tree;
 
 use crate::run::{self, Failure, Outcome};
 use crate::steps::seconds;
-use fault::{Fault, NamedTest};
-use outcome::{Color, color_of, executable};
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use crate::{test, wasm};
+use fault::Fault;
+use outcome::Color;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::time::Instant;
+use tree::Tree;
 
 const LIST: &str = "xtask/faults.txt";
-
-/// Far above what any named test takes; a fault that makes one run for ever is
-/// stopped here and counts as broken.
-const TEST_SECONDS_MAX: u64 = 300;
 
 pub(crate) fn mutants(arguments: &[String]) -> Outcome {
     let filter = match arguments {
@@ -28,182 +27,106 @@ pub(crate) fn mutants(arguments: &[String]) -> Outcome {
         [filter] => filter,
         _ => return Err(Failure::new("mutants takes at most one argument, a filter")),
     };
-    let root = run::root();
-    let mut faults = fault::parse(&run::read(&root.join(LIST))?)?;
-    faults.retain(|fault| fault.name.contains(filter));
-    if faults.is_empty() {
+    test::set_up().and_then(|()| hunt(filter))
+}
+
+/// Tries the faults that have `filter` in their name or in their file's.
+pub(crate) fn hunt(filter: &str) -> Outcome {
+    let all = fault::parse(&run::read(&run::root().join(LIST))?)?;
+    let chosen = Vec::from_iter(all.iter().filter(|fault| fault.name.contains(filter) || fault.file.contains(filter)));
+    if chosen.is_empty() {
         return Err(Failure::new(format!("{LIST} lists no such fault")));
     }
-
-    let scratch = run::target_dir().join("mutants");
-    let tree = Tree::copy(&root, &scratch)?;
-    baseline(&tree, &faults)?;
-
-    let mut survivors = Vec::new();
-    for (index, fault) in faults.iter().enumerate() {
-        let start = Instant::now();
-        let result = tree.with(fault);
-        let took = seconds(start.elapsed());
-        let verdict = match &result {
-            Ok(Color::Red) => "caught",
-            Ok(Color::Green) => "SURVIVED",
-            Err(_) => "BROKEN",
-        };
-        let place = format!("{}/{}", index + 1, faults.len());
-        println!("{place:>7}  {verdict:<8}  {took:>8}  {}", fault.name);
-        println!("{:29}{} · {}", "", fault.file, fault.test);
-        if let Err(failure) = &result {
-            println!("{:29}{failure}", "");
-        }
-        if !matches!(result, Ok(Color::Red)) {
-            survivors.push(fault.name.as_str());
-        }
+    if chosen.iter().any(|fault| fault.test.is_in_node()) && !wasm::package().join("dist/index.js").exists() {
+        wasm::build(true)?;
     }
-    let caught = faults.len() - survivors.len();
-    println!("\nmutants: {caught} of {} faults caught", faults.len());
+    let tree = Tree::copy(&run::root(), &run::target_dir().join("mutants"))?;
+    // All switches, whatever the filter: the next run then finds most of its build done.
+    let mut sources = BTreeMap::new();
+    for file in BTreeSet::from_iter(all.iter().map(|fault| &fault.file)) {
+        let sound = run::read(&tree.folder.join(file))?;
+        let switched = switch::with_switches(&sound, &Vec::from_iter(all.iter().filter(|fault| fault.file == *file)))?;
+        run::write(&tree.folder.join(file), &switched)?;
+        sources.insert(file, (sound, switched));
+    }
+    let mut built = BTreeMap::new();
+    for test in BTreeSet::from_iter(chosen.iter().map(|fault| &fault.test)) {
+        built.insert(test, tree.build(test)?);
+    }
+    let red =
+        failing(built.keys().copied().collect(), |test| matches!(tree.run(&built[test], test, ""), Ok(Color::Green)));
+    let judge = |fault: &Fault, color: &dyn Fn() -> Result<Color, Failure>| {
+        let start = Instant::now();
+        let color =
+            if red.contains(&&fault.test) { Err(Failure::new("the test fails without any fault")) } else { color() };
+        report(fault, &color, start);
+        matches!(color, Ok(Color::Red))
+    };
+
+    let (switched, apart): (Vec<&Fault>, _) =
+        chosen.iter().partition(|fault| switch::body_around(&sources[&fault.file].0, fault).is_some());
+    let mut survivors =
+        failing(switched, |fault| judge(fault, &|| tree.run(&built[&fault.test], &fault.test, &fault.name)));
+    for fault in apart {
+        let (file, (sound, switched)) = (tree.folder.join(&fault.file), &sources[&fault.file]);
+        run::write(&file, &fault.apply(sound)?)?;
+        if !judge(fault, &|| tree.run(&tree.build(&fault.test)?, &fault.test, &fault.name)) {
+            survivors.push(fault);
+        }
+        run::write(&file, switched)?;
+    }
+    println!("\nmutants: {} of {} faults caught", chosen.len() - survivors.len(), chosen.len());
     if survivors.is_empty() {
         return Ok(());
     }
-    Err(Failure::new(format!("not caught: {}", survivors.join("; "))))
+    Err(Failure::new(format!("not caught: {}", Vec::from_iter(survivors.iter().map(|fault| &*fault.name)).join("; "))))
 }
 
-/// Every named test must be green before any fault is put in; otherwise its
-/// turning red would say nothing.
-fn baseline(tree: &Tree, faults: &[Fault]) -> Outcome {
-    let mut by_target: BTreeMap<(&str, &str), Vec<&NamedTest>> = BTreeMap::new();
-    for fault in faults {
-        let test = &fault.test;
-        let tests = by_target.entry((&test.package, &test.target)).or_default();
-        if !tests.contains(&test) {
-            tests.push(test);
+/// Those that do not pass. It tries several at once, as many tests mostly wait.
+fn failing<T: Sync>(all: Vec<&T>, passes: impl Fn(&T) -> bool + Sync) -> Vec<&T> {
+    let (left, failed) = (Mutex::new(all), Mutex::new(Vec::new()));
+    let next = || left.lock().expect("taking one does not panic").pop();
+    std::thread::scope(|scope| {
+        for _ in 0..=std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(|| {
+                let own = Vec::from_iter(std::iter::from_fn(next).filter(|one| !passes(one)));
+                failed.lock().expect("adding does not panic").extend(own);
+            });
         }
-        tree.applied(fault).map_err(|failure| Failure::new(format!("{}: {failure}", fault.name)))?;
-    }
-    for tests in by_target.values() {
-        let built = tree.build(tests[0])?;
-        for test in tests {
-            let start = Instant::now();
-            match tree.run(&built, test)? {
-                Color::Green => println!("baseline green {:>8}  {test}", seconds(start.elapsed())),
-                Color::Red => {
-                    return Err(Failure::new(format!("{test} fails without any fault")));
-                }
-            }
-        }
-    }
-    println!();
-    Ok(())
+    });
+    failed.into_inner().expect("adding does not panic")
 }
 
-/// A copy of the workspace in which faults may be put, with a build folder of
-/// its own: two copies of a tree must not share one.
-struct Tree {
-    folder: PathBuf,
-    target: PathBuf,
-}
-
-impl Tree {
-    fn copy(root: &Path, scratch: &Path) -> Result<Self, Failure> {
-        let tree = Self { folder: scratch.join("tree"), target: scratch.join("target") };
-        if tree.folder.exists() {
-            std::fs::remove_dir_all(&tree.folder).map_err(|error| Failure::file(&tree.folder, &error))?;
-        }
-        run::copy_sources(root, &tree.folder)?;
-        Ok(tree)
-    }
-
-    /// The text of the fault's file with the fault in it.
-    fn applied(&self, fault: &Fault) -> Result<(PathBuf, String, String), Failure> {
-        let file = self.folder.join(&fault.file);
-        let sound = run::read(&file)?;
-        let faulty = fault.apply(&sound)?;
-        Ok((file, sound, faulty))
-    }
-
-    /// The colour of the named test with the fault put in; takes it out again.
-    fn with(&self, fault: &Fault) -> Result<Color, Failure> {
-        let (file, sound, faulty) = self.applied(fault)?;
-        run::write(&file, &faulty)?;
-        let color = self.build(&fault.test).and_then(|built| self.run(&built, &fault.test));
-        run::write(&file, &sound)?;
-        color
-    }
-
-    fn package(&self, test: &NamedTest) -> PathBuf {
-        self.folder.join(&test.package)
-    }
-
-    /// Builds the test's target; an error means that the code does not compile.
-    fn build(&self, test: &NamedTest) -> Result<PathBuf, Failure> {
-        let mut command = run::cargo(["test", "--offline", "--all-features", "--no-run"]);
-        match test.target.as_str() {
-            "lib" => command.arg("--lib"),
-            name => command.args(["--test", name]),
-        };
-        command
-            .current_dir(self.package(test))
-            .env("CARGO_TARGET_DIR", &self.target)
-            .env("CARGO_TERM_COLOR", "never")
-            // Each fault is compiled once and run for a moment: what the optimiser saves it does not earn back.
-            .env("CARGO_PROFILE_TEST_OPT_LEVEL", "0")
-            .stdin(Stdio::null());
-        let output = command.output().map_err(|error| Failure::new(format!("could not start cargo: {error}")))?;
-        let said = String::from_utf8_lossy(&output.stderr);
-        if !output.status.success() {
-            let error = said.lines().find(|line| line.starts_with("error"));
-            return Err(Failure::new(format!("does not compile: {}", error.unwrap_or("cargo did not say why"))));
-        }
-        executable(&said)
-            .map(|path| self.package(test).join(path))
-            .ok_or_else(|| Failure::new("cargo did not name the test program"))
-    }
-
-    /// Runs one test of a built target.
-    fn run(&self, built: &Path, test: &NamedTest) -> Result<Color, Failure> {
-        let log = self.target.join("named-test.log");
-        let file = std::fs::File::create(&log).map_err(|error| Failure::file(&log, &error))?;
-        let mut child = Command::new(built)
-            .args(["--exact", &test.name, "--include-ignored"])
-            .current_dir(self.package(test))
-            .env("CARGO_MANIFEST_DIR", self.package(test))
-            .stdin(Stdio::null())
-            .stdout(file)
-            .stderr(Stdio::null())
-            .spawn()
-            .map_err(|error| Failure::file(built, &error))?;
-        let deadline = Instant::now() + Duration::from_secs(TEST_SECONDS_MAX);
-        loop {
-            match child.try_wait() {
-                Ok(Some(_)) => break,
-                Ok(None) if Instant::now() < deadline => {
-                    std::thread::sleep(Duration::from_millis(10));
-                }
-                _ => {
-                    let _ = child.kill();
-                    let _ = child.wait();
-                    return Err(Failure::new(format!("{test} did not end within {TEST_SECONDS_MAX} s")));
-                }
-            }
-        }
-        color_of(&run::read(&log)?, &test.name).ok_or_else(|| Failure::new(format!("{test} did not run to a verdict")))
+fn report(fault: &Fault, color: &Result<Color, Failure>, start: Instant) {
+    let (Fault { name, file, test, .. }, took) = (fault, seconds(start.elapsed()));
+    match color {
+        Ok(Color::Red) => println!("caught    {took:>8}  {name}"),
+        Ok(Color::Green) => println!("SURVIVED  {took:>8}  {name}\n    {file} · {test}"),
+        Err(failure) => println!("BROKEN    {took:>8}  {name}\n    {file} · {test}\n    {failure}"),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::fault::NamedTest;
     use super::*;
+    use std::path::Path;
 
-    /// Stale entries would otherwise show only when the faults are run, which takes most of an hour.
+    /// Stale entries would otherwise show only when the faults are run.
     #[test]
     fn each_listed_fault_has_its_place_in_the_code_as_it_is() {
-        let tree = Tree { folder: run::root(), target: PathBuf::new() };
         let faults = fault::parse(&run::read(&run::root().join(LIST)).unwrap()).unwrap();
         assert!(faults.len() >= 20);
+        assert_eq!(
+            BTreeSet::from_iter(faults.iter().map(|fault| &fault.name)).len(),
+            faults.len(),
+            "a name is a switch"
+        );
         for fault in faults {
-            if let Err(failure) = tree.applied(&fault) {
+            if let Err(failure) = fault.apply(&run::read(&run::root().join(&fault.file)).unwrap()) {
                 panic!("{}: {failure}", fault.name);
             }
-            assert!(has_function(&tree, &fault.test), "{}: there is no test {}", fault.name, fault.test);
+            assert!(has_function(&fault.test), "{}: there is no test {}", fault.name, fault.test);
         }
     }
 
@@ -221,12 +144,16 @@ mod tests {
     }
 
     /// Whether the sources of the test's target have a function of its name, or a macro of the library that writes it.
-    fn has_function(tree: &Tree, test: &NamedTest) -> bool {
+    fn has_function(test: &NamedTest) -> bool {
+        let package = run::root().join(&test.package);
+        if test.is_in_node() {
+            return run::read(&package.join("test").join(&test.target)).unwrap().contains(&test.name);
+        }
         let function = format!("fn {}(", test.name.rsplit("::").next().unwrap());
         let mut places = match test.target.as_str() {
-            "lib" => vec![tree.package(test).join("src")],
+            "lib" => vec![package.join("src")],
             name => [format!("tests/{name}"), format!("tests/{name}.rs"), "src".to_owned()]
-                .map(|place| tree.package(test).join(place))
+                .map(|place| package.join(place))
                 .to_vec(),
         };
         while let Some(place) = places.pop() {

@@ -32,6 +32,10 @@ pub(crate) fn wrap(arguments: &[String]) -> Option<ExitCode> {
     if has("opt-level=z") {
         command.args(FEW).args(OWN_ASSERTIONS).args(has("--test").then_some("-Copt-level=0"));
     }
+    // In one unit, a test program compiles in a quarter less processor time, and runs faster.
+    if has("--crate-name") && !arguments.iter().any(|argument| argument.starts_with("incremental=")) {
+        command.arg("-Ccodegen-units=1");
+    }
     let status = command.status().inspect_err(|error| eprintln!("xtask: {rustc}: {error}"));
     Some(if status.is_ok_and(|status| status.success()) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -4,39 +4,34 @@ use std::path::PathBuf;
 
 use crate::run::{self, Failure};
 
-/// Both in one build, so that they share their dependencies.
-const SERVERS: [&str; 5] = [
-    "--package=crdt-examples",
-    "--bin=market",
-    "--package=crdt-sync",
-    "--bin=crdt-relay",
-    "--features=crdt-sync/relay",
-];
+/// With the example, cargo takes the same features as for the tests. So all share one build.
+const PROGRAMS: [&str; 3] = ["--bin=market", "--bin=crdt-relay", "--example=transcript"];
 
 /// Where these programs come from.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Programs {
-    /// The step `tests` has built them in this run. To build them again with other features would take minutes.
+    /// The step `tests` has built them in this run.
     Tested,
     Build,
 }
 
 impl Programs {
     pub(crate) fn relay(self) -> Result<PathBuf, Failure> {
-        self.get("crdt-relay", &SERVERS)
+        self.get("crdt-relay")
     }
 
     pub(crate) fn market(self) -> Result<PathBuf, Failure> {
-        self.get("market", &SERVERS)
+        self.get("market")
     }
 
     pub(crate) fn transcript(self) -> Result<PathBuf, Failure> {
-        self.get("examples/transcript", &["--package", "crdt-wasm", "--example", "transcript"])
+        self.get("examples/transcript")
     }
 
-    fn get(self, name: &str, target: &[&str]) -> Result<PathBuf, Failure> {
+    fn get(self, name: &str) -> Result<PathBuf, Failure> {
         if self == Self::Build {
-            run::run(run::cargo(["build", "--locked"]).args(target))?;
+            let build = run::cargo(["build", "--locked", "--profile=test", "--workspace", "--all-features"]);
+            run::run(crate::passes::few(build).args(PROGRAMS))?;
         }
         Ok(run::target_dir().join("debug").join(format!("{name}{}", std::env::consts::EXE_SUFFIX)))
     }

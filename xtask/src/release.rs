@@ -14,6 +14,8 @@ use crate::wasm;
 
 const LIST: &str = "xtask/releases.txt";
 
+const WITHOUT_DEBUG: [(&str, &str); 2] = [("CARGO_PROFILE_DEV_DEBUG", "0"), ("CARGO_PROFILE_RELEASE_DEBUG", "0")];
+
 type Record = fn(&Path, &str) -> Outcome;
 
 const PARTS: [(&str, Record); 3] = [
@@ -28,6 +30,7 @@ pub(crate) fn release(arguments: &[String]) -> Outcome {
         [add, commit, part] if add == "add" && PARTS.iter().any(|(name, _)| name == part) => (commit, Some(part)),
         _ => return Err(Failure::new("usage: cargo xtask release add COMMIT [api|native|web]")),
     };
+    crate::test::set_up()?;
     let hash = run::output(&mut run::git(["rev-parse", "--verify", "--short=7", &format!("{commit}^{{commit}}")]))?;
     let release = hash.trim();
     let checkout = checkout(release)?;
@@ -80,7 +83,7 @@ fn build(checkout: &Path) -> Outcome {
         ("crdt-wasm/npm/dist/index.js", &["xtask", "wasm", "--fast"]),
     ];
     for (_, arguments) in builds.into_iter().filter(|(made, _)| !checkout.join(made).exists()) {
-        run::run(run::cargo(arguments).current_dir(checkout).env_remove("CARGO_TARGET_DIR"))?;
+        run::run(run::cargo(arguments).current_dir(checkout).env_remove("CARGO_TARGET_DIR").envs(WITHOUT_DEBUG))?;
     }
     Ok(())
 }

@@ -1,13 +1,15 @@
 //! `cargo xtask soak [filter] [--minutes N]`: the checks that take too long for every change.
 //!
-//! The law suite, the fuzzer and the simulated pages get a quarter of the minutes each, and the storm gets half.
-//! Texts and lists, and each of the two
-//! simulations, run a million histories, or a quarter of the minutes if these are given. All other checks run to their end.
+//! The minutes set the length of the random checks, and not of the whole run. The storm gets half of them, and each suite of random
+//! histories up to a quarter. Other counts are stated for an hour, and shrink or grow with the minutes.
+//!
+//! The tests are those of `cargo xtask test`: one build serves both, and it has all assertions and checks of overflow.
 
 use crate::fuzz::{fuzz_each, number};
+use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds, select};
-use crate::{bench, builds, costs, dist, mutants, page, release, test, tools, web};
+use crate::{bench, builds, costs, dist, mutants, page, release, setup, test, tools, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -16,7 +18,7 @@ const MINUTES: u64 = 60;
 /// Histories per type, and schedules: what the suites are held to, and the trial
 /// that tells how many fit into the time.
 const HISTORIES: u64 = 1_000_000;
-const HISTORIES_TRIAL: u64 = 10_000;
+const HISTORIES_TRIAL: u64 = 500;
 
 pub(crate) fn soak(arguments: &[String]) -> Outcome {
     let (filter, arguments) = match arguments {
@@ -28,37 +30,72 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         [option, value] if option == "--minutes" => number(option, Some(value))?,
         _ => return Err(Failure::new("soak takes a filter and one option, --minutes N")),
     };
+    let steps = select(steps(minutes, arguments.is_empty()), filter)?;
+    test::set_up()?;
+    setup::rust();
+    run_steps("soak", &steps)
+}
+
+/// With `is_whole`, texts and schedules run their million histories, however long that takes.
+fn steps(minutes: u64, is_whole: bool) -> Vec<Step> {
     let share = minutes * 60 / 4;
-    let of_a_million = if arguments.is_empty() { u64::MAX } else { share };
-    let steps = vec![
-        Step::new("all tests", test::all_tests),
-        Step::new("wasm: all tests", web::all_tests),
-        Step::new("laws", move || laws(share)),
-        Step::new("laws: every short history", short_histories),
-        Step::new("laws: long histories", long_histories),
-        Step::new("texts and lists", move || sequences(of_a_million)),
-        Step::new("recorded editing", traces),
-        Step::new("codec", codec),
+    let of_a_million = if is_whole { u64::MAX } else { share };
+    let scaled = move |count: u64| (count * minutes).div_ceil(MINUTES);
+    let short = |replicas, depth| {
+        let counts = [("LAWS_REPLICAS", replicas), ("LAWS_DEPTH", depth), ("LAWS_CONFIGURATIONS", scaled(20_000))];
+        tests("behaviour", "every_short_history", &counts)
+    };
+    let long = [("LAWS_HISTORIES", scaled(10_000)), ("LAWS_FRESH", 0), ("LAWS_STEPS", 400)];
+    let codec = [("CODEC_STATES", scaled(100_000)), ("CODEC_STRING_LENGTH", if minutes < MINUTES { 6 } else { 7 })];
+    let texts = "replicas_agree_whatever_arrives_when at_every_depth rich_text::tests::random";
+    let schedules = |filter, seconds| fitting("simulated", filter, "SIM_RUNS", seconds);
+    vec![
+        Step::new("long tests", test::long_tests),
+        Step::new("wasm: all tests", move || web::all_tests(|count| scaled(count).to_string())),
+        Step::new(
+            "laws: random histories",
+            fitting("behaviour", "random_histories what_an_edit_accepts_reads_back", "LAWS_HISTORIES", share),
+        ),
+        Step::new("laws: each history of two", short(2, 8)),
+        Step::new("laws: each history of three", short(3, 5)),
+        Step::new("laws: long histories", tests("behaviour", "random_histories", &long)),
+        Step::new("texts and lists", fitting("lib", texts, "SEQUENCE_HISTORIES", of_a_million)),
+        Step::new("recorded editing", traces).optional(),
+        Step::new("recorded histories", || test::recorded_histories("a_project")).optional(),
+        Step::new("codec", tests("behaviour", "codec::", &codec)),
         Step::new("counted costs", costs::count),
-        Step::new("schedules", move || schedules("no_schedule", of_a_million)),
-        Step::new("schedules: impostors", move || schedules("impostors::", of_a_million / 4)),
-        Step::new("schedules: roaming sessions", move || schedules("sessions", of_a_million)),
-        Step::new("schedules: stores that are put back", put_back),
-        Step::new("schedules: rare faults", rare_faults),
-        Step::new("schedules: the judge of histories", linear),
-        Step::new("changing voters", voters),
-        Step::new("large documents", large),
+        Step::new("schedules: all faults", schedules("no_schedule", of_a_million)),
+        Step::new("schedules: impostors", schedules("impostors::", of_a_million / 4)),
+        Step::new("schedules: roaming sessions", schedules("sessions", of_a_million)),
+        // Ordinary schedules seldom put a store back unnoticed.
+        Step::new(
+            "schedules: stores that are put back",
+            tests("simulated", "rolled_back::", &[("SIM_RUNS", scaled(24_000))]),
+        ),
+        Step::new("schedules: rare faults", tests("simulated", "--ignored faults::", &[])),
+        Step::new(
+            "schedules: the judge of histories",
+            tests("lib", "sim::linear::", &[("LINEAR_HISTORIES", scaled(100_000))]),
+        ),
+        Step::new("reboots", tests("situations", "reboots::", &[("HISTORIES", scaled(60_000))])),
+        Step::new("changing voters", tests("situations", "--ignored voters::", &[])),
+        Step::new(
+            "large documents",
+            tests("situations", "--include-ignored transfers:: quota::", &[("HISTORIES", scaled(2_000))]),
+        ),
         Step::new("large documents: Node and a page", web::large),
-        Step::new("relay: greedy and roaming clients", relay),
-        Step::new("relay: container image", container),
-        Step::new("rides on a failing engine", rides),
-        Step::new("storm", move || storm_with(sync_tests().env("STORM_SECONDS", (2 * share).to_string()), "promises")),
-        Step::new("storm: seeded faults", || storm_with(&mut sync_tests(), "controls::")),
-        Step::new("storm: relays", move || web::stores(crate::programs::Programs::Build, Some(share / 4))),
-        Step::new("model", model),
-        Step::new("miri", miri),
+        Step::new("relay: greedy and roaming clients", tests("drive", "--ignored greedy roam", &[])),
+        Step::new("relay: a hundred kills", tests("drive", "--ignored kills", &[])),
+        Step::new("relay: container image", container).optional(),
+        Step::new("engine: failures", tests("drive", "rides::nodes_converge", &[("RIDES_ROUNDS", scaled(100))])),
+        Step::new("engine: a long log", tests("drive", "--ignored a_long_log", &[("RECORDS", 100_000)])),
+        Step::new("storm: nodes", on_linux(tests("storm", "--ignored promises", &[("STORM_SECONDS", 2 * share)]))),
+        Step::new("storm: seeded faults", on_linux(tests("storm", "--ignored controls::", &[]))),
+        Step::new("storm: relays", move || web::stores(Programs::Build, Some(share / 4))),
+        Step::new("model", tests("lib", "--ignored --test-threads=1 ::model::", &[])),
+        Step::new("miri", miri).optional(),
         Step::new("each feature alone", builds::each_feature),
-        Step::new("oldest compiler", || builds::oldest_compiler("--all-features")),
+        Step::new("oldest compiler", || builds::oldest_compiler("--all-features")).optional(),
         Step::new("other systems", builds::other_systems),
         Step::new("mixed versions", release::mixed),
         Step::new("installation", dist::install),
@@ -70,49 +107,46 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new("wasm: a slow line", web::slow_line),
         Step::new("wasm: simulated pages", move || web::simulator(share)),
         Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1))),
-        Step::new("faults", || mutants::mutants(&[]).map(|()| Verdict::Passed)),
-        Step::new("mutation", mutation),
-    ];
-    run_steps("soak", &select(steps, filter)?)
+        Step::new("faults", || mutants::hunt("").map(|()| Verdict::Passed)),
+    ]
 }
 
-/// A million histories for each type, or as many as fit into the time.
-fn laws(seconds_max: u64) -> Result<Verdict, Failure> {
-    let suite = |histories: u64| {
-        let mut command = core_tests("random_histories");
-        command.arg("what_an_edit_accepts_reads_back").env("LAWS_HISTORIES", histories.to_string());
-        command
-    };
-    as_many_as_fit(suite, seconds_max, "histories per type")
+type Check = Box<dyn Fn() -> Result<Verdict, Failure>>;
+
+/// Runs a test program, or those of the libraries, with these arguments and these counts in its environment.
+fn tests(program: &'static str, arguments: &'static str, counts: &[(&'static str, u64)]) -> Check {
+    let counts = Vec::from_iter(counts.iter().map(|(name, count)| (*name, count.to_string())));
+    Box::new(move || {
+        run::run_tests(built(program)?.args(["--", "--show-output"]).args(arguments.split(' ')).envs(counts.clone()))?;
+        Ok(Verdict::Passed)
+    })
 }
 
-/// Two replicas with up to eight steps, and three with up to five: as many as there are not too many of.
-fn short_histories() -> Result<Verdict, Failure> {
-    for (replicas, depth) in [("2", "8"), ("3", "5")] {
-        let mut command = core_tests("every_short_history");
-        command.envs([("LAWS_REPLICAS", replicas), ("LAWS_DEPTH", depth), ("LAWS_CONFIGURATIONS", "20000")]);
-        run::run(&mut command)?;
-    }
-    Ok(Verdict::Passed)
+fn built(program: &str) -> Result<Command, Failure> {
+    if program == "lib" { test::built(&["--lib"]) } else { test::built(&["--test", program]) }
 }
 
-/// Histories ten times as long as the usual ones, as few as such take.
-fn long_histories() -> Result<Verdict, Failure> {
-    let mut command = core_tests("random_histories");
-    run::run(command.envs([("LAWS_HISTORIES", "10000"), ("LAWS_FRESH", "0"), ("LAWS_STEPS", "400")]))?;
-    Ok(Verdict::Passed)
+/// The same with a million as the count in `variable`, or with what a trial says is possible in the time.
+fn fitting(program: &'static str, arguments: &'static str, variable: &'static str, seconds_max: u64) -> Check {
+    Box::new(move || {
+        built(program)?;
+        let (suite, start) = (|count| tests(program, arguments, &[(variable, count)])(), Instant::now());
+        suite(HISTORIES_TRIAL)?;
+        let count = histories_within(seconds_max, start.elapsed().as_secs_f64());
+        println!("{HISTORIES_TRIAL} took {}; there is time for {count}", seconds(start.elapsed()));
+        if count > HISTORIES_TRIAL { suite(count) } else { Ok(Verdict::Passed) }
+    })
 }
 
-/// A million histories of texts and of lists without causal order, or as many as fit into the time.
-fn sequences(seconds_max: u64) -> Result<Verdict, Failure> {
-    let suite = |histories: u64| {
-        let mut command = run::cargo(["test", "--locked", "--release", "-p", "crdt-core", "--lib"]);
-        command
-            .args(["--", "replicas_agree_whatever_arrives_when", "at_every_depth", "rich_text::tests::random"])
-            .env("SEQUENCE_HISTORIES", histories.to_string());
-        command
-    };
-    as_many_as_fit(suite, seconds_max, "histories")
+fn on_linux(check: Check) -> Check {
+    if cfg!(target_os = "linux") { check } else { Box::new(|| Ok(Verdict::Skipped("the storm needs Linux".into()))) }
+}
+
+/// How many histories fit into `seconds_max` if the trial took `trial_seconds`:
+/// never fewer than the trial itself, never more than the full count.
+fn histories_within(seconds_max: u64, trial_seconds: f64) -> u64 {
+    let rate = HISTORIES_TRIAL as f64 / trial_seconds.max(0.001);
+    ((seconds_max as f64 * rate) as u64).clamp(HISTORIES_TRIAL, HISTORIES)
 }
 
 /// Replays the recorded editing in the folder that `CRDT_TRACES` names, and checks the texts.
@@ -123,41 +157,7 @@ fn traces() -> Result<Verdict, Failure> {
     bench::bench(&["traces".into(), folder]).map(|()| Verdict::Passed)
 }
 
-/// A hundred thousand edge states of each type, and short strings one byte longer.
-fn codec() -> Result<Verdict, Failure> {
-    let mut command = core_tests("codec::");
-    run::run(command.envs([("CODEC_STATES", "100000"), ("CODEC_STRING_LENGTH", "7")]))?;
-    Ok(Verdict::Passed)
-}
-
-/// The tests of crdt-core whose names contain `filter`, as fast as they get.
-fn core_tests(filter: &str) -> Command {
-    let mut command = run::cargo(["test", "--locked", "--release", "-p", "crdt-core", "--all-features"]);
-    command.args(["--test", "behaviour", "--", filter]);
-    command
-}
-
-/// A million simulated schedules with every fault of disks, links and clocks, or
-/// as many as fit into the time.
-fn schedules(test: &str, seconds_max: u64) -> Result<Verdict, Failure> {
-    let suite = |runs: u64| {
-        let mut command = sync_tests();
-        command.args(["--test", "simulated", "--", test]).env("SIM_RUNS", runs.to_string());
-        command
-    };
-    as_many_as_fit(suite, seconds_max, "schedules")
-}
-
-/// Has this `cargo test` run the tests of the storm whose names contain `filter`.
-fn storm_with(command: &mut Command, filter: &str) -> Result<Verdict, Failure> {
-    if !cfg!(target_os = "linux") {
-        return Ok(Verdict::Skipped("the storm needs Linux".into()));
-    }
-    run::run_tests(command.args(["--test", "storm", "--", "--ignored", "--show-output", filter]))?;
-    Ok(Verdict::Passed)
-}
-
-/// Builds the image of `examples/deploy`, and lets the relay in it check the default configuration.
+/// Builds the image of `examples/deploy`, and lets the relay in it check the file that it ships with.
 fn container() -> Result<Verdict, Failure> {
     const IMAGE: &str = "crdt-relay-soak";
     let Some(engine) = ["docker", "podman"].into_iter().find(|name| run::succeeds(Command::new(name).arg("info")))
@@ -166,111 +166,9 @@ fn container() -> Result<Verdict, Failure> {
     };
     let build = ["build", "--file", "examples/deploy/Containerfile", "--tag", IMAGE, "."];
     run::run(Command::new(engine).args(build).current_dir(run::root()))?;
-    let check = ["run", "--rm", IMAGE, "--check"];
+    let check = ["run", "--rm", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
     run::run(Command::new(engine).args(check))?;
     Ok(Verdict::Passed)
-}
-
-/// Ordinary schedules seldom put a store back unnoticed. Each of these does.
-fn put_back() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args(["--test", "simulated", "--", "rolled_back::"]).env("SIM_RUNS", "24000");
-    run::run(&mut command)?;
-    Ok(Verdict::Passed)
-}
-
-/// The faults of the simulator that few schedules bring to light.
-fn rare_faults() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args(["--test", "simulated", "--", "faults::", "--ignored", "--nocapture"]);
-    run::run(&mut command)?;
-    Ok(Verdict::Passed)
-}
-
-/// A hundred thousand histories of calls, judged as by another checker.
-fn linear() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args(["--lib", "--", "sim::linear::"]).env("LINEAR_HISTORIES", "100000");
-    run::run(&mut command)?;
-    Ok(Verdict::Passed)
-}
-
-/// Random histories in which the voters change.
-fn voters() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    run::run(command.args(["--test", "situations", "--", "--ignored", "--nocapture", "voters::"]))?;
-    Ok(Verdict::Passed)
-}
-
-/// 110 MB up and down, and 2,000 histories each of cut transfers and of a quota.
-fn large() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args(["--test", "situations", "--", "--include-ignored", "transfers::", "quota::"]);
-    run::run(command.env("HISTORIES", "2000"))?;
-    Ok(Verdict::Passed)
-}
-
-/// 4,200 silent sockets, 300 documents of one client, and 8,000 documents entered and left, beside an honest client. 200
-/// clients that come to the other one of two relays with each of 20,000 requests. 30,000 documents that are read after a kill.
-fn relay() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args([
-        "--test",
-        "drive",
-        "--",
-        "--ignored",
-        "--nocapture",
-        "--test-threads",
-        "1",
-        "greedy",
-        "roam",
-        "kills",
-    ]);
-    run::run(&mut command)?;
-    Ok(Verdict::Passed)
-}
-
-/// 800 histories in which the engine loses, damages, repeats and reorders messages.
-fn rides() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    run::run(
-        command.args(["--test", "drive", "--", "--nocapture", "rides::nodes_converge"]).env("RIDES_ROUNDS", "100"),
-    )?;
-    Ok(Verdict::Passed)
-}
-
-/// The tests of crdt-sync, optimised. All long checks and measurements take the same features, so they share one build.
-pub(crate) fn sync_tests() -> Command {
-    run::cargo(["test", "--locked", "--release", "-p", "crdt-sync", "--all-features"])
-}
-
-/// Every order of edits, repairs, deliveries and cuts, and of votes, crashes and reads,
-/// in worlds as large as a model checker goes through in about ten minutes.
-fn model() -> Result<Verdict, Failure> {
-    let mut command = sync_tests();
-    command.args(["--lib", "--", "--ignored", "--nocapture", "--test-threads", "1", "::model::"]);
-    run::run(&mut command)?;
-    Ok(Verdict::Passed)
-}
-
-/// Runs a suite of random cases with the full count, or with what a trial says
-/// is possible.
-fn as_many_as_fit(suite: impl Fn(u64) -> Command, seconds_max: u64, what: &str) -> Result<Verdict, Failure> {
-    run::run(&mut suite(1))?;
-    let start = Instant::now();
-    run::run(&mut suite(HISTORIES_TRIAL))?;
-    let trial = start.elapsed();
-    let fitting = histories_within(seconds_max, trial.as_secs_f64());
-    println!("{HISTORIES_TRIAL} {what} took {}; running {fitting}", seconds(trial));
-    run::run(&mut suite(fitting))?;
-    Ok(Verdict::Passed)
-}
-
-/// How many histories fit into `seconds_max` if the trial took `trial_seconds`:
-/// never fewer than the trial itself, never more than the full count.
-fn histories_within(seconds_max: u64, trial_seconds: f64) -> u64 {
-    let rate = HISTORIES_TRIAL as f64 / trial_seconds.max(0.001);
-    ((seconds_max as f64 * rate) as u64).clamp(HISTORIES_TRIAL, HISTORIES)
 }
 
 /// What Miri runs, on which machines: it is far slower than this one, so the tests are few and their counts are
@@ -284,7 +182,7 @@ const MIRI: [(&str, &[&str]); 4] = [
 
 /// The codec and a few short histories under Miri.
 fn miri() -> Result<Verdict, Failure> {
-    if !tools::toolchain_runs("nightly") {
+    if !tools::ensure_toolchain("nightly") {
         return Ok(Verdict::Skipped(
             "no nightly toolchain: `rustup toolchain install nightly --profile minimal`".into(),
         ));
@@ -309,21 +207,8 @@ fn miri() -> Result<Verdict, Failure> {
             .envs([("CODEC_STATES", "6"), ("CODEC_CUTS", "40")])
             .envs([("LAWS_HISTORIES", "5"), ("LAWS_FRESH", "0"), ("LAWS_STEPS", "8")])
             .env("CARGO_TARGET_DIR", run::target_dir().join("miri"));
-        run::run(&mut command)?;
+        run::run_tests(&mut command)?;
     }
-    Ok(Verdict::Passed)
-}
-
-/// Every mutation of the codec and the merge path; what may be missed is listed,
-/// with its reason, in `.cargo/mutants.toml`.
-fn mutation() -> Result<Verdict, Failure> {
-    let path = match tools::CARGO_MUTANTS.path() {
-        Ok(path) => path,
-        Err(_) => return Ok(Verdict::Skipped(tools::CARGO_MUTANTS.missing())),
-    };
-    let mut command = run::cargo(["mutants", "-p", "crdt-core", "--timeout", "60", "--output"]);
-    command.arg(run::target_dir()).env("PATH", path);
-    run::run(&mut command)?;
     Ok(Verdict::Passed)
 }
 
@@ -333,9 +218,9 @@ mod tests {
 
     #[test]
     fn the_count_of_histories_follows_the_time() {
-        assert_eq!(histories_within(100, 1.0), HISTORIES);
+        assert_eq!(histories_within(2_000, 1.0), HISTORIES);
         assert_eq!(histories_within(u64::MAX, 60.0), HISTORIES);
-        assert_eq!(histories_within(50, 1.0), 500_000);
+        assert_eq!(histories_within(50, 1.0), 25_000);
         assert_eq!(histories_within(1, 20.0), HISTORIES_TRIAL);
     }
 }

@@ -9,11 +9,17 @@ pub(crate) struct Step {
     pub(crate) name: &'static str,
     pub(crate) check: Box<dyn Fn() -> Result<Verdict, Failure>>,
     pub(crate) may_run_ahead: bool,
+    is_optional: bool,
 }
 
 impl Step {
     pub(crate) fn new(name: &'static str, check: impl Fn() -> Result<Verdict, Failure> + 'static) -> Self {
-        Self { name, check: Box::new(check), may_run_ahead: false }
+        Self { name, check: Box::new(check), may_run_ahead: false, is_optional: false }
+    }
+
+    /// Marks a step that needs what no registry of packages has. In CI, any other step fails if it cannot be done.
+    pub(crate) fn optional(self) -> Self {
+        Self { is_optional: true, ..self }
     }
 
     /// Marks a step that measures no time and builds in folders of its own, so that it can run beside the others.
@@ -33,10 +39,10 @@ pub(crate) enum Verdict {
     Skipped(String),
 }
 
-/// The steps whose names contain `filter`: at least one.
+/// The step of this name, or else those whose names contain it: at least one.
 pub(crate) fn select(mut steps: Vec<Step>, filter: &str) -> Result<Vec<Step>, Failure> {
     let names: Vec<_> = steps.iter().map(|step| step.name).collect();
-    steps.retain(|step| step.name.contains(filter));
+    steps.retain(|step| if names.contains(&filter) { step.name == filter } else { step.name.contains(filter) });
     if steps.is_empty() {
         return Err(Failure::new(format!("no step's name contains {filter:?}; there are: {}", names.join(", "))));
     }
@@ -45,13 +51,20 @@ pub(crate) fn select(mut steps: Vec<Step>, filter: &str) -> Result<Vec<Step>, Fa
 
 /// Runs every step and sums up; fails if any failed, or if none was done.
 pub(crate) fn run_steps(title: &str, steps: &[Step]) -> Outcome {
+    run_all(title, steps, crate::setup::is_ci())
+}
+
+fn run_all(title: &str, steps: &[Step], is_ci: bool) -> Outcome {
     let start = Instant::now();
     let mut lines = Vec::new();
     let (mut passed, mut skipped, mut failed) = (0, 0, Vec::new());
     for (index, step) in steps.iter().enumerate() {
         println!("\n=== {title} {}/{}: {}", index + 1, steps.len(), step.name);
         let begun = Instant::now();
-        let verdict = (step.check)();
+        let verdict = match (step.check)() {
+            Ok(Verdict::Skipped(missing)) if is_ci && !step.is_optional => Err(Failure::new(missing)),
+            verdict => verdict,
+        };
         let took = seconds(begun.elapsed());
         let line = match verdict {
             Ok(Verdict::Passed) => {
@@ -111,12 +124,13 @@ mod tests {
     }
 
     #[test]
-    fn a_skipped_step_does_not_fail_the_list() {
+    fn a_skipped_step_fails_the_list_only_in_ci_and_if_it_is_not_optional() {
         let steps = [
             Step::new("first", || Ok(Verdict::Passed)),
             Step::new("second", || Ok(Verdict::Skipped("no tool".into()))),
         ];
-        assert!(run_steps("trial", &steps).is_ok());
+        assert!(run_all("trial", &steps, false).is_ok() && run_all("trial", &steps, true).is_err());
+        assert!(run_all("trial", &steps.map(Step::optional), true).is_ok());
     }
 
     #[test]

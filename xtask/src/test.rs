@@ -5,7 +5,9 @@ use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, select};
 use crate::watchdog::watch;
-use crate::{ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, web, workspace};
+use crate::{
+    ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, setup, web, workspace,
+};
 use std::process::Command;
 
 /// How many cases the suites try here.
@@ -18,36 +20,45 @@ const COUNTS: [(&str, &str); 5] = [
 ];
 
 /// Tests that repeat others at length. `soak` runs them.
-const LONG: [&str; 14] = [
-    "--skip=the_history_of_a_project_with_many_branches",
-    "--skip=the_history_of_this_repository",
-    "--skip=made_up_histories_converge",
-    "--skip=what_merges_come_to_follows",
-    "--skip=the_same_history_gives_the_same_figures",
-    "--skip=a_struct::every_short_history",
-    "--skip=reclaim::model::each_rule_is_needed",
-    "--skip=history::sets_follow_what_was_received",
-    "--skip=two_replicas_with_a_set_of_live_dots",
-    "--skip=each_fault_of_a_voter_has",
-    "--skip=control_is_a_small_part",
-    "--skip=each_fault_turns_its_check_red",
-    "--skip=no_edit_of_a_text_is_lost_or_comes_back",
-    "--skip=causes_take_few_bytes",
+const LONG: [&str; 13] = [
+    "the_history_of_this_repository",
+    "made_up_histories_converge",
+    "what_merges_come_to_follows",
+    "the_same_history_gives_the_same_figures",
+    "a_struct::every_short_history",
+    "reclaim::model::each_rule_is_needed",
+    "history::sets_follow_what_was_received",
+    "two_replicas_with_a_set_of_live_dots",
+    "each_fault_of_a_voter_has",
+    "control_is_a_small_part",
+    "no_edit_of_a_text_is_lost_or_comes_back",
+    "each_fault_turns_its_check_red",
+    "causes_take_few_bytes",
 ];
 
 pub(crate) fn test(arguments: &[String]) -> Outcome {
     match arguments {
         [] => {
+            set_up()?;
+            setup::rust();
             let mut steps = steps(Programs::Tested);
             ahead::start(&mut steps);
             run_steps("test", &steps)
         }
-        [filter] => run_steps("test", &select(steps(Programs::Build), filter)?),
+        [filter] => {
+            let steps = select(steps(Programs::Build), filter)?;
+            set_up().and_then(|()| run_steps("test", &steps))
+        }
         [flag, name] if flag == ahead::FLAG => {
             select(steps(Programs::Build), name)?.iter().try_for_each(ahead::perform)
         }
         _ => Err(Failure::new("test takes at most one argument, a filter")),
     }
+}
+
+pub(crate) fn set_up() -> Outcome {
+    setup::build_once();
+    setup::ensure(&setup::ALL)
 }
 
 /// A slip in formatting shows within seconds. Steps that run ahead come as late as they can, so that few wait for them.
@@ -59,6 +70,8 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("readme: figures", figures::compare),
         Step::new("tests: build", || built(&[]).map(|_| Verdict::Passed)),
         Step::new("tests", tests),
+        Step::new("recorded histories", || recorded_histories("many_merges")).optional(),
+        Step::new("systemd unit", engine::systemd),
         Step::new("storm", storm),
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
@@ -79,7 +92,7 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("fuzz: seeds", seeds).ahead(),
         Step::new("features", builds::without_features).ahead(),
         Step::new("other targets", builds::other_targets).ahead(),
-        Step::new("oldest compiler", || builds::oldest_compiler("--features=drive,redb")).ahead(),
+        Step::new("oldest compiler", || builds::oldest_compiler("--features=drive,redb")).ahead().optional(),
         Step::new("documentation", documentation).ahead(),
         Step::new("released API", release::api::check).ahead(),
         Step::new("lints", lints).ahead(),
@@ -124,14 +137,24 @@ pub(crate) fn built(targets: &[&str]) -> Result<Command, Failure> {
 
 /// All of them, though one has failed: one run shows everything that is wrong.
 fn tests() -> Result<Verdict, Failure> {
-    watch(built(&[])?.args(["--no-fail-fast", "--"]).args(LONG).envs(COUNTS))?;
+    LONG.iter().for_each(|name| println!("skipped, as `soak` runs it: {name}"));
+    watch(built(&[])?.args(["--no-fail-fast", "--"]).args(LONG.map(|name| format!("--skip={name}"))).envs(COUNTS))?;
     Ok(Verdict::Passed)
 }
 
-/// The step of `soak`: the same with the usual counts, and with those that `test` leaves out.
-pub(crate) fn all_tests() -> Result<Verdict, Failure> {
-    run::run_tests(built(&[])?.arg("--no-fail-fast"))?;
-    run::run_tests(seed_tests().arg("--release"))?;
+/// The git histories of two public projects. They are not in this repository.
+pub(crate) fn recorded_histories(filter: &str) -> Result<Verdict, Failure> {
+    if !run::root().join("../shared/data/history-a.fi.xz").is_file() {
+        return Ok(Verdict::Skipped("no recorded histories beside the workspace".into()));
+    }
+    watch(built(&["--test", "git_history"])?.args(["--", "--ignored", filter]))?;
+    Ok(Verdict::Passed)
+}
+
+/// The step of `soak`: the tests that `test` leaves out. Other steps raise the counts.
+pub(crate) fn long_tests() -> Result<Verdict, Failure> {
+    run::run_tests(built(&["--tests"])?.args(["--no-fail-fast", "--"]).args(LONG).envs(COUNTS))?;
+    run::run_tests(&mut seed_tests())?;
     Ok(Verdict::Passed)
 }
 
@@ -156,7 +179,7 @@ pub(crate) fn benches() -> Result<Verdict, Failure> {
 fn seeds() -> Result<Verdict, Failure> {
     run::run(&mut lint_outside("fuzz", "--tests"))?;
     run::run(seed_tests().arg("--no-run"))?;
-    watch(seed_tests().args(["--", "--skip=bit_flipped"]))?;
+    watch(seed_tests().env("SHORT", "1"))?;
     Ok(Verdict::Passed)
 }
 

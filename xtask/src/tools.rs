@@ -16,8 +16,6 @@ pub(crate) struct Tool {
 
 pub(crate) const CARGO_FUZZ: Tool = Tool { package: "cargo-fuzz", version: "0.13.2" };
 
-pub(crate) const CARGO_MUTANTS: Tool = Tool { package: "cargo-mutants", version: "27.1.0" };
-
 impl Tool {
     /// What to say where it is missing and could not be installed.
     pub(crate) fn missing(&self) -> String {
@@ -50,6 +48,12 @@ pub(crate) fn toolchain_runs(name: &str) -> bool {
     run::succeeds(Command::new("rustup").args(["run", name, "rustc", "--version"]))
 }
 
+/// Installs a toolchain if it is missing, and says whether it runs then.
+pub(crate) fn ensure_toolchain(name: &str) -> bool {
+    let install = ["toolchain", "install", name, "--profile=minimal", "--no-self-update"];
+    toolchain_runs(name) || run::run(Command::new("rustup").args(install)).is_ok()
+}
+
 /// Makes sure that code can be built for `target`, through rustup where it is
 /// missing.
 pub(crate) fn ensure_target(target: &str) -> Outcome {
@@ -67,10 +71,17 @@ pub(crate) fn chromium() -> Option<PathBuf> {
     browser("CHROME", &["chromium", "chromium-browser", "google-chrome"])
 }
 
+pub(crate) fn firefox() -> Option<PathBuf> {
+    browser("FIREFOX", &["firefox-esr", "firefox"])
+}
+
 /// The browser that the variable names, or the first of the usual names on the path.
-pub(crate) fn browser(variable: &str, usual: &[&str]) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
-    let found = usual.iter().flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
-    std::env::var_os(variable).map(PathBuf::from).into_iter().chain(found).find(|program| program.is_file())
+fn browser(variable: &str, usual: &[&str]) -> Option<PathBuf> {
+    let named = std::env::var_os(variable).map(PathBuf::from).filter(|program| program.is_file());
+    named.or_else(|| usual.iter().find_map(|name| on_path(name)))
+}
+
+pub(crate) fn on_path(program: &str) -> Option<PathBuf> {
+    let file = format!("{program}{}", std::env::consts::EXE_SUFFIX);
+    std::env::split_paths(&std::env::var_os("PATH")?).map(|folder| folder.join(&file)).find(|path| path.is_file())
 }

@@ -215,8 +215,7 @@ pub(crate) fn npm(folder: &Path) -> Command {
 
 /// What is missing to build the package, and how to get it.
 pub(crate) fn missing() -> Option<String> {
-    let runs = |mut program: Command| run::succeeds(program.arg("--version"));
-    (!runs(node(&[])) || !runs(npm(&package()))).then(|| "no Node: install Node 20.19 or later, with npm".to_owned())
+    (!crate::setup::has_node()).then(|| "no Node: install Node 20.19 or later, with npm".to_owned())
 }
 
 /// The package's own tools.

@@ -47,7 +47,9 @@ pub(crate) fn watch_for(command: &mut Command, silence_max: Duration) -> Outcome
         progress.failures.push(format!("ended after {silence_max:?} without output: {}", progress.unfinished()));
     }
     let status = child.wait().map_err(|error| run::could_not_start(command, &error))?;
-    if status.success() && !hangs {
+    let is_empty = progress.passed == Some(0) && status.success();
+    progress.failures.extend(is_empty.then(|| "no test ran".to_owned()));
+    if status.success() && !hangs && !is_empty {
         return Ok(());
     }
     progress.failures.insert(0, format!("`{}` failed: {status}", run::spelled(command)));
@@ -62,6 +64,8 @@ struct Progress {
     /// Tests that the harness has called slow, and that have no result yet.
     slow: BTreeSet<String>,
     failures: Vec<String>,
+    /// The sum of the closing lines. A filter that matches no test is no error to a harness.
+    passed: Option<u64>,
 }
 
 impl Progress {
@@ -76,6 +80,10 @@ impl Progress {
                 self.slow.insert(name.to_owned());
             } else if let Some(name) = test_before(&line, " ... ") {
                 self.slow.remove(name);
+            }
+            let closing = line.strip_prefix("test result: ok. ").or_else(|| line.strip_prefix("ℹ pass "));
+            if let Some(count) = closing.and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok()) {
+                *self.passed.get_or_insert(0) += count;
             }
             if tells_of_failure(&line) {
                 self.failures.push(line);
@@ -105,7 +113,7 @@ fn tells_of_failure(line: &str) -> bool {
 }
 
 /// Ends a process and all that it has started. A process group would be simpler, but Ctrl-C would not reach it.
-fn kill_tree(process: &str) {
+pub(crate) fn kill_tree(process: &str) {
     if cfg!(windows) {
         run::succeeds(Command::new("taskkill").args(["/F", "/T", "/PID", process]));
         return;
@@ -140,6 +148,13 @@ mod tests {
         let failure =
             failure_of(&format!("echo test one {slow}; echo test two {slow}; echo test one ... ok; sleep 60"));
         assert!(failure.ends_with("without output: two"), "{failure}");
+    }
+
+    #[test]
+    fn a_filter_that_matches_nothing_fails() {
+        for closing in ["test result: ok. 0 passed", "ℹ pass 0"] {
+            assert!(failure_of(&format!("echo {closing}")).ends_with("no test ran"));
+        }
     }
 
     #[test]

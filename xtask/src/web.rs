@@ -55,16 +55,21 @@ pub(crate) fn package() -> Result<Verdict, Failure> {
 }
 
 /// The step of `soak`: the tests of the package with all their repetitions.
-pub(crate) fn all_tests() -> Result<Verdict, Failure> {
+pub(crate) fn all_tests(scaled: impl Fn(u64) -> String) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
     wasm::build(false)?;
     seam_with(Programs::Build, &SEAM_TESTS)?;
-    run::run_tests(
-        wasm::node(&["test/run.mjs"]).env("CHROME", chromium()?).env("EDITOR_SEEDS", "200").env("RICH_SEEDS", "500"),
-    )?;
+    let seeds = [("EDITOR_SEEDS", scaled(200)), ("RICH_SEEDS", scaled(500))];
+    run::run_tests(with_relay_and_chromium(&["test/run.mjs"])?.envs(seeds))?;
     Ok(Verdict::Passed)
+}
+
+fn with_relay_and_chromium(arguments: &[&str]) -> Result<Command, Failure> {
+    let mut command = wasm::node(arguments);
+    command.env("CHROME", chromium()?).env("RELAY", Programs::Build.relay()?);
+    Ok(command)
 }
 
 /// The package in other engines, which are large to install.
@@ -73,7 +78,7 @@ pub(crate) fn engines() -> Result<Verdict, Failure> {
         return Ok(Verdict::Skipped(missing));
     }
     wasm::build(false)?;
-    run::run(&mut wasm::node(&["test/run.mjs", "hosts"]))?;
+    run::run_tests(&mut with_relay_and_chromium(&["test/run.mjs", "hosts"])?)?;
     Ok(Verdict::Passed)
 }
 
@@ -82,8 +87,8 @@ pub(crate) fn slow_line() -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    let mut command = wasm::node(&["--test", "--test-reporter=spec", "--test-name-pattern=a slow line"]);
-    run::run(command.arg("test/browser/relay.test.mjs").env("SLOW_LINE", "1").env("CHROME", chromium()?))?;
+    let mut command = with_relay_and_chromium(&["--test", "--test-reporter=spec", "--test-name-pattern=a slow line"])?;
+    run::run_tests(command.arg("test/browser/relay.test.mjs").env("SLOW_LINE", "1"))?;
     Ok(Verdict::Passed)
 }
 
@@ -92,8 +97,8 @@ pub(crate) fn large() -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    let mut command = wasm::node(&["--test", "--test-reporter=spec", "test/browser/size.test.mjs"]);
-    run::run(command.env("VALUES", "1100").env("CHROME", chromium()?))?;
+    let mut command = with_relay_and_chromium(&["--test", "--test-reporter=spec", "test/browser/size.test.mjs"])?;
+    run::run_tests(command.env("VALUES", "1100"))?;
     Ok(Verdict::Passed)
 }
 
@@ -131,7 +136,7 @@ pub(crate) fn package_in_firefox(programs: Programs) -> Result<Verdict, Failure>
     if let Some(missing) = wasm::missing() {
         return Ok(Verdict::Skipped(missing));
     }
-    let Some(firefox) = tools::browser("FIREFOX", &["firefox-esr", "firefox"]) else {
+    let Some(firefox) = tools::firefox() else {
         return Ok(Verdict::Skipped("no Firefox: install the package firefox-esr, or name it in FIREFOX".into()));
     };
     watch(wasm::node(&["test/run.mjs", "firefox"]).env("FIREFOX", firefox).env("RELAY", programs.relay()?))?;
@@ -140,7 +145,7 @@ pub(crate) fn package_in_firefox(programs: Programs) -> Result<Verdict, Failure>
 
 /// Relays on both stores: one conformance suite, and the storm. With `seconds`, they take their long form.
 pub(crate) fn stores(programs: Programs, seconds: Option<u64>) -> Result<Verdict, Failure> {
-    let missing = wasm::missing().or_else(|| crate::engine::path_with(&[("initdb", "postgresql")]).err());
+    let missing = wasm::missing().or_else(|| crate::engine::missing(&["initdb", "pgbouncer"]));
     if let Some(missing) = missing.or_else(|| cfg!(windows).then(|| "the storm needs signals".into())) {
         return Ok(Verdict::Skipped(missing));
     }
@@ -197,7 +202,7 @@ pub(crate) fn golden() -> Result<Verdict, Failure> {
         let mut command = run::cargo(["test", "--locked", "--package", package, features, "--target", TARGET]);
         command.args(tests);
         command.env("CARGO_TARGET_WASM32_WASIP1_RUNNER", format!("node --no-warnings {}", runner.display()));
-        run::run(&mut command)?;
+        run::run_tests(command.env("CARGO_PROFILE_TEST_OPT_LEVEL", "0"))?;
     }
     Ok(Verdict::Passed)
 }

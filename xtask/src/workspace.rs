@@ -47,7 +47,7 @@ fn run_tests(programs: Programs, names: &[&str]) -> Result<Verdict, Failure> {
         page::build(false)?;
     }
     build()?;
-    let Some(firefox) = tools::browser("FIREFOX", &["firefox-esr", "firefox"]) else {
+    let Some(firefox) = tools::firefox() else {
         return Ok(Verdict::Skipped("no Firefox: install the package firefox-esr, or name it in FIREFOX".into()));
     };
     let mut tests = wasm::node(&wasm::NODE_TESTS);

@@ -16,7 +16,7 @@ pub(crate) struct Fault {
 }
 
 /// One test function.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct NamedTest {
     /// The folder of its package.
     pub(crate) package: String,
@@ -26,6 +26,13 @@ pub(crate) struct NamedTest {
     pub(crate) name: String,
 }
 
+impl NamedTest {
+    /// Whether it is a test of the npm package that starts the relay.
+    pub(crate) fn is_in_node(&self) -> bool {
+        self.target.ends_with(".mjs")
+    }
+}
+
 impl fmt::Display for NamedTest {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{} {} {}", self.package, self.target, self.name)
@@ -33,6 +40,10 @@ impl fmt::Display for NamedTest {
 }
 
 impl Fault {
+    pub(crate) fn place(&self, sound: &str) -> Option<std::ops::Range<usize>> {
+        sound.find(&self.find).map(|start| start..start + self.find.len())
+    }
+
     /// The text with the fault in it.
     pub(crate) fn apply(&self, sound: &str) -> Result<String, Failure> {
         match sound.matches(&self.find).count() {
@@ -71,7 +82,7 @@ fn parse_fault(paragraph: &[(usize, &str)]) -> Result<Fault, Failure> {
             "fault" => name = Some(rest.trim().to_owned()),
             "file" => file = Some(rest.trim().to_owned()),
             "test" => {
-                let words: Vec<&str> = rest.split_whitespace().collect();
+                let words: Vec<&str> = rest.trim().splitn(3, ' ').collect();
                 let [package, target, name] = words[..] else {
                     return Err(wrong(number, "a test is a package, a target and a name"));
                 };

@@ -24,6 +24,13 @@ pub(crate) fn color_of(printed: &str, name: &str) -> Option<Color> {
     })
 }
 
+/// The same in what Node prints by the Test Anything Protocol, for the tests whose names contain this one.
+pub(crate) fn color_in_node(printed: &str, name: &str) -> Option<Color> {
+    let lines = printed.lines().map(str::trim_start).filter(|line| line.contains(name) && !line.contains("# SKIP"));
+    let has = |verdict| lines.clone().any(|line| line.starts_with(verdict));
+    if has("not ok ") { Some(Color::Red) } else { has("ok ").then_some(Color::Green) }
+}
+
 /// The test program that cargo says it built.
 pub(crate) fn executable(said: &str) -> Option<&str> {
     said.lines()
@@ -47,6 +54,13 @@ mod tests {
     fn a_test_that_should_panic_has_a_verdict_too() {
         let printed = "test sums - should panic ... FAILED\n";
         assert_eq!(color_of(printed, "sums"), Some(Color::Red));
+    }
+
+    #[test]
+    fn a_test_that_node_skipped_has_no_verdict() {
+        let printed = "ok 1 - one\n  not ok 2 - two\nok 3 - three # SKIP\n";
+        let colors = ["one", "two", "three"].map(|name| color_in_node(printed, name));
+        assert_eq!(colors, [Some(Color::Green), Some(Color::Red), None]);
     }
 
     #[test]

@@ -1,0 +1,210 @@
+//! Installs the programs that the demo and the checks need.
+//!
+//! As root on Debian or Ubuntu, it uses `apt-get`. What is still missing then goes to `target/tools`: servers from Debian's packages,
+//! and other programs from conda-forge, if a client for that is there. For the rest, it prints the one line to run.
+
+use std::env;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::run::{self, Failure, Outcome};
+use crate::tools;
+
+pub(crate) struct Need {
+    is_there: fn() -> bool,
+    debian: &'static str,
+    /// Whether that package also works if it is unpacked into any folder.
+    is_movable: bool,
+    conda: Option<&'static str>,
+}
+
+const fn server(is_there: fn() -> bool, debian: &'static str, conda: Option<&'static str>) -> Need {
+    Need { is_there, debian, is_movable: true, conda }
+}
+
+const fn program(is_there: fn() -> bool, debian: &'static str, conda: Option<&'static str>) -> Need {
+    Need { is_there, debian, is_movable: false, conda }
+}
+
+pub(crate) const NODE: Need = program(has_node, "npm", Some("nodejs=22"));
+pub(crate) const CHROMIUM: Need = program(|| tools::chromium().is_some(), "chromium", None);
+pub(crate) const FIREFOX: Need = program(|| tools::firefox().is_some(), "firefox-esr", Some("firefox"));
+pub(crate) const NATS: Need = server(|| has("nats-server"), "nats-server", None);
+
+pub(crate) const ALL: [Need; 11] = [
+    NODE,
+    CHROMIUM,
+    FIREFOX,
+    NATS,
+    server(|| has("etcd"), "etcd-server", Some("etcd")),
+    server(|| has("initdb"), "postgresql", Some("postgresql")),
+    server(|| has("pgbouncer"), "pgbouncer", None),
+    server(|| has("xz"), "xz-utils", Some("xz")),
+    program(|| has("python3"), "python3", Some("python")),
+    program(|| has("valgrind") || !cfg!(target_os = "linux"), "valgrind", Some("valgrind")),
+    program(|| has("systemd-analyze") || !cfg!(target_os = "linux"), "systemd", None),
+];
+
+pub(crate) fn is_ci() -> bool {
+    env::var_os("CI").is_some_and(|value| !value.is_empty() && value != "false")
+}
+
+/// Installs what is missing. Call it before any thread is started. In CI it fails if something stays missing; elsewhere the steps
+/// that need it say so.
+pub(crate) fn ensure(needs: &[Need]) -> Outcome {
+    let missing = || Vec::from_iter(needs.iter().filter(|need| !(need.is_there)()));
+    for install in [with_apt, from_debian_packages, from_conda, node_from_npm] {
+        let missing = missing();
+        if missing.is_empty() {
+            return Ok(());
+        }
+        install(&missing).unwrap_or_else(|failure| println!("{failure}"));
+        extend_paths();
+    }
+    match advice(&missing()) {
+        Some(line) if is_ci() => return Err(Failure::new(line)),
+        Some(line) => println!("{line}"),
+        None => {}
+    }
+    Ok(())
+}
+
+fn advice(missing: &[&Need]) -> Option<String> {
+    let packages = Vec::from_iter(missing.iter().map(|need| need.debian)).join(" ");
+    (!missing.is_empty()).then(|| format!("some programs are missing; on Debian, run: sudo apt-get install {packages}"))
+}
+
+/// What rustup can add for `test`. The step that needs it says so if that fails.
+pub(crate) fn rust() {
+    for (verb, component) in [("fmt", "rustfmt"), ("clippy", "clippy")] {
+        if !run::succeeds(&mut run::cargo([verb, "--version"])) {
+            let _ = run::run(Command::new("rustup").args(["component", "add", component]));
+        }
+    }
+    tools::ensure_toolchain(env!("CARGO_PKG_RUST_VERSION"));
+}
+
+fn folder(name: &str) -> PathBuf {
+    run::target_dir().join("tools").join(name)
+}
+
+fn with_apt(missing: &[&Need]) -> Outcome {
+    if !has("apt-get") || !run::output(Command::new("id").arg("-u")).is_ok_and(|id| id.trim() == "0") {
+        return Ok(());
+    }
+    // One broken source fails this, and need not have our packages.
+    let _ = run::run(Command::new("apt-get").args(["update", "-qq"]));
+    // Ubuntu lacks some, and one unknown name would fail all.
+    let is_known = |name: &&str| run::succeeds(Command::new("apt-get").args(["install", "--simulate", name]));
+    let mut install = Command::new("apt-get");
+    install.args(["install", "-y", "-qq", "--no-install-recommends"]).env("DEBIAN_FRONTEND", "noninteractive");
+    run::run(install.args(missing.iter().map(|need| need.debian).filter(is_known)))
+}
+
+/// Unpacks the packages, and those of their dependencies that the system lacks.
+fn from_debian_packages(missing: &[&Need]) -> Outcome {
+    let wanted = Vec::from_iter(missing.iter().filter(|need| need.is_movable).map(|need| need.debian));
+    if wanted.is_empty() || !has("apt-get") {
+        return Ok(());
+    }
+    let plan =
+        run::output(Command::new("apt-get").args(["install", "--simulate", "--no-install-recommends"]).args(&wanted))?;
+    let packages = plan.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next());
+    let downloads = folder("downloads");
+    std::fs::create_dir_all(&downloads).map_err(|error| Failure::file(&downloads, &error))?;
+    run::run(Command::new("apt-get").args(["download", "-qq"]).args(packages).args(&wanted).current_dir(&downloads))?;
+    entries(&downloads)
+        .try_for_each(|package| run::run(Command::new("dpkg").arg("-x").arg(package).arg(folder("debian"))))
+}
+
+fn from_conda(missing: &[&Need]) -> Outcome {
+    let packages = Vec::from_iter(missing.iter().filter_map(|need| need.conda));
+    let Some(client) = ["micromamba", "mamba", "conda"].into_iter().find(|name| has(name) && !packages.is_empty())
+    else {
+        return Ok(());
+    };
+    let verb = if folder("conda").exists() { "install" } else { "create" };
+    let options = [verb, "--yes", "--quiet", "--override-channels", "--channel=conda-forge", "--prefix"];
+    run::run(Command::new(client).args(options).arg(folder("conda")).args(packages))
+}
+
+/// The Node of Debian 12 is too old, but its npm can fetch a newer one.
+fn node_from_npm(missing: &[&Need]) -> Outcome {
+    if !has("npm") || missing.iter().all(|need| need.debian != NODE.debian) {
+        return Ok(());
+    }
+    run::run(
+        Command::new("npm").args(["install", "--no-audit", "--no-fund", "node@22", "--prefix"]).arg(folder("node")),
+    )
+}
+
+/// Lets all commands find what was installed, and the servers that Debian keeps off a user's path.
+pub(crate) fn extend_paths() {
+    let debian = folder("debian");
+    let servers = |root: &Path| {
+        let versions = entries(&root.join("usr/lib/postgresql")).map(|version| version.join("bin"));
+        Vec::from_iter(versions.chain([root.join("usr/sbin")]))
+    };
+    let own = [folder("node/node_modules/.bin"), folder("conda/bin"), debian.join("usr/bin")];
+    extend("PATH", [&servers(&debian)[..], &own].concat(), servers(Path::new("/")));
+    extend("LD_LIBRARY_PATH", Vec::new(), vec![debian.join(format!("usr/lib/{}-linux-gnu", env::consts::ARCH))]);
+}
+
+fn extend(variable: &str, mut first: Vec<PathBuf>, mut last: Vec<PathBuf>) {
+    let given = env::var_os(variable).map_or_else(Vec::new, |value| env::split_paths(&value).collect());
+    for folders in [&mut first, &mut last] {
+        folders.retain(|folder| folder.is_dir() && !given.contains(folder));
+    }
+    if let Ok(joined) = env::join_paths([first, given, last].concat()) {
+        set(variable, joined);
+    }
+}
+
+/// For commands that build most things once: to prepare for the next build would not earn back its time.
+pub(crate) fn build_once() {
+    if env::var_os("CARGO_INCREMENTAL").is_none() {
+        set("CARGO_INCREMENTAL", "0".into());
+    }
+}
+
+fn set(variable: &str, value: OsString) {
+    // SAFETY: each command sets up before it starts a thread.
+    unsafe { env::set_var(variable, value) }
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
+}
+
+pub(crate) fn has(program: &str) -> bool {
+    tools::on_path(program).is_some()
+}
+
+pub(crate) fn has_node() -> bool {
+    let version = run::output(Command::new("node").arg("--version"));
+    version.is_ok_and(|version| is_recent(&version)) && (has("npm") || cfg!(windows))
+}
+
+fn is_recent(node: &str) -> bool {
+    node.trim().trim_start_matches('v').split('.').map_while(|number| number.parse::<u32>().ok()).ge([20, 19])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_node_counts_as_missing() {
+        assert_eq!(
+            ["v18.20.4\n", "v20.9.0", "", "v20.19.0\n", "v22.1.0"].map(is_recent),
+            [false, false, false, true, true]
+        );
+    }
+
+    #[test]
+    fn one_line_installs_all_that_is_missing() {
+        assert!(advice(&[&CHROMIUM, &NATS]).unwrap().ends_with(": sudo apt-get install chromium nats-server"));
+        assert_eq!(advice(&[]), None);
+    }
+}
