@@ -93,7 +93,7 @@ impl<S: DotStore> Replica<S> {
                 age: self.achieved(None, now).age,
             }
         });
-        let others = self.roster.known().filter(|(id, _)| !self.identity.was_own(*id));
+        let others = self.roster.known().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
         let unshared: DotSet = others.fold(self.written(), |left, (_, known)| known.lacking(&left));
         Health {
             edits: self.ticket().and_then(|_| self.check_window()),
@@ -120,13 +120,14 @@ impl<S: DotStore> Replica<S> {
 impl<S: DotStore> Replica<S> {
     /// How many of the edits made here the active replica lacks that lags most.
     pub(crate) fn behind(&self) -> u64 {
-        let (own, others) = (self.written(), self.roster.active().filter(|(id, _)| !self.identity.was_own(*id)));
+        let (own, others) =
+            (self.written(), self.roster.active().filter(|(id, _)| self.identity.is_another(*id, &self.roster)));
         others.map(|(_, known)| known.lacking(&own).len()).max().unwrap_or(0)
     }
 
     /// How many peers have these own edits on disk. They may have been issued again since.
     pub(crate) fn holders(&self, own: &DotSet) -> usize {
         let own = self.rescue.with_reissued(self.journal.received(), own.clone());
-        self.roster.holders(&own).filter(|id| !self.identity.was_own(*id)).count()
+        self.roster.holders(&own).filter(|id| self.identity.is_another(*id, &self.roster)).count()
     }
 }

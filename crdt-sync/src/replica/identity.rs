@@ -100,9 +100,11 @@ impl Identity {
         self.past.ids().chain([(self.id(), received.last(self.id()))]).filter(|(_, last)| *last > 0)
     }
 
-    /// Whether this store has or had an id. Peers may still tell of an earlier one as of another replica.
-    pub(super) fn was_own(&self, id: ReplicaId) -> bool {
-        self.is_own(id) || self.past.ids().any(|(earlier, _)| earlier == id)
+    /// Whether a member of the roster is another store. Peers may still tell of an earlier id of this one. But whoever is linked under
+    /// such an id is another store: the original, of which this one is a copy.
+    pub(super) fn is_another(&self, id: ReplicaId, roster: &Roster) -> bool {
+        let was_own = self.is_own(id) || self.past.ids().any(|(earlier, _)| earlier == id);
+        id != self.id() && !(was_own && roster.is_hearsay(id))
     }
 
     pub(super) fn past(&self) -> &Past {

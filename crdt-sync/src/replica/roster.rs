@@ -104,7 +104,7 @@ impl Roster {
                 standing: Standing::Active,
                 repaired: true,
                 heard: now,
-                is_hearsay: false,
+                is_hearsay: true,
                 known: Known::of(known.clone()),
                 runs_added: 0,
             })
@@ -119,6 +119,17 @@ impl Roster {
             roster.retire(*replica, *last, usize::MAX);
         }
         roster
+    }
+
+    /// These members of a stored roster were linked with this store.
+    pub(crate) fn note_met(&mut self, peers: &[ReplicaId]) {
+        for peer in peers {
+            self.members.get_mut(peer).into_iter().for_each(|member| member.is_hearsay = false);
+        }
+    }
+
+    pub(crate) fn is_hearsay(&self, replica: ReplicaId) -> bool {
+        self.members.get(&replica).is_none_or(|member| member.is_hearsay)
     }
 
     /// A sign of life, and that it has durably received these. True if it was not known before.

@@ -78,6 +78,11 @@ fn a_backup_of_a_node_that_edits_has_all_that_was_acknowledged_and_lives_on_besi
     add(&node, "made by the first");
     meet(&node, &restored);
     assert!(names(&node).contains("made by the restored one") && names(&restored).contains("made by the first"));
+    let _link = crate::presence::link(&node, &restored);
+    assert!(
+        restored.spread(1, Duration::from_secs(60)).wait() && restored.health().unshared == 0,
+        "its original is a peer"
+    );
     for events in &mut heard {
         while let Some(event) = events.wait(Duration::ZERO) {
             let bad = matches!(event, Event::Equivocation(_) | Event::IdentityLost { .. } | Event::Diverged { .. });

@@ -94,6 +94,7 @@ fn what_a_template_leaves_is_no_secret_anywhere() {
         "#{N}#",
         "__N__",
         "key-$(N)-1",
+        "prod-$N",
     ];
     let variables = forms.map(|form| form.replace('N', "THE_TOKEN_OF_THE_RELAY_IN_PRODUCTION"));
     for place in places {
@@ -193,6 +194,7 @@ fn a_variable_that_may_not_do_what_was_meant_is_named() {
         ("CRDT_RELAY__DOCUMENTS__Minutes__TOKENS", false),
         ("CRDT_RELAY__DOCUMENTS__MINUTES__TOKENS", true),
         ("CRDT_RELAY_OTHERS", true),
+        ("CRDT_APP__DATABASE", true),
     ] {
         let (is_taken, said) = check_with(&lines, &[(name, SECRET)]);
         assert!(is_taken == starts && said.contains(name) && !said.contains(SECRET), "{name}: {said}");

@@ -118,6 +118,12 @@ impl Net {
     }
 
     pub(crate) fn link_as(&mut self, kind: LinkKind, a: usize, b: usize) {
+        self.plug(kind, a, b);
+        self.drain();
+    }
+
+    /// The same, before any frame has passed.
+    pub(crate) fn plug(&mut self, kind: LinkKind, a: usize, b: usize) {
         let (end_a, end_b) = (PeerId(self.links), PeerId(self.links + 1));
         self.links += 2;
         self.ends[a].push((end_a, b, end_b));
@@ -125,7 +131,6 @@ impl Net {
         let now = self.now();
         self.replicas[a].0.peer_up(end_a, kind, now);
         self.replicas[b].0.peer_up(end_b, kind, now);
-        self.drain();
     }
 
     /// The same, and `reader` may only read at `server`.

@@ -1,6 +1,7 @@
 //! Computers that restart at any moment, with intact disks. What a store was promised does not depend on its id of the moment.
 
 use crdt_core::DotSet;
+use crdt_sync::LinkKind;
 
 use crate::asking::{id, put};
 use crate::net::Net;
@@ -39,6 +40,30 @@ fn unshared_edits_are_counted_and_each_store_gets_its_id_back() {
         net.assert_equal();
         for (at, (replica, _)) in net.replicas.iter().enumerate() {
             assert_eq!((replica.id(), replica.health(net.now()).unshared), (id(at), 0), "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn a_home_under_a_new_id_confirms_the_former_id_unless_it_was_empty() {
+    // Whoever has the greater id opens the repair.
+    for (is_empty, home_id) in [(false, 50), (false, 500), (true, 50), (true, 500)] {
+        let mut net = Net::new(3);
+        put(&mut net, 0, "milk");
+        net.link(0, 1);
+        net.pass(15_000);
+        let home = if is_empty { 2 } else { 1 };
+        net.cut(0, 1);
+        let now = net.now();
+        net.replicas[home].0.adopt_id(crdt_core::ReplicaId::from_u128(home_id), now);
+        for fresh in [100, 101] {
+            net.reboot(0, net.replicas[0].1.clone(), fresh);
+            net.plug(LinkKind::Stream, 0, home);
+            let link = net.link_to(0, home);
+            net.replicas[0].0.set_home(link);
+            net.drain();
+            net.pass(15_000);
+            assert_eq!(net.replicas[0].0.id() == id(0), !is_empty, "{home_id} {fresh}");
         }
     }
 }

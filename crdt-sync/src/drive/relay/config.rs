@@ -63,7 +63,7 @@ pub struct RelayConfig {
     /// Access rules for documents, by name.
     pub documents: BTreeMap<String, DocumentAccess>,
     /// Whether documents that are not in `documents` are open to everybody who knows their name. Default: no. But
-    /// a relay on a loopback address, without a configuration file and without any rule of access, serves the programs
+    /// a relay on a loopback address, without a configuration file, a database or any rule of access, serves the programs
     /// and pages of its own computer.
     pub others: Option<bool>,
     /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
@@ -566,7 +566,8 @@ impl RelayConfig {
 
     /// A proxy on this computer may look like any local client. So only a relay that nobody has set up admits those by default.
     pub(super) fn allows_others(&self) -> bool {
-        self.others.unwrap_or(self.address.ip().is_loopback() && !self.source.has_file && !self.has_access_rules())
+        let is_set_up = self.source.has_file || self.postgres.is_some() || self.has_access_rules();
+        self.others.unwrap_or(self.address.ip().is_loopback() && !is_set_up)
     }
 }
 

@@ -65,15 +65,17 @@ impl Variables {
         Ok(given)
     }
 
-    /// Two underscores show that a setting was meant. Without them, the variable may belong to another program.
+    /// Our name with two underscores shows that a setting was meant. Any other variable may belong to another program.
     fn note_near_miss(&mut self, name: &str) -> Result<(), String> {
         let upper = name.trim().to_ascii_uppercase();
         let why = || format!("{name} is no setting: those begin with {PREFIX}, and have `__` between their parts");
-        if upper.starts_with("CRDT") && upper.contains("__") {
+        let is_near = upper.replace(['_', '-'], "").starts_with("CRDTRELAY")
+            || upper.split("__").next().is_some_and(has_our_letters);
+        if is_near && upper.contains("__") {
             return Err(why());
         }
         let is_of_kubernetes = upper.split('_').any(|word| word == "PORT" || word == "SERVICE");
-        if upper.starts_with("CRDT_RELAY_") && !is_of_kubernetes {
+        if upper.starts_with("CRDT_RELAY_") && !is_of_kubernetes || upper.starts_with("CRDT") && upper.contains("__") {
             self.warnings.push(why());
         }
         Ok(())
@@ -111,6 +113,12 @@ impl Variables {
     }
 }
 
+/// Whether a prefix is ours with letters swapped, or with one too many or too few.
+fn has_our_letters(prefix: &str) -> bool {
+    let difference = |letter| prefix.matches(letter).count().abs_diff(PREFIX.matches(letter).count());
+    ('A'..='Z').map(difference).sum::<usize>() <= 1
+}
+
 fn value(text: &str) -> Result<Value, &'static str> {
     let text = text.trim();
     // An IPv6 address begins like a list.
@@ -118,6 +126,8 @@ fn value(text: &str) -> Result<Value, &'static str> {
     match text.parse() {
         _ if text.is_empty() => Err("is empty"),
         Ok(Value::Datetime(_)) | Err(_) if is_text => Ok(Value::String(text.to_owned())),
+        // A JWK.
+        Err(_) if text.contains("\"kty\"") => Ok(Value::String(text.to_owned())),
         parsed => parsed.map_err(|_| "is not valid TOML; a list looks like [\"one\", \"two\"]"),
     }
 }

@@ -112,7 +112,14 @@ pub(super) fn is_placeholder(secret: &str) -> bool {
         || [("$", ""), ("%", "%"), ("@", "@"), ("__", "__"), ("{", "}")]
             .into_iter()
             .any(|(open, close)| between(open, close).is_some_and(is_variable))
+        || secret.split('$').skip(1).any(names_a_secret)
         || NOTHING.contains(&lower.as_str())
         || lower.replace(['-', '_'], " ").starts_with("change me")
         || lower.contains("<no value>")
+}
+
+/// Whether a text begins with a word such as `ADMIN_TOKEN` or `relaySecret`.
+fn names_a_secret(text: &str) -> bool {
+    let word = text.split(|c: char| !c.is_ascii_alphabetic() && c != '_').next().unwrap_or_default();
+    ["token", "secret", "password", "_key"].iter().any(|name| word.to_ascii_lowercase().contains(name))
 }

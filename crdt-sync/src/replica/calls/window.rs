@@ -55,7 +55,11 @@ impl Calls {
         if new.is_empty() {
             return None;
         }
-        let need = new.runs().filter_map(|(writer, ..)| Dot::new(writer, new.last(writer))).collect();
+        let need = new
+            .runs()
+            .filter_map(|(writer, ..)| Dot::new(writer, new.last(writer)))
+            .take(cx.view.config.limits.ask_dots_max)
+            .collect();
         // The call may end at once.
         self.window.asked = Some(self.upcoming());
         Some(self.begin_ack(cx, need, Ack::Majority, now.steady + ASKED_FOR, now))
@@ -69,7 +73,7 @@ impl Calls {
             return view
                 .roster
                 .active()
-                .filter(|(id, _)| !view.identity.was_own(*id))
+                .filter(|(id, _)| view.identity.is_another(*id, view.roster))
                 .map(|(_, known)| known.lacking(&own).len())
                 .max()
                 .unwrap_or(0);

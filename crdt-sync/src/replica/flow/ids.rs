@@ -97,6 +97,18 @@ impl<S: DotStore> Replica<S> {
         self.introduce_again();
     }
 
+    /// A peer says all that it has, before a repair brings it more.
+    pub(super) fn check_home(&mut self, peer: PeerId, has: &DotSet) {
+        let (home, here) = (self.links.get(peer).filter(|peer| peer.is_home), self.journal.received());
+        if let Some(open) = home.and_then(|home| home.open.as_ref())
+            && !here.is_empty()
+            && has.is_disjoint(here)
+            && self.identity.meet_empty_home(open)
+        {
+            self.journal.save_meta();
+        }
+    }
+
     /// A repair with this peer has ended: everything that it had is here.
     pub(super) fn ask_for_former(&mut self, peer: PeerId, now: Now) {
         // One that may only read here has brought nothing.

@@ -67,6 +67,9 @@ impl<S: DotStore> Replica<S> {
         };
         let Some(summary) = summary else { return };
         self.check_identity(&self.view().credible(from, &summary.received), now);
+        if summary.base.is_none() {
+            self.check_home(from, &summary.received);
+        }
         let (count, theirs) = summary.retired;
         self.links.note_retirements(from, theirs);
         // Tables that differ are made equal first: summaries leave out what both know. Whoever has more rows may know how

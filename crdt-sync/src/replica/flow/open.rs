@@ -100,8 +100,9 @@ impl<S: DotStore> Replica<S> {
         if identity.stands(&config) && !may_vote(&config) {
             return Err(OpenError::MayNotVote);
         }
-        let roster =
+        let mut roster =
             meta.map(|meta| Roster::load(&meta.acked, &loaded.retired, &meta.stable, now.steady)).unwrap_or_default();
+        roster.note_met(identity.past().peers());
         let journal = Journal::open(loaded, stored, &config, identity.writer().last(), marker, now);
         let links = Links::new(store_seed);
         let view = view!(config, state, roster, identity, journal, links, voting);

@@ -42,20 +42,31 @@ pub(super) struct Return {
 impl Identity {
     /// All that this peer had is here. Returns whether that makes it a new witness.
     ///
-    /// A home is known by its address, under whatever id: a relay takes a new one whenever its database restarts.
+    /// A home counts under any id, as a relay takes a new one whenever its database restarts; but see [`Self::meet_empty_home`].
     pub(crate) fn meet_witness(&mut self, config: &Config, open: &Open, is_home: bool) -> bool {
         let Some(former) = self.former.as_mut() else { return false };
         let voters = config.voters.as_ref().filter(|voters| voters.contains(former.replica));
         let votes = |id: &ReplicaId| *id != former.replica && voters.is_some_and(|voters| voters.contains(*id));
         let before = former.met.len();
-        let known = || former.witnesses.iter().chain(self.past.peers());
+        let is_known =
+            |name| former.witnesses.contains(&name) || self.past.peers().iter().any(|id| is_home || *id == name);
         // The peer's machine may have been started as well.
         for name in open.names() {
-            if !former.met.contains(&name) && (votes(&name) || known().any(|id| is_home || *id == name)) {
+            if !former.met.contains(&name) && (votes(&name) || is_known(name)) {
                 former.met.push(name);
             }
         }
         former.met.len() > before
+    }
+
+    /// A home has none of the edits that are here. Under an unknown name it is a new server, and can confirm nothing. Once it has
+    /// synced, it looks like any other. So from now on only the stored witnesses count. Returns whether that is a change.
+    pub(crate) fn meet_empty_home(&mut self, open: &Open) -> bool {
+        let is_new = self.former.is_some() && !open.names().any(|name| self.past.peers().contains(&name));
+        if is_new {
+            self.past.forget_peers();
+        }
+        is_new
     }
 
     /// Whether enough peers have confirmed the former id, and the others have answered or have had their time. That time begins

@@ -17,6 +17,8 @@ use crate::terms::{Opening, Own};
 pub(in crate::replica) const NO_OPENING: u64 = 0;
 /// So many earlier ids stay although all peers have their edits: a new peer may still lack them.
 const CONFIRMED_MAX: usize = 3;
+/// Above so many, an id goes once any peer has its edits: another one may be gone for good.
+const SHARED_MAX: usize = 64;
 const PEERS_MAX: usize = 16;
 
 #[derive(Default)]
@@ -57,7 +59,7 @@ impl Past {
         self.ids.iter().copied()
     }
 
-    pub(super) fn peers(&self) -> &[ReplicaId] {
+    pub(in crate::replica) fn peers(&self) -> &[ReplicaId] {
         &self.peers
     }
 
@@ -77,10 +79,15 @@ impl Past {
         let older = self.ids().take(self.ids.len().saturating_sub(CONFIRMED_MAX));
         let is_confirmed = |(replica, last): &(ReplicaId, u64)| {
             let dots = Own { replica: *replica, first: 1, last: *last }.to_dot_set();
-            roster.active().next().is_some() && roster.active().all(|(_, known)| known.has(&dots))
+            let holders = roster.active().filter(|(id, known)| id != replica && known.has(&dots)).count();
+            holders > 0 && (holders == roster.active().count() || self.ids.len() > SHARED_MAX)
         };
         let count = older.take_while(is_confirmed).count();
         self.ids.drain(..count);
+    }
+
+    pub(super) fn forget_peers(&mut self) {
+        self.peers.clear();
     }
 
     pub(super) fn note_peers(&mut self, names: impl Iterator<Item = ReplicaId>) {

@@ -86,7 +86,7 @@ test("a prefix does not open a document whose name is unknown", async (context) 
 
 test("origins, locality and limits hold as for sockets", async (context) => {
   // Only a relay without a file and without tokens admits local callers.
-  const relay = await makeApi(context);
+  const relay = await makeApi(context, "", { embedded: true });
   const settings = { ADDRESS: new URL(relay.url).host, DATA: relay.file("data"), API: "{}", ORIGINS: '["https://app.example"]', LIMITS__ADDRESS__NEW_DOCUMENTS_PER_MINUTE: "1" };
   for (const [name, value] of Object.entries(settings)) relay.env[`CRDT_RELAY__${name}`] = value;
   await relay.start(relay.program, []);

@@ -89,7 +89,7 @@ impl Pool {
         self.is_in_doubt.load(Ordering::SeqCst)
     }
 
-    /// Runs one statement in one round trip, so a relay that is paused holds no lock.
+    /// Runs one statement in one round trip, so no lock waits for this relay to read an answer.
     pub(super) fn query(&self, sql: &'static str, values: Vec<Value>) -> Stored<Vec<Row>> {
         let (runtime, pool) = (RUNTIME.as_ref().map_err(io::Error::other)?, self.clone());
         let fault = |why| io::Error::other(why).into();
