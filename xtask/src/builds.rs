@@ -41,7 +41,7 @@ pub(crate) fn other_systems() -> Result<Verdict, Failure> {
 /// The minimum version in the manifest is a promise to users of the library.
 pub(crate) fn oldest_compiler(features: &str) -> Result<Verdict, Failure> {
     let oldest = env!("CARGO_PKG_RUST_VERSION");
-    if !tools::toolchain_runs(oldest) {
+    if !tools::ensure_toolchain(oldest) {
         return Ok(Verdict::Skipped(format!(
             "no such toolchain: `rustup toolchain install {oldest} --profile minimal`"
         )));

@@ -7,10 +7,8 @@ use crate::test;
 use std::process::Command;
 
 /// A test program, and which of its tests.
-const TESTS: [(&str, &[&str]); 2] = [
-    ("cost", &["--skip", "l16_", "--skip", "constant_memory", "--skip", "operations::"]),
-    ("situations", &["costs::"]),
-];
+const TESTS: [(&str, &[&str]); 2] =
+    [("cost", &["--skip=l16_", "--skip=constant_memory", "--skip=operations::"]), ("situations", &["costs::"])];
 
 pub(crate) fn costs(arguments: &[String]) -> Outcome {
     if !arguments.is_empty() {
@@ -30,7 +28,7 @@ pub(crate) fn count() -> Result<Verdict, Failure> {
     for (program, tests) in TESTS {
         let mut command = test::built(&["--test", program])?;
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
-        run::run_tests(command.args(["--", "--nocapture", "--test-threads", "1"]).args(tests))?;
+        run::run_tests(command.args(["--", "--nocapture", "--test-threads=1"]).args(tests))?;
     }
     // These start callgrind by themselves. `test` runs them at a smaller size.
     for (program, tests) in [("cost", "operations::"), ("situations", "writers::")] {

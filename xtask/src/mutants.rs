@@ -21,19 +21,16 @@ use tree::Tree;
 
 const LIST: &str = "xtask/faults.txt";
 
-pub(crate) fn mutants(arguments: &[String]) -> Outcome {
-    let filter = match arguments {
-        [] => "",
-        [filter] => filter,
-        _ => return Err(Failure::new("mutants takes at most one argument, a filter")),
-    };
-    test::set_up().and_then(|()| hunt(filter))
+pub(crate) fn mutants(filters: &[String]) -> Outcome {
+    test::set_up().and_then(|()| hunt(filters))
 }
 
-/// Tries the faults that have `filter` in their name or in their file's.
-pub(crate) fn hunt(filter: &str) -> Outcome {
+/// Tries all faults, or those that have one of the filters in their name or in their file's.
+pub(crate) fn hunt(filters: &[String]) -> Outcome {
     let all = fault::parse(&run::read(&run::root().join(LIST))?)?;
-    let chosen = Vec::from_iter(all.iter().filter(|fault| fault.name.contains(filter) || fault.file.contains(filter)));
+    let chosen = Vec::from_iter(all.iter().filter(|fault| {
+        filters.is_empty() || filters.iter().any(|filter| fault.name.contains(filter) || fault.file.contains(filter))
+    }));
     if chosen.is_empty() {
         return Err(Failure::new(format!("{LIST} lists no such fault")));
     }

@@ -72,7 +72,9 @@ pub(crate) fn ensure(needs: &[Need]) -> Outcome {
 
 fn advice(missing: &[&Need]) -> Option<String> {
     let packages = Vec::from_iter(missing.iter().map(|need| need.debian)).join(" ");
-    (!missing.is_empty()).then(|| format!("some programs are missing; on Debian, run: sudo apt-get install {packages}"))
+    (!missing.is_empty()).then(|| {
+        format!("some programs are missing; on Debian, run: sudo apt-get update && sudo apt-get install {packages}")
+    })
 }
 
 /// What rustup can add for `test`. The step that needs it says so if that fails.
@@ -82,7 +84,6 @@ pub(crate) fn rust() {
             let _ = run::run(Command::new("rustup").args(["component", "add", component]));
         }
     }
-    tools::ensure_toolchain(env!("CARGO_PKG_RUST_VERSION"));
 }
 
 fn folder(name: &str) -> PathBuf {
@@ -108,12 +109,21 @@ fn from_debian_packages(missing: &[&Need]) -> Outcome {
     if wanted.is_empty() || !has("apt-get") {
         return Ok(());
     }
-    let plan =
-        run::output(Command::new("apt-get").args(["install", "--simulate", "--no-install-recommends"]).args(&wanted))?;
+    let [lists, downloads] = ["lists", "downloads"].map(folder);
+    for folder in [&lists.join("partial"), &downloads] {
+        std::fs::create_dir_all(folder).map_err(|error| Failure::file(folder, &error))?;
+    }
+    // The system's lists may be old or empty, and only root can update them.
+    let apt = |verb| {
+        let mut apt = Command::new("apt-get");
+        apt.args(["-o", &format!("Dir::State::Lists={}", lists.display()), "-o", "Dir::Cache=/dev/null", verb])
+            .current_dir(&downloads);
+        apt
+    };
+    let _ = run::run(apt("update").arg("-qq"));
+    let plan = run::output(apt("install").args(["--simulate", "--no-install-recommends"]).args(&wanted))?;
     let packages = plan.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next());
-    let downloads = folder("downloads");
-    std::fs::create_dir_all(&downloads).map_err(|error| Failure::file(&downloads, &error))?;
-    run::run(Command::new("apt-get").args(["download", "-qq"]).args(packages).args(&wanted).current_dir(&downloads))?;
+    run::run(apt("download").arg("-qq").args(packages).args(&wanted))?;
     entries(&downloads)
         .try_for_each(|package| run::run(Command::new("dpkg").arg("-x").arg(package).arg(folder("debian"))))
 }
@@ -156,7 +166,7 @@ fn extend(variable: &str, mut first: Vec<PathBuf>, mut last: Vec<PathBuf>) {
     for folders in [&mut first, &mut last] {
         folders.retain(|folder| folder.is_dir() && !given.contains(folder));
     }
-    if let Ok(joined) = env::join_paths([first, given, last].concat()) {
+    if let Some(joined) = env::join_paths([first, given, last].concat()).ok().filter(|joined| !joined.is_empty()) {
         set(variable, joined);
     }
 }
@@ -204,7 +214,7 @@ mod tests {
 
     #[test]
     fn one_line_installs_all_that_is_missing() {
-        assert!(advice(&[&CHROMIUM, &NATS]).unwrap().ends_with(": sudo apt-get install chromium nats-server"));
+        assert!(advice(&[&CHROMIUM, &NATS]).unwrap().ends_with("&& sudo apt-get install chromium nats-server"));
         assert_eq!(advice(&[]), None);
     }
 }

@@ -9,7 +9,7 @@ use crate::fuzz::{fuzz_each, number};
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds, select};
-use crate::{bench, builds, costs, dist, mutants, page, release, setup, test, tools, web};
+use crate::{bench, builds, costs, dist, mutants, page, release, test, tools, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -32,7 +32,6 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
     };
     let steps = select(steps(minutes, arguments.is_empty()), filter)?;
     test::set_up()?;
-    setup::rust();
     run_steps("soak", &steps)
 }
 
@@ -107,7 +106,7 @@ fn steps(minutes: u64, is_whole: bool) -> Vec<Step> {
         Step::new("wasm: a slow line", web::slow_line),
         Step::new("wasm: simulated pages", move || web::simulator(share)),
         Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1))),
-        Step::new("faults", || mutants::hunt("").map(|()| Verdict::Passed)),
+        Step::new("faults", || mutants::hunt(&[]).map(|()| Verdict::Passed)),
     ]
 }
 

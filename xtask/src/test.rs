@@ -11,7 +11,7 @@ use crate::{
 use std::process::Command;
 
 /// How many cases the suites try here.
-const COUNTS: [(&str, &str); 5] = [
+pub(crate) const COUNTS: [(&str, &str); 5] = [
     ("CODEC_STATES", "1500"),
     ("CODEC_STRING_LENGTH", "5"),
     ("LAWS_HISTORIES", "300"),
@@ -40,7 +40,6 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
     match arguments {
         [] => {
             set_up()?;
-            setup::rust();
             let mut steps = steps(Programs::Tested);
             ahead::start(&mut steps);
             run_steps("test", &steps)
@@ -58,6 +57,7 @@ pub(crate) fn test(arguments: &[String]) -> Outcome {
 
 pub(crate) fn set_up() -> Outcome {
     setup::build_once();
+    setup::rust();
     setup::ensure(&setup::ALL)
 }
 

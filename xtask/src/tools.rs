@@ -44,7 +44,7 @@ impl Tool {
 }
 
 /// Whether a toolchain of that name runs here.
-pub(crate) fn toolchain_runs(name: &str) -> bool {
+fn toolchain_runs(name: &str) -> bool {
     run::succeeds(Command::new("rustup").args(["run", name, "rustc", "--version"]))
 }
 

@@ -27,7 +27,10 @@ pub(crate) fn watch_for(command: &mut Command, silence_max: Duration) -> Outcome
         let mut chunk = [0; 4096];
         while output.read(&mut chunk).is_ok_and(|len| len > 0 && sender.send(chunk[..len].to_vec()).is_ok()) {}
     });
-    let mut progress = Progress::default();
+    let arguments =
+        command.get_args().filter_map(|argument| argument.to_str()).skip_while(|argument| *argument != "--");
+    let unmatched = arguments.filter(|argument| !argument.starts_with('-')).map(str::to_owned).collect();
+    let mut progress = Progress { unmatched, ..Progress::default() };
     let end = loop {
         match chunks.recv_timeout(silence_max) {
             Ok(chunk) => {
@@ -47,8 +50,8 @@ pub(crate) fn watch_for(command: &mut Command, silence_max: Duration) -> Outcome
         progress.failures.push(format!("ended after {silence_max:?} without output: {}", progress.unfinished()));
     }
     let status = child.wait().map_err(|error| run::could_not_start(command, &error))?;
-    let is_empty = progress.passed == Some(0) && status.success();
-    progress.failures.extend(is_empty.then(|| "no test ran".to_owned()));
+    let is_empty = (progress.passed == Some(0) || !progress.unmatched.is_empty()) && status.success();
+    progress.failures.extend(is_empty.then(|| format!("no test ran for {:?}", progress.unmatched)));
     if status.success() && !hangs && !is_empty {
         return Ok(());
     }
@@ -66,6 +69,8 @@ struct Progress {
     failures: Vec<String>,
     /// The sum of the closing lines. A filter that matches no test is no error to a harness.
     passed: Option<u64>,
+    /// The filters of Rust's harness that no test has matched so far. Write its options as `--name=value`.
+    unmatched: Vec<String>,
 }
 
 impl Progress {
@@ -80,6 +85,7 @@ impl Progress {
                 self.slow.insert(name.to_owned());
             } else if let Some(name) = test_before(&line, " ... ") {
                 self.slow.remove(name);
+                self.unmatched.retain(|filter| !name.contains(filter));
             }
             let closing = line.strip_prefix("test result: ok. ").or_else(|| line.strip_prefix("ℹ pass "));
             if let Some(count) = closing.and_then(|rest| rest.split(' ').next()?.parse::<u64>().ok()) {
@@ -153,8 +159,10 @@ mod tests {
     #[test]
     fn a_filter_that_matches_nothing_fails() {
         for closing in ["test result: ok. 0 passed", "ℹ pass 0"] {
-            assert!(failure_of(&format!("echo {closing}")).ends_with("no test ran"));
+            assert!(failure_of(&format!("echo {closing}")).contains("no test ran"));
         }
+        let failure = watch(Command::new("sh").args(["-c", "echo test one ... ok", "--", "one", "two"])).unwrap_err();
+        assert!(failure.to_string().ends_with("no test ran for [\"two\"]"), "{failure}");
     }
 
     #[test]

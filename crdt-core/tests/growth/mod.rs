@@ -52,15 +52,14 @@ pub(crate) fn timed<R>(f: impl FnOnce() -> R) -> (R, Duration) {
 /// # Errors
 /// If twice as much costs clearly more than twice as much.
 pub(crate) fn is_even(what: &str, n: u64, cost: impl Fn(u64) -> Duration) -> Result<(), String> {
-    let (mut best, mut told) = (f64::MAX, String::new());
-    for _ in 0..TRIES {
-        let (once, twice) = (cost(n), cost(2 * n));
+    let (mut once, mut twice, mut told) = (Duration::MAX, Duration::MAX, String::new());
+    for done in 1..=TRIES {
+        // Each try does all of the work, and a disturbance only adds time. One slow run of the smaller size must hide nothing.
+        (once, twice) = (once.min(cost(n)), twice.min(cost(2 * n)));
         let ratio = twice.as_secs_f64() / once.as_secs_f64().max(1e-6);
-        if ratio < best {
-            (best, told) = (ratio, format!("{what}: {once:.1?} for {n}, {twice:.1?} for twice as many"));
-        }
-        if best <= RATIO_MAX {
-            eprintln!("{best:.2}  {told}");
+        told = format!("{what}: {once:.1?} for {n}, {twice:.1?} for twice as many");
+        if ratio <= RATIO_MAX && (done > 1 || std::env::var_os("STEPS_FILES").is_some()) {
+            eprintln!("{ratio:.2}  {told}");
             return Ok(());
         }
     }

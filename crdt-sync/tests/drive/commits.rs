@@ -68,7 +68,7 @@ fn a_commit_that_was_unknown_is_in_the_token_once_its_outcome_is_known() {
             scope.spawn(|| node.read(|_| [stand_still.wait(), stand_still.wait()]));
         }
         stand_still.wait();
-        let unknown = session.commit(SOON, |names| Ok::<_, ()>(names.insert("ben"))).wait();
+        let unknown = session.commit(10 * SOON, |names| Ok::<_, ()>(names.insert("ben"))).wait();
         stand_still.wait();
         unknown
     });

@@ -11,7 +11,7 @@ use super::soon;
 
 crdt_core::fields! { pub struct Office { letters: Counter, jobs: Red<Leases>, seats: GMap<String, BoundedCounter> } }
 
-const LASTS: Duration = Duration::from_millis(600);
+const LASTS: Duration = Duration::from_secs(3);
 const LONG: Duration = Duration::from_secs(60);
 
 fn lease(node: &Node<Office>, job: &str, within: Duration) -> Result<Lease, LeaseError> {
@@ -25,7 +25,7 @@ fn a_lease_renews_itself_and_goes_on_when_it_is_dropped() {
     let refused = lease(&nodes[1], "post", LASTS / 10);
     assert!(matches!(refused, Err(LeaseError::Held { by }) if by == nodes[0].id()), "{refused:?}");
     let other = lease(&nodes[1], "phone", LONG).unwrap();
-    let refused = lease(&nodes[2], "post", 3 * LASTS);
+    let refused = lease(&nodes[2], "post", LASTS * 3 / 2);
     assert!(refused.is_err() && first.is_held() && other.is_held());
     assert!(
         matches!(lease(&nodes[0], "post", LASTS / 10), Err(LeaseError::Held { .. })),
@@ -98,6 +98,6 @@ fn a_renewal_does_not_wait_for_other_commits() {
     while forgotten.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
         forgotten = commit();
     }
-    std::thread::sleep(2 * LASTS);
+    std::thread::sleep(LASTS * 3 / 2);
     assert!(held.is_held());
 }

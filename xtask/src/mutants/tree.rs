@@ -88,6 +88,7 @@ impl Tree {
             .args(["--exact", &test.name, "--include-ignored"])
             .current_dir(&package)
             .env("CARGO_MANIFEST_DIR", package);
+        program.envs(crate::test::COUNTS);
         program
     }
 }
