@@ -119,11 +119,16 @@ impl<'j> Shown<'j> {
         })
     }
 
+    /// An item has no value if somebody removed that before the item itself had reached them.
+    fn item<K: Name + From<()>>(nodes: &'j Nodes<K>) -> Self {
+        Self::under(Some(nodes), &().into()).unwrap_or(Self::Scalar(&Value::Null))
+    }
+
     fn below(self, step: &str) -> Option<Self> {
         match self {
             Self::Scalar(_) => None,
             Self::Object(map) => Self::under(map, &step.into()),
-            Self::Array(list) => Self::under(list?.data_at(index_of(step, list?.len())?), &().into()),
+            Self::Array(list) => list?.data_at(index_of(step, list?.len())?).map(Self::item),
         }
     }
 
@@ -140,8 +145,7 @@ impl<'j> Shown<'j> {
 }
 
 fn items_of(list: Option<&DocumentList>) -> Vec<Value> {
-    let items = list.into_iter().through(DocumentList::data);
-    items.map(|item| Shown::under(Some(item), &().into()).map_or(Value::Null, Shown::value)).into_vec()
+    list.into_iter().through(DocumentList::data).map(|item| Shown::item(item).value()).into_vec()
 }
 
 /// Also those that were removed, and hold late edits.

@@ -76,3 +76,17 @@ fn a_failed_move_leaves_the_list_and_the_next_move_as_a_reader_sees_them() {
     ];
     replay_subject::<Store<List<MvRegister<u8>>>>(&History { replicas: 3, causes_first: true, steps });
 }
+
+/// The array listed the item, and its pointer led to nothing.
+#[test]
+fn an_item_of_json_whose_value_was_removed_is_null_by_its_pointer_too() {
+    use crdt_core::{Json, Timestamp, Value};
+
+    let [mut alice, mut bob] = [1, 2].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let (mut a, mut b, now) = (Causal::<Json>::new(), Causal::<Json>::new(), Timestamp::new(1, 0));
+    let _ = a.try_edit(&mut alice, |json| json.set(now, "/list", Value::List(vec![1.into()]))).unwrap();
+    b.merge(a.try_edit(&mut alice, |json| json.set(now, "/list/0", 2)).unwrap().0);
+    a.merge(b.try_edit(&mut bob, |json| json.set(now, "/list", Value::List(vec![]))).unwrap().0);
+    assert_eq!(a.get("/list"), Some(Value::List(vec![Value::Null])));
+    assert_eq!(a.get("/list/0"), Some(Value::Null));
+}

@@ -59,6 +59,8 @@ impl Enrolled for Json {
             let (value, steps) = match self.get(&pointer).expect("its container lists it") {
                 Value::Record(fields) => (JsonValue::Object, fields.iter().flat_map(|(key, _)| key.parse()).collect()),
                 Value::List(items) => (JsonValue::Array, (0..items.len() as u8).collect()),
+                // An item without a value. No edit sets this number, so the specification rules it out where causes come first.
+                Value::Null => (JsonValue::Number(u8::MAX), Vec::new()),
                 number => (JsonValue::Number(u8::from_value(number).expect("a number was set")), Vec::new()),
             };
             for nth in steps {
