@@ -130,7 +130,9 @@ fn a_restored_store_takes_a_fresh_id_even_if_nothing_happened_since() {
     RedbStorage::open(&path).unwrap().backup(&copy).unwrap();
     std::fs::remove_file(&path).unwrap();
     RedbStorage::restore(&copy, &path).unwrap();
-    assert_ne!(open(&path).id(), id);
+    let node = open(&path);
+    node.take_former_id();
+    assert_ne!(node.id(), id);
 }
 
 #[test]

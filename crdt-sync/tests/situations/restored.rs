@@ -142,7 +142,7 @@ fn a_peer_that_remembers_a_lost_opening_reveals_the_clash_without_a_log() {
         [(0, 1), (0, 2)].into_iter().for_each(|(a, b)| net.link(a, b));
         put(&mut net, 0, "before");
         net.pass(15_000);
-        for number in (0..30).filter(|_| story == crashes[1]) {
+        for number in 0..if story == crashes[1] { 30 } else { u8::from(story == crashes[0]) } {
             put(&mut net, 0, &number.to_string());
             net.pass(20);
         }
@@ -213,20 +213,31 @@ fn a_lost_opening_is_remembered_and_told_over_a_link_that_loses_frames() {
 /// The peer credited the new edits to the opening that had ended, and the next opening lost its id.
 #[test]
 fn an_introduction_that_outlives_its_opening_raises_no_alarm() {
-    let mut net = Net::new(2);
-    net.link_as(LinkKind::Datagram, 0, 1);
-    put(&mut net, 0, "first");
-    net.pass(15_000);
-    let stale = net.heard[0][0].clone();
-    net.restart_unnoticed(0, 70);
-    net.pass(15_000);
-    let (link, now) = (net.link_to(1, 0), net.now());
-    net.replicas[1].0.handle_message(link, &stale, now).unwrap();
-    put(&mut net, 0, "second");
-    net.pass(15_000);
-    net.restart_unnoticed(0, 71);
-    net.pass(15_000);
-    assert!(!has_lost_its_id(&net));
+    for comes_second_hand in [false, true] {
+        let mut net = Net::new(3);
+        net.link_as(LinkKind::Datagram, 0, 1);
+        put(&mut net, 0, "first");
+        net.pass(15_000);
+        let stale = net.heard[0][0].clone();
+        net.restart_unnoticed(0, 70);
+        net.pass(15_000);
+        // Then it has no postmark.
+        if comes_second_hand {
+            net.loses_every = Some(1);
+            put(&mut net, 0, "second");
+            net.pass(20);
+            net.loses_every = None;
+            [0, 1].into_iter().for_each(|at| net.link(at, 2));
+            net.pass(15_000);
+        }
+        let (link, now) = (net.link_to(1, 0), net.now());
+        net.replicas[1].0.handle_message(link, &stale, now).unwrap();
+        put(&mut net, if comes_second_hand { 2 } else { 0 }, "last");
+        net.pass(15_000);
+        net.restart_unnoticed(0, 71);
+        net.pass(15_000);
+        assert!(!has_lost_its_id(&net));
+    }
 }
 
 /// More openings than a store remembers.

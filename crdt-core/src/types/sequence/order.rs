@@ -424,7 +424,7 @@ mod tests {
         order.hold(slot, 1);
         order.release(slot, 1);
         order.enter(&other);
-        assert_eq!(order.find(&one), None);
+        assert_eq!((order.landmark_above(&one), order.find(&one)), (ROOT, None));
     }
 
     #[test]

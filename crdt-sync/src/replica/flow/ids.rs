@@ -336,6 +336,8 @@ mod tests {
         let mut replica = open(Loaded { is_newest: false, ..store.load().unwrap() }, Config { voters, ..config }, 71);
         replica.stand_as(id(1));
         assert!(replica.stands());
+        replica.look_at_former(true, Now::default());
+        assert_eq!(replica.id(), id(71), "it has not met the other voters");
         replica.adopt_id(id(72), Now::default());
         assert!(replica.stands(), "also after it has lost the id of this run");
     }

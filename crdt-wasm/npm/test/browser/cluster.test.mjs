@@ -91,15 +91,18 @@ test("a relay with a new disk neither serves a missing document as empty, nor de
   await Promise.all([a.loseDisk(), b.kill()]);
   a.command("voters", "replace", voters[0]);
   await a.start();
-  const doc = client([]);
-  const { status } = link(doc, a);
-  await until(() => ["offline", "synced"].includes(status.snapshot().state));
-  assert.equal(status.snapshot().state, "offline");
+  async function isTurnedAway() {
+    const { status } = link(client([]), a);
+    await until(() => ["offline", "synced"].includes(status.snapshot().state));
+    assert.equal(status.snapshot().state, "offline");
+    leave();
+  }
+  await isTurnedAway();
   await says(a, /^503/, "complete");
-  leave();
 
   await c.start();
   await says(a, /^503.*complete: no.*waiting for/s, "complete");
+  await isTurnedAway();
   await assert.rejects(draw(client(c), { within: 500 }), { code: "NOT_YET" });
   leave();
   await b.start();
