@@ -37,7 +37,9 @@ pub(crate) fn hash(id: ReplicaId, seed: u64) -> u64 {
     let high = high ^ seed ^ 0x9e37_79b9_7f4a_7c15;
     let low = low ^ seed.wrapping_mul(0xd1b5_4a32_d192_ed03).rotate_left(29) ^ 0x2545_f491_4f6c_dd1d;
     let product = u128::from(high) * u128::from(low);
-    (product as u64) ^ (product >> 64) as u64
+    // After one product, ids that are numbered in a row would crowd a few places under some seeds.
+    let mixed = ((product as u64) ^ (product >> 64) as u64).wrapping_mul(0xd6e8_feb8_6659_fd93);
+    mixed ^ (mixed >> 32)
 }
 
 impl<R> Default for ById<R> {
@@ -218,6 +220,10 @@ mod tests {
             assert_eq!(before.len(), 1, "these ids show nothing any more");
             let now: BTreeSet<u64> = (0..1_000).map(|n| hash(chosen(n), seed) >> 44).collect();
             assert!(now.len() > 900, "{} of 1000 ids apart with seed {seed}", now.len());
+        }
+        for seed in 0..300 {
+            let places: BTreeSet<u64> = (0..1_000).map(|n| hash(chosen(n), seed) % 2_048).collect();
+            assert!(places.len() > 700, "{} places with seed {seed}; random ones are about 790", places.len());
         }
     }
 
