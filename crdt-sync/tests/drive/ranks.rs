@@ -145,7 +145,7 @@ async fn a_full_document_says_so_and_keeps_places_for_writers_and_servers() {
 async fn a_token_does_not_open_a_document_with_the_same_id_and_another_name() {
     let mut cluster = Electorate::new(3).await;
     let lines = signed_tokens(cluster.folder.path());
-    cluster.lines += &lines;
+    cluster.lines = cluster.lines.replace("others = true", "") + &lines;
     let relays: Vec<_> = (0..3).map(|at| cluster.start(at)).collect();
     let client = node_as(ReplicaId::from_u128(50), &cluster.ids);
     let link = websocket::connect_with_token(&client, cluster.addresses[0].clone(), token_of("alice"));
