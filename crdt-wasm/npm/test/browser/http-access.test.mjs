@@ -139,9 +139,9 @@ test("variables override the file, and mistakes in them are named without their 
     [/SERVERS is not valid TOML/, { SERVERS: "[sesame, sesame, sesame]" }],
     [/`admins`/, { API__ADMINS: "sesame" }],
     [/whsec_/, { WEBHOOK__URL: relay.http, WEBHOOK__SECRETS: "sesame" }],
-    [/others = true/, { WILDCARDS: "true", OTHERS: "true", DOCUMENTS: `{ "a/*" = { tokens = "sesame" } }` }],
+    [/others = true/, { WILDCARDS: "true", DOCUMENTS: `{ "a/*" = { tokens = "sesame" } }` }],
   ]) {
-    set(settings);
+    set({ OTHERS: "true", ...settings });
     const output = relay.command("--check").output.join("");
     assert.match(output, said);
     assert.doesNotMatch(output, /sesame/);
