@@ -388,6 +388,24 @@ fn s27_nothing_inserted_nothing_removed_and_beyond_the_end() {
     );
 }
 
+/// The next edit takes the same dots, so it must not be placed beside the text that was taken back.
+#[test]
+fn a_failed_insertion_does_not_move_the_next_one() {
+    for (failed_at, next_at) in (0..4).flat_map(|one| (0..4).map(move |other| (one, other))) {
+        let [with, without] = ["lost", ""].map(|failed| {
+            let (mut state, mut writer) = (Causal::<Text>::new(), Writer::new(id(1)));
+            let _ = state.edit(&mut writer, |text| text.push("abc"));
+            let _ = state.try_edit(&mut writer, |text| {
+                text.insert(failed_at, failed);
+                Err::<(), _>(EditError::NoSuchNode)
+            });
+            let _ = state.edit(&mut writer, |text| text.insert(next_at, "x"));
+            state.encode()
+        });
+        assert_eq!(with, without, "at {failed_at}, then at {next_at}");
+    }
+}
+
 #[test]
 #[should_panic = "position 2 is out of bounds: the length is 1"]
 fn s27_an_edit_that_cannot_be_undone_panics() {

@@ -221,18 +221,14 @@ fn an_introduction_that_outlives_its_opening_raises_no_alarm() {
         let stale = net.heard[0][0].clone();
         net.restart_unnoticed(0, 70);
         net.pass(15_000);
-        // Then it has no postmark.
-        if comes_second_hand {
-            net.loses_every = Some(1);
-            put(&mut net, 0, "second");
-            net.pass(20);
-            net.loses_every = None;
-            [0, 1].into_iter().for_each(|at| net.link(at, 2));
-            net.pass(15_000);
-        }
         let (link, now) = (net.link_to(1, 0), net.now());
         net.replicas[1].0.handle_message(link, &stale, now).unwrap();
-        put(&mut net, if comes_second_hand { 2 } else { 0 }, "last");
+        // An edit that comes through a third replica has no postmark.
+        net.loses_every = comes_second_hand.then_some(1);
+        put(&mut net, 0, "second");
+        net.pass(20);
+        net.loses_every = None;
+        [0, 1].into_iter().filter(|_| comes_second_hand).for_each(|at| net.link(at, 2));
         net.pass(15_000);
         net.restart_unnoticed(0, 71);
         net.pass(15_000);
