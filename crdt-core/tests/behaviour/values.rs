@@ -168,7 +168,7 @@ fn limits_of_ones_own_bound_what_is_decoded() {
     assert_eq!(refused.kind, DecodeErrorKind::TooManyEntries);
 
     let copies = |len| DecodeLimits::of_len(len).copied_bytes_max;
-    assert_eq!((copies(0), copies(1_000), copies(1 << 40)), (16 << 20, (16 << 20) + 4_096_000, 1 << 30));
+    assert_eq!((copies(0), copies(1_000), copies(usize::MAX)), (16 << 20, (16 << 20) + 4_096_000, 1 << 30));
     assert_eq!(DecodeLimits::default().copied_bytes_max, 1 << 30);
 }
 
