@@ -136,7 +136,7 @@ pub mod tally;
 pub mod world;
 
 // Thousands of histories: not for an interpreter.
-#[cfg(all(test, not(miri)))]
+#[cfg(test)]
 mod bite;
 
 pub use check::{Counterexample, Plan, check_short_histories, check_subject, replay_subject, search};

@@ -66,7 +66,7 @@ usage: cargo xtask COMMAND
   bench --readme                 write the newest stored figures into the README
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
-  soak [filter] [--minutes N]    the long checks: laws, schedules, models, Miri, the storm, fuzzing, seeded faults (hours)
+  soak [filter] [--minutes N]    the long checks: laws, schedules, models, the storm, fuzzing, seeded faults (hours)
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it

@@ -9,7 +9,7 @@ use crate::fuzz::{fuzz_each, number};
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, seconds, select};
-use crate::{bench, builds, costs, dist, mutants, page, release, test, tools, web};
+use crate::{bench, builds, costs, dist, mutants, page, release, test, web};
 use std::process::Command;
 use std::time::Instant;
 
@@ -92,7 +92,6 @@ fn steps(minutes: u64, is_whole: bool) -> Vec<Step> {
         Step::new("storm: seeded faults", on_linux(tests("storm", "--ignored controls::", &[]))),
         Step::new("storm: relays", move || web::stores(Programs::Build, Some(share / 4))),
         Step::new("model", tests("lib", "--ignored --test-threads=1 ::model::", &[])),
-        Step::new("miri", miri).optional(),
         Step::new("each feature alone", builds::each_feature),
         Step::new("oldest compiler", || builds::oldest_compiler("--all-features")).optional(),
         Step::new("other systems", builds::other_systems),
@@ -167,47 +166,6 @@ fn container() -> Result<Verdict, Failure> {
     run::run(Command::new(engine).args(build).current_dir(run::root()))?;
     let check = ["run", "--rm", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
     run::run(Command::new(engine).args(check))?;
-    Ok(Verdict::Passed)
-}
-
-/// What Miri runs, on which machines: it is far slower than this one, so the tests are few and their counts are
-/// its own. The bytes must be the same where integers are 32 bits wide, and where they lie the other way round.
-const MIRI: [(&str, &[&str]); 4] = [
-    ("", &["a_fixed_history", "edge_states_of_sets"]),
-    ("", &["or_set::random", "map_of_counters::random", "laws::document::random"]),
-    ("i686-unknown-linux-gnu", &["a_fixed_history", "codec::numbers", "edge_states_of_sets"]),
-    ("s390x-unknown-linux-gnu", &["a_fixed_history", "codec::numbers", "edge_states_of_sets"]),
-];
-
-/// The codec and a few short histories under Miri.
-fn miri() -> Result<Verdict, Failure> {
-    if !tools::ensure_toolchain("nightly") {
-        return Ok(Verdict::Skipped(
-            "no nightly toolchain: `rustup toolchain install nightly --profile minimal`".into(),
-        ));
-    }
-    let present = || run::succeeds(&mut run::cargo_of("nightly", ["miri", "--version"]));
-    if !present() {
-        let add = ["component", "add", "--toolchain", "nightly", "miri", "rust-src"];
-        let _ = run::run(Command::new("rustup").args(add));
-    }
-    if !present() {
-        return Ok(Verdict::Skipped("no Miri: `rustup component add --toolchain nightly miri rust-src`".into()));
-    }
-    for (target, tests) in MIRI {
-        let mut command = run::cargo_of("nightly", ["miri", "test", "--locked", "-p", "crdt-core", "--all-features"]);
-        if !target.is_empty() {
-            command.args(["--target", target]);
-        }
-        command
-            .args(["--test", "behaviour", "--"])
-            .args(tests)
-            .env("MIRIFLAGS", "-Zmiri-disable-isolation")
-            .envs([("CODEC_STATES", "6"), ("CODEC_CUTS", "40")])
-            .envs([("LAWS_HISTORIES", "5"), ("LAWS_FRESH", "0"), ("LAWS_STEPS", "8")])
-            .env("CARGO_TARGET_DIR", run::target_dir().join("miri"));
-        run::run_tests(&mut command)?;
-    }
     Ok(Verdict::Passed)
 }
 

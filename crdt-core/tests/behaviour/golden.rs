@@ -200,7 +200,7 @@ fn record(fields: &[(&str, Value)]) -> Value {
     Value::Record(Fields::new(fields.iter().map(|(name, value)| (*name, value.clone()))).unwrap())
 }
 
-/// All of them, built once for the four tests: under Miri building them is what takes the time.
+/// All of them, built once for the four tests.
 fn cases() -> &'static [Case] {
     static CASES: OnceLock<Vec<Case>> = OnceLock::new();
     CASES.get_or_init(build)

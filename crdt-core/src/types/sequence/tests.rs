@@ -30,7 +30,7 @@ impl Chance {
 pub(crate) fn seeds(usual: u64) -> Range<u64> {
     let asked = |name| std::env::var(name).ok().map(|number| number.parse::<u64>().expect("a number"));
     let first = asked("SEQUENCE_SEED").unwrap_or(0);
-    first..first + asked("SEQUENCE_HISTORIES").unwrap_or(if cfg!(miri) { 2 } else { usual })
+    first..first + asked("SEQUENCE_HISTORIES").unwrap_or(usual)
 }
 
 /// Whether one order of all elements, removed ones too, has each pair as it was seen. That is the strong list specification

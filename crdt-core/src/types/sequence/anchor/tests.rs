@@ -64,5 +64,5 @@ fn history(seed: u64) {
 
 #[test]
 fn anchors_stay_where_their_character_is_or_was() {
-    (0..if cfg!(miri) { 2 } else { 100 }).for_each(history);
+    (0..100).for_each(history);
 }
