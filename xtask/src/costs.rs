@@ -18,7 +18,7 @@ pub(crate) fn costs(arguments: &[String]) -> Outcome {
     run_steps("costs", &[Step::new("counted costs", count)])
 }
 
-pub(crate) fn count() -> Result<Verdict, Failure> {
+fn count() -> Result<Verdict, Failure> {
     if !run::succeeds(Command::new("valgrind").arg("--version")) {
         return Ok(Verdict::Skipped("no valgrind: install the package valgrind".into()));
     }
@@ -30,7 +30,11 @@ pub(crate) fn count() -> Result<Verdict, Failure> {
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
         run::run_tests(command.args(["--", "--nocapture", "--test-threads=1"]).args(tests))?;
     }
-    // These start callgrind by themselves. `test` runs them at a smaller size.
+    count_growth()
+}
+
+/// The tests that start callgrind by themselves. `test` runs them at a smaller size.
+pub(crate) fn count_growth() -> Result<Verdict, Failure> {
     for (program, tests) in [("cost", "operations::"), ("situations", "writers::")] {
         let mut command = test::built(&["--test", program, tests])?;
         run::run_tests(command.envs([("GROWTH_N", "1000"), ("WRITERS", "100000")]))?;

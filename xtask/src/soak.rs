@@ -62,7 +62,7 @@ fn steps(minutes: u64, is_whole: bool) -> Vec<Step> {
         Step::new("recorded editing", traces).optional(),
         Step::new("recorded histories", || test::recorded_histories("a_project")).optional(),
         Step::new("codec", tests("behaviour", "codec::", &codec)),
-        Step::new("counted costs", costs::count),
+        Step::new("counted costs", costs::count_growth),
         Step::new("schedules: all faults", schedules("no_schedule", of_a_million)),
         Step::new("schedules: impostors", schedules("impostors::", of_a_million / 4)),
         Step::new("schedules: roaming sessions", schedules("sessions", of_a_million)),
