@@ -1,7 +1,7 @@
 // Counts what each operation of the table costs in a document that has grown along one axis.
 import assert from "node:assert/strict";
 
-import { createDoc, elementsOf, takeBlocks, takeInstructions } from "./meter.mjs";
+import { createDoc, t, elementsOf, takeBlocks, takeInstructions } from "./meter.mjs";
 import { NEVER_UNDONE } from "./table.mjs";
 
 /** The costs of so many rounds are added up, so that work which only some calls do counts, too. */
@@ -32,6 +32,9 @@ export const AXES = {
   /** In the replica that is measured, so that its log and its steps of undo are long, too. */
   history({ churn, open }, n) {
     const pair = open();
+    // Once seven eighths of all entries are gone, the rest is stored anew, which those removals have paid for. Without entries
+    // that stay, a `clear` would reach that point at one N and not at the other.
+    pair.here.root.ballast.insert(0, "x".repeat(n));
     times(n, () => pair.here.edit(() => churn(pair.here)));
     pair.there.merge(pair.here.deltaSince(pair.there.version()));
     return pair;
@@ -39,7 +42,7 @@ export const AXES = {
 };
 
 function grown(rows, axis, n) {
-  const options = { schema: Object.fromEntries(rows.map(([name, { type }]) => [name, type])), documentId: "growth" };
+  const options = { schema: { ballast: t.text(), ...Object.fromEntries(rows.map(([name, { type }]) => [name, type])) }, documentId: "growth" };
   const [grow, churn] = ["grow", "churn"].map((step) => (doc) => rows.forEach(([name, row]) => row[step]?.(doc.root[name], next())));
   const first = createDoc(options);
   times(SMALL, () => grow(first));
