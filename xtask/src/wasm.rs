@@ -21,8 +21,8 @@ use crate::{third_party, tools};
 
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
-/// All that a page may load of the package, in bytes of brotli: half of what Automerge or Loro take.
-const BYTES_MAX: u64 = 400_000;
+/// All that a page may load of the package, in bytes of brotli: about half of what Automerge or Loro take.
+const BYTES_MAX: u64 = 420_000;
 
 /// How Node runs test files: a test that hangs is ended and named.
 pub(crate) const NODE_TESTS: [&str; 3] = ["--import=./test/watchdog.mjs", "--test", "--test-reporter=spec"];

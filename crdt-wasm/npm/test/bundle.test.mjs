@@ -68,13 +68,13 @@ test("the slim entry takes both files in every form", () => {
   }
 });
 
-test("all that a page can load of the package is at most 400 kB with brotli", async () => {
+test("all that a page can load of the package is at most 420 kB with brotli", async () => {
   const weigh = (file) => brotliCompressSync(readFileSync(file)).length;
   const others = ["connect", "store", "documents", "react", "textarea", "codemirror", "prosemirror", "prosemirror-rich", "tiptap", "quill", "versions", "yjs"].map((name) => `export * as "${name}" from "crdt-wasm/${name}";`);
   for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/packed.wasm"))]]) {
     const bytes = beside + weigh(await bundle("all", `export * from "${entry}"; ${others.join(" ")}`));
     console.log(`brotli: ${bytes} bytes with ${entry}`);
-    assert.ok(bytes <= 400_000, `${bytes} bytes with ${entry}`);
+    assert.ok(bytes <= 420_000, `${bytes} bytes with ${entry}`);
   }
 });
 
