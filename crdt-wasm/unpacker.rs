@@ -12,6 +12,8 @@ const OUTLINE: usize = 1;
 const LONG: usize = 2;
 const FRAMES: usize = 3;
 const SAME_FRAME: usize = 4;
+const OFFSETS: usize = 6;
+const SUMMANDS: usize = 7;
 const COLUMNS: usize = 12;
 
 const FORMS_MAX: usize = 2_048;
@@ -31,7 +33,7 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
     let mut end = from.copy(OUTLINE, wasm);
     for _ in 0..from.number(OUTLINE) {
         // A function begins with its size, which is known only at its end. Most sizes take one byte.
-        let (mut start, mut frame) = (end, 0);
+        let (mut start, mut frame, mut last) = (end, 0, 0);
         end += 1 + from.copy(OUTLINE, &mut wasm[start + 1..]);
         while let Some(form) = from.number(FORMS).checked_sub(1) {
             let (column, len, bytes) = forms[form];
@@ -42,6 +44,10 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
                 end += from.copy(LONG, &mut wasm[end..]);
             } else if column > LONG {
                 let mut rank = if column == SAME_FRAME { frame } else { from.number(column) };
+                if matches!(column, FRAMES | OFFSETS | SUMMANDS) {
+                    rank = if rank < 9 { last + 4 * rank - 16 } else { rank - 9 };
+                    last = if rank < 32 { last } else { rank };
+                }
                 if column == FRAMES {
                     frame = rank;
                 }

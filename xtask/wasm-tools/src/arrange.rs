@@ -19,12 +19,15 @@ pub(crate) fn arrange(wasm: &[u8]) -> Result<Vec<u8>, Box<dyn Error>> {
     let (mut bodies, mut calls) = (Vec::new(), vec![0; functions]);
     for payload in Parser::new(0).parse_all(wasm) {
         let Payload::CodeSectionEntry(body) = payload? else { continue };
-        bodies.push(body.as_bytes());
-        for operator in body.get_operators_reader()? {
-            if let Operator::Call { function_index } = operator? {
+        let mut opcodes = Vec::new();
+        for operator in body.get_operators_reader()?.into_iter_with_offsets() {
+            let (operator, at) = operator?;
+            opcodes.push(wasm[at]);
+            if let Operator::Call { function_index } = operator {
                 calls[function_index as usize] += 1;
             }
         }
+        bodies.push((body.as_bytes(), opcodes));
     }
     let imports = functions - bodies.len();
     let mut most_called: Vec<usize> = (0..bodies.len()).collect();

@@ -76,11 +76,15 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     columns.number(Column::Outline, functions.len());
     for function in functions {
         columns.bytes(Column::Outline, function.locals);
+        let mut last = 0;
         for (form, operand) in function.instructions {
             columns.number(Column::Forms, numbers[&form]);
             match form.1 {
                 Some(Column::Long) => columns.bytes(Column::Long, operand),
                 Some(Column::SameFrame) | None => {}
+                Some(column @ (Column::Frames | Column::Offsets | Column::Summands)) => {
+                    columns.number(column, relative(rank(operand), &mut last));
+                }
                 Some(column) => columns.number(column, rank(operand)),
             }
         }
@@ -146,6 +150,13 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
         // The unpacker counts in 32 bits.
         (head, operand) => ((head, Some(if operand.len() > 4 { Column::Long } else { column })), operand),
     }
+}
+
+/// Code goes through the fields of a struct or a frame in a row. So the first nine numbers stand for the words around the last
+/// large offset.
+fn relative(offset: usize, last: &mut usize) -> usize {
+    let near = (offset >= 32).then(|| (offset + 16).wrapping_sub(std::mem::replace(last, offset)));
+    near.filter(|near| near % 4 == 0 && *near <= 32).map_or(offset + 9, |near| near / 4)
 }
 
 /// Gives each LEB128 spelling a number of its own, so that signed and padded ones come back as they were.
