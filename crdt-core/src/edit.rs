@@ -91,6 +91,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
         self.scope().store()
     }
 
+    /// The whole state. Only the cursor that an edit passes to its closure has that.
+    pub(crate) fn held(&self) -> &Indexed<S> {
+        self.scope().whole().expect("this needs the cursor that the edit passed to its closure")
+    }
+
     /// Returns the replica that makes this edit.
     #[must_use]
     pub fn replica(&self) -> ReplicaId {
@@ -241,6 +246,18 @@ impl<S: DotStore, F: DotStore<Entry = S::Entry>> Scope<F> for Only<'_, S, F> {
 
     fn ledger(&mut self) -> &mut dyn Ledger {
         self.whole.scope_mut().ledger()
+    }
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Edits through the plain cursor. A refused edit changes nothing.
+    pub(crate) fn edit_root(&mut self, writer: &mut Writer, f: &mut dyn FnMut(&mut Edit<'_, S>)) {
+        let mut delta = Delta::new();
+        let mut transaction = Transaction::new(self, writer, &mut delta, true);
+        f(&mut transaction.root());
+        if transaction.refusal().is_none() {
+            transaction.commit();
+        }
     }
 }
 

@@ -76,6 +76,13 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         Some(keyed)
     }
 
+    /// What is in so many slots from one on, going round.
+    pub(crate) fn window(&self, first: usize, count: usize) -> impl Iterator<Item = (&K, &V)> {
+        let slots =
+            (0..count.min(self.items.len())).map(move |nth| (first % self.items.len() + nth) % self.items.len());
+        slots.filter_map(|slot| Some((self.keys.peek(slot as u32)?, &self.items[slot])))
+    }
+
     pub(crate) fn seed(&self) -> u64 {
         self.seed
     }

@@ -84,10 +84,12 @@ mod keyed;
 pub mod laws;
 mod live;
 mod merge;
+mod migration;
 mod nested;
 mod ordered;
 #[cfg(feature = "rayon")]
 mod parallel;
+pub mod plain;
 mod runs;
 #[cfg(feature = "serde")]
 mod serialize;
@@ -103,6 +105,7 @@ pub mod types;
 mod value;
 mod version;
 mod versions;
+mod visibility;
 mod writer;
 
 pub use causal::{Causal, Invalid, Moves, Summary};
@@ -144,6 +147,7 @@ pub use edit::draft::Draft;
 pub use edit::history::{History, Noted, Undoing};
 pub use error::EditError;
 pub use merge::{Max, Merge, Min};
+pub use migration::Migration;
 #[cfg(feature = "rayon")]
 pub use parallel::merge_all;
 pub use store::{DotStore, Place, Removable};
@@ -157,10 +161,11 @@ pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};
 pub use types::text::Text;
 pub use types::tree::{DocumentTree, Forest, Parent, Tree};
-pub use types::{Anchor, Json, Red, Side};
+pub use types::{Anchor, Json, Red, Side, WholeJson};
 #[cfg(feature = "serde")]
 pub use value::Custom;
 pub use value::{Element, Fields, Float, Value};
 pub use version::{Causality, VersionVector};
 pub use versions::{Archive, ArchiveFull, Authors, Retention, Version};
+pub use visibility::{Conflict, ConflictKind, ConflictWatch};
 pub use writer::Writer;

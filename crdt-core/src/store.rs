@@ -8,8 +8,9 @@ use alloc::vec::Vec;
 use crate::change::{Extent, Observed, Path};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Moves;
+use crate::plain::{Shape, Type, Writing};
 use crate::types::counter::Rights;
-use crate::{BoundedCounter, Dot, DotRun, Edit, Undoing};
+use crate::{BoundedCounter, Dot, DotRun, Edit, EditError, Undoing};
 
 /// A data type that can be edited and merged inside a [`Causal`](crate::Causal) (Almeida, Shoker, Baquero 2018, section
 /// 7). You need this trait only to write a type of your own.
@@ -172,6 +173,18 @@ pub trait DotStore: Default + Clone + 'static {
         if undoing.reissue().is_some() {
             undoing.moves = Moves::Never;
         }
+    }
+
+    /// Returns the types that it has as [plain data](crate::plain). By default it reads as its bytes say, and cannot be assigned.
+    #[must_use]
+    fn plain_shape() -> Shape {
+        Shape::new(Type::Any)
+    }
+
+    /// Makes one edit of a patch. Returns the id of the item or node that it creates.
+    #[doc(hidden)]
+    fn write_plain(_edit: &mut Edit<'_, Self>, _at: Writing<'_>) -> Result<Option<Dot>, EditError> {
+        Err(EditError::NoSuchNode)
     }
 
     /// Encodes several stores of this type, column by column. None of them is empty.

@@ -34,7 +34,7 @@
 
 pub mod counter;
 pub mod flag;
-mod json;
+pub(crate) mod json;
 pub mod list;
 pub mod map;
 pub mod record;
@@ -47,6 +47,6 @@ mod siblings;
 pub mod text;
 pub mod tree;
 
-pub use json::Json;
+pub use json::{Json, WholeJson};
 pub use red::{Red, RedCursor};
 pub use sequence::{Anchor, Side};

@@ -91,6 +91,7 @@ pub struct Replica<S: DotStore> {
     calls: Calls,
     rights: Rights<S>,
     quota: Quota,
+    conflicts: Option<Box<crdt_core::ConflictWatch>>,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

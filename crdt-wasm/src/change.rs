@@ -21,6 +21,8 @@ pub(crate) struct Touched {
     known: Index,
     /// Where items of lists were put in and taken out, in order.
     pub(crate) steps: Vec<Change>,
+    /// The places in JSON that were written. JavaScript reads those again.
+    pub(crate) json: Vec<Change>,
 }
 
 /// What a reader saw at one place before a batch, and what is there after it.
@@ -184,7 +186,8 @@ impl Touched {
             }
         }
         let places = core::mem::take(&mut self.places);
-        let changes = places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec();
+        let mut changes = places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec();
+        changes.append(&mut self.json);
         Ok(crate::list::with_steps(changes, core::mem::take(&mut self.steps)))
     }
 }
@@ -246,6 +249,11 @@ fn class_of(kind: Kind) -> Option<u8> {
     }
 }
 
+/// Says only that something at a place may be different.
+pub(crate) fn at(path: Path) -> Change {
+    Change { path, before: Observed::Absent, after: Observed::Absent, splices: Vec::new() }
+}
+
 /// Writes changes, each with the deepest open handle on its way.
 pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     out.u32(changes.len());
@@ -271,7 +279,7 @@ pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
     }
 }
 
-fn write_step(step: &Step, out: &mut Out) {
+pub(crate) fn write_step(step: &Step, out: &mut Out) {
     match step {
         Step::Field(name) => {
             out.u8(0);

@@ -144,6 +144,10 @@ impl<'b> In<'b> {
         id(self.raw(16)?)
     }
 
+    pub(crate) fn left(&self) -> &'b [u8] {
+        self.bytes
+    }
+
     pub(crate) fn rest(self) -> &'b [u8] {
         self.bytes
     }

@@ -1,11 +1,14 @@
 //! One edit of one place, found by names and kinds.
 
+use std::cell::Cell;
+
+use crdt_sync::crdt_core::plain::Writing;
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::types::record::{Name as Named, NodeEntry, Nodes};
 use crdt_sync::crdt_core::{
     BoundedCounter, Counter, Document, DocumentList, DocumentMap, DocumentTree, DwFlag, Edit, EditError, EwFlag,
-    GCounter, GSet, Kind, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, ReplicaId, RwSet, Splice, Text,
-    Timestamp, Value,
+    GCounter, GSet, Kind, LwwMap, LwwRegister, MvRegister, Node, OrSet, PnCounter, ReplicaId, RwSet, Splice, Step,
+    Text, Timestamp, Value,
 };
 
 use crate::code::Code;
@@ -23,6 +26,10 @@ pub(crate) enum Op<'v> {
     WriteEntry(&'v Value, &'v Value, Timestamp),
     Insert(&'v Value),
     Remove(&'v Value, Timestamp),
+    /// Removes what has this kind from under a key.
+    RemoveKind(&'v Value, Kind),
+    /// An edit of JSON, and where to put the step to what it wrote.
+    Json(Writing<'v>, &'v Cell<Option<Step>>),
     /// Replaces pieces of a text, one after the other.
     Splice(&'v [Splice]),
     Rich(&'v crate::rich::RichOp<'v>),
@@ -271,6 +278,8 @@ fn or_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Done {
         Op::Remove(key, _) => {
             map.remove(key.clone());
         }
+        Op::RemoveKind(key, kind) => _ = map.remove_kind(key.clone(), kind),
+        Op::Json(writing, step) => step.set(Some(writing.write_json(map)?)),
         Op::Clear(_) => {
             map.retire_all();
         }

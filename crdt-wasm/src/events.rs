@@ -188,6 +188,12 @@ impl Doc {
                 let since = age.map_or(f64::NAN, |age| self.now.steady.0 as f64 - (age.as_secs_f64() * 1e3).ceil());
                 write_answer(call, outcome, since, out);
             }
+            Event::Conflicts(conflicts) => {
+                let mut items = core::mem::take(out);
+                start(&mut items, 26);
+                self.write_conflicts(&conflicts, &mut items);
+                self.items = items;
+            }
             Event::Reissued { from, to } => self.write_move(from, to),
             Event::Contested { dots, entries } => {
                 let mut state = Causal::<Document>::new();

@@ -8,16 +8,19 @@ mod change;
 mod code;
 mod codec;
 mod convert;
+mod data;
 mod draft;
 mod edit;
 mod events;
 mod handle;
 mod health;
+mod hidden;
 mod history;
 mod list;
 #[cfg(target_arch = "wasm32")]
 mod memory;
 mod merge;
+mod plain;
 mod read;
 mod replica;
 mod rich;
@@ -33,6 +36,8 @@ mod whole;
 mod window;
 
 pub use codec::*;
+pub use hidden::*;
+pub use plain::*;
 pub use rich::{rich_edit, rich_read};
 pub use seam::*;
 pub use tree::*;

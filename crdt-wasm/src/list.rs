@@ -1,13 +1,11 @@
 //! Items of lists by index and by id, and the indexes at which local edits put them in and take them out.
 
-use crdt_sync::crdt_core::small::{BTreeSet, Nested as _};
+use crdt_sync::crdt_core::small::BTreeSet;
 use crdt_sync::crdt_core::{Change, Dot, Observed, Path, Step};
 
 use crate::code::Code;
-use crate::convert::Out;
 use crate::edit::Op;
-use crate::handle::Name;
-use crate::read::{Place, observe, read};
+use crate::read::{Place, observe};
 use crate::replica::Doc;
 
 impl Doc {
@@ -16,29 +14,11 @@ impl Doc {
         Ok(if let Some(Place::List(list)) = self.place(handle)? { list.position(id).unwrap_or(list.len()) } else { 0 })
     }
 
-    /// Reads the place of a handle in each item of the innermost list or tree above it.
-    pub(crate) fn column(&self, handle: u32, out: &mut Out) -> Result<(), Code> {
-        let (way, kind) = (self.handles.way(handle)?, self.handles.get(handle)?.kind);
-        let item = way.iter().rposition(|step| matches!(step.name, Name::Item(_))).ok_or(Code::Schema)?;
-        let items = match Place::at(self.data(), &way[..item]) {
-            Some(Place::List(list)) => list.data().into_vec(),
-            Some(Place::Tree(tree)) => tree.ids().filter_map(|node| tree.data(node)).into_vec(),
-            _ => Vec::new(),
-        };
-        for data in items {
-            let place = data.get((), way[item].kind).and_then(|node| Place::of(node).below(&way[item + 1..]));
-            let len = out.later();
-            read(place, kind, self.replica.id(), out)?;
-            out.set_len(len);
-        }
-        Ok(())
-    }
-
     /// The items of all lists that an edit may empty, in order. `item` is the one that the edit names.
     pub(crate) fn items_at_stake(&self, handle: u32, op: &Op<'_>, item: Option<Dot>) -> Result<Vec<Path>, Code> {
         let step = match (op, item) {
             (Op::Clear(_), _) => None,
-            (Op::Remove(key, _), _) => Some(Step::Key((*key).clone())),
+            (Op::Remove(key, _) | Op::RemoveKind(key, _), _) => Some(Step::Key((*key).clone())),
             (Op::Insert(key), _) if self.handles.get(handle)?.is_whole => Some(Step::Key((*key).clone())),
             (Op::Arrange { to: None, .. }, Some(id)) => Some(Step::Item { id, index: None }),
             (Op::Tree(op), _) if op.removes() => {

@@ -1,6 +1,7 @@
 //! One document: a replica, the handles into it, and what waits to be told.
 
-use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, History, Kind, ReplicaId, Step, Timestamp, Value};
+use crdt_sync::crdt_core::plain::{Shape, Type};
+use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, History, Kind, Path, ReplicaId, Step, Timestamp, Value};
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
 use crate::acks::Acks;
@@ -53,6 +54,7 @@ const BATCH_BYTES: usize = 24 << 10;
 pub(crate) struct Doc {
     pub(crate) replica: Replica<Document>,
     pub(crate) handles: Handles,
+    pub(crate) shape: Shape,
     pub(crate) now: Now,
     /// Tells this run of the document from all others in the names of rows.
     pub(crate) run: u64,
@@ -125,6 +127,7 @@ impl Doc {
         let mut doc = Self {
             replica,
             handles: Handles::new(),
+            shape: Shape::new(Type::Any),
             now,
             // Not what drives the machine, and drawn by the same call.
             run: part(8).rotate_left(17) ^ part(16),
@@ -311,13 +314,14 @@ impl Doc {
                 (Op::Insert(value) | Op::Remove(value, _), Kind::GSet | Kind::OrSet | Kind::RwSet) => {
                     Some(Step::Element((*value).clone()))
                 }
-                (Op::Insert(key) | Op::Remove(key, _) | Op::WriteEntry(key, ..), Kind::OrMap | Kind::LwwMap) => {
-                    Some(Step::Key((*key).clone()))
-                }
+                (
+                    Op::Insert(key) | Op::Remove(key, _) | Op::RemoveKind(key, _) | Op::WriteEntry(key, ..),
+                    Kind::OrMap | Kind::LwwMap,
+                ) => Some(Step::Key((*key).clone())),
                 _ => item.map(|id| Step::Item { id, index: None }),
             };
-            if let Op::Arrange { from: None, .. } = op {
-                // Nothing that is there becomes different by a new item.
+            if let Op::Arrange { from: None, .. } | Op::Json(..) = op {
+                // Nothing that is there becomes different by a new item. JSON is told by its places.
                 touched.note_keys(self.replica.state(), &mut self.handles, handle)?;
             } else if let Op::Tree(op) = op {
                 touched.note_nodes(self.replica.state(), &mut self.handles, handle, *op)?;
@@ -362,6 +366,14 @@ impl Doc {
         }
         self.settle();
         Ok(changed)
+    }
+
+    /// Notes that an edit has written at a path in JSON.
+    pub(crate) fn note_place(&mut self, handle: u32, below: Path) -> Result<(), Code> {
+        if let (Some(touched), None) = (&mut self.touched, &self.trial) {
+            touched.json.push(change::at([self.handles.path(handle)?, below].concat()));
+        }
+        Ok(())
     }
 
     /// Puts a new item into a list, and answers the counter of its id. Or takes an item out, or moves it: then the answer is whether

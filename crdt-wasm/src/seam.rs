@@ -420,12 +420,6 @@ pub fn read(doc: u32, handle: u32) -> Vec<u8> {
     bytes(|out| with_draft(doc, |doc| doc.read(handle, out)))
 }
 
-/// What is at the same place in each item of a list.
-#[wasm_bindgen]
-pub fn column(doc: u32, handle: u32) -> Vec<u8> {
-    bytes(|out| with_draft(doc, |doc| doc.column(handle, out)))
-}
-
 /// An anchor in a text.
 #[wasm_bindgen]
 pub fn anchor(doc: u32, handle: u32, at: f64, after: u32) -> Vec<u8> {

@@ -77,7 +77,7 @@ fn parent_of(bytes: &[u8]) -> Result<Parent, Code> {
     }
 }
 
-fn write_parent(parent: Option<Parent>, out: &mut Out) {
+pub(crate) fn write_parent(parent: Option<Parent>, out: &mut Out) {
     let Some(parent) = parent else { return };
     out.u8(TOPS.iter().take_while(|top| **top != parent).count() as u8);
     if let Parent::Node(node) = parent {

@@ -3,8 +3,8 @@
 use crdt_sync::crdt_core::codec::DecodeLimits;
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{
-    Archive, Authors, Causal, Change, Delta, Document, DotSet, Edit, GSet, Kind, Merge as _, Node, Observed, ReplicaId,
-    Retention, Step, Value,
+    Archive, Authors, Causal, Change, Delta, Document, DotSet, Edit, EditError, GSet, Kind, Merge as _, Node,
+    ReplicaId, Retention, Value,
 };
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -16,6 +16,8 @@ use crate::seam::{bytes, done, with, with_draft};
 
 /// The field in which users sign in.
 const AUTHORS: &str = "$authors";
+
+type RootEdit<'f> = dyn FnMut(&mut Edit<'_, Document>) -> Result<(), EditError> + 'f;
 
 type Work<'w> = dyn FnMut(&Doc, &mut Archive<Document>, &mut Out) -> Result<(), Code> + 'w;
 
@@ -75,17 +77,6 @@ pub fn archive_erase(doc: u32, stored: &[u8], handle: u32, force: u32) -> Vec<u8
     })
 }
 
-/// Removes the hidden edits of removed items and nodes.
-#[wasm_bindgen]
-pub fn sweep_hidden(doc: u32) -> f64 {
-    done(with(doc, |doc| {
-        doc.join_batch()?;
-        doc.replica.edit_changes(doc.now, |root| root.sweep_hidden())?;
-        doc.settle();
-        Ok(())
-    }))
-}
-
 /// Drops the records that are kept for peers, as they may hold deleted data.
 #[wasm_bindgen]
 pub fn forget_log(doc: u32) -> f64 {
@@ -135,8 +126,8 @@ pub fn successive(doc: u32, from: &[u8], to: &[u8]) -> Vec<u8> {
 
 /// Makes the document look like one of its states, but for its red fields.
 #[wasm_bindgen]
-pub fn restore(doc: u32, state: &[u8], red: &[u8]) -> Vec<u8> {
-    bytes(|out| with(doc, |doc| doc.restore(&doc.decode(state)?, &convert::value(red)?, out)))
+pub fn restore(doc: u32, state: &[u8]) -> Vec<u8> {
+    bytes(|out| with(doc, |doc| doc.restore(&doc.decode(state)?, out)))
 }
 
 /// Says whose the following edits are.
@@ -144,10 +135,11 @@ pub fn restore(doc: u32, state: &[u8], red: &[u8]) -> Vec<u8> {
 pub fn sign_in(doc: u32, user: &[u8]) -> f64 {
     done(with(doc, |doc| {
         let user = convert::value(user)?;
-        doc.join_batch()?;
-        doc.replica.edit_changes(doc.now, |root| root.g_set(AUTHORS).sign_in(user))?;
-        doc.settle();
-        Ok(())
+        let signed = doc.edit_root(false, &mut |root| {
+            root.g_set(AUTHORS).sign_in(user.clone());
+            Ok(())
+        });
+        signed.map(drop)
     }))
 }
 
@@ -183,7 +175,7 @@ impl Doc {
         Ok(Causal::decode_within(state, self.limits(state))?)
     }
 
-    fn authors(&self) -> Authors<Value> {
+    pub(crate) fn authors(&self) -> Authors<Value> {
         Authors::new(self.data().g_set(AUTHORS).unwrap_or(&GSet::default()))
     }
 
@@ -200,47 +192,36 @@ impl Doc {
         }
     }
 
-    fn join_batch(&mut self) -> Result<(), Code> {
+    /// Makes an edit of which nobody knows beforehand what it changes, as a part of the batch.
+    pub(crate) fn edit_root(&mut self, is_recorded: bool, edit: &mut RootEdit<'_>) -> Result<Vec<Change>, Code> {
         if self.before.is_none() && self.is_window_full() {
             return Err(Code::Unavailable);
         }
         self.before = self.before.or(Some(self.own_last()));
-        Ok(())
+        let history = self.histories.get_mut(self.recording).filter(|_| is_recorded);
+        let (noted, changes, _) = self.replica.try_edit_changes(self.now, |root| match history {
+            Some(history) => history.record(root, edit).transpose().map(Some),
+            None => edit(root).map(|()| None),
+        })??;
+        if let Some(noted) = noted {
+            noted.keep();
+        }
+        self.settle();
+        Ok(changes)
     }
 
-    fn restore(&mut self, old: &Causal<Document>, red: &Value, out: &mut Out) -> Result<(), Code> {
+    fn restore(&mut self, old: &Causal<Document>, out: &mut Out) -> Result<(), Code> {
         // Its edits would arrive later, and be there twice. Or it is no version of this document at all.
         if !old.seen().is_subset(self.replica.state().seen()) {
             return Err(Code::OutOfRange);
         }
-        self.join_batch()?;
-        let (history, mut skipped) = (self.histories.get_mut(self.recording), Vec::new());
-        let mut restore = |root: &mut Edit<'_, Document>| skipped = old.restore_except(root, &|path| is_red(red, path));
-        let (noted, changes, _) = self.replica.edit_changes(self.now, |root| match history {
-            Some(history) => Some(history.record(root, restore)),
-            None => {
-                restore(root);
-                None
-            }
+        let (shape, mut skipped) = (self.shape.clone(), Vec::new());
+        let changes = self.edit_root(true, &mut |root| {
+            skipped = old.restore_as(root, &shape, &|_| false);
+            Ok(())
         })?;
-        if let Some(noted) = noted {
-            noted.keep();
-        }
-        let place = |path| Change { path, before: Observed::Absent, after: Observed::Absent, splices: Vec::new() };
-        crate::change::write(&skipped.into_iter().map(place).into_vec(), &self.handles, out);
+        crate::change::write(&skipped.into_iter().map(crate::change::at).into_vec(), &self.handles, out);
         crate::change::write(&changes, &self.handles, out);
-        self.settle();
         Ok(())
-    }
-}
-
-/// `red` has the shape of the schema: true for a red field, a record for a struct, and a list of one for a map.
-fn is_red(red: &Value, path: &[Step]) -> bool {
-    match (red, path) {
-        (Value::Record(fields), [Step::Field(name), rest @ ..]) => {
-            fields.get(name).is_some_and(|red| is_red(red, rest))
-        }
-        (Value::List(item), [Step::Key(_), rest @ ..]) => item.iter().any(|red| is_red(red, rest)),
-        _ => *red == Value::Bool(true),
     }
 }

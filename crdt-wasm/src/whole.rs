@@ -16,7 +16,7 @@ pub(crate) fn edit_list(list: &mut Edit<'_, DocumentList>, op: &Op<'_>) -> Resul
 pub(crate) fn edit_map(map: &mut Edit<'_, DocumentMap>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
         Op::Insert(key) => _ = map.insert_whole(key.clone()),
-        Op::Remove(key, _) => _ = map.remove_whole(key.clone()),
+        Op::Remove(key, _) | Op::RemoveKind(key, _) => _ = map.remove_whole(key.clone()),
         Op::Clear(_) => map.view().map(keys).unwrap_or_default().into_iter().for_each(|key| _ = map.remove_whole(key)),
         _ => return Err(Code::Schema),
     }

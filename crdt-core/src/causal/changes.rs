@@ -1,5 +1,7 @@
 //! What a reader notices of a merge.
 
+use core::cell::OnceCell;
+
 use alloc::vec::Vec;
 
 use super::Causal;
@@ -8,6 +10,7 @@ use crate::edit::history::Task;
 use crate::nested::Nested as _;
 use crate::small::BTreeMap;
 use crate::sort::Sort as _;
+use crate::types::json::shown::is_bare_tag;
 use crate::{Delta, Dot, DotRun, DotSet, DotStore, Kind, Merge, Undoing};
 
 /// Names a place: its path, its kind, and the kinds around it.
@@ -64,7 +67,8 @@ impl<S: DotStore> Causal<S> {
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<Key, Touched<S>>::new();
-        let mut going_max = None;
+        let gone = OnceCell::new();
+        let retired = || *gone.get_or_init(|| self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>());
         let mut note = |turn: Turn, entry: &S::Entry, path: Path| {
             let touch = |item| {
                 let (_, before) = self.look(entry, item);
@@ -115,8 +119,7 @@ impl<S: DotStore> Causal<S> {
                     }
                 };
                 all.insert_dots(dots);
-                let retired = || self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>();
-                let going = *going_max.get_or_insert_with(|| retired() + delta.entry_count());
+                let going = retired() + delta.entry_count();
                 let mut asked = Undoing { rivals: touched.sharers.take(), ..Undoing::new(Task::Share { dots, going }) };
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 touched.sharers = asked.rivals;
@@ -130,6 +133,7 @@ impl<S: DotStore> Causal<S> {
         let mut revealed = BTreeMap::<Key, S::Entry>::new();
         self.for_each_touched(delta, |turn, entry, path| {
             let is_known = matches!(turn, Turn::Goes(dots) if dependents.contains(dots.first()));
+            let goes = matches!(turn, Turn::Goes(_));
             let kind = note(turn, entry, path);
             if kind == Kind::Tree {
                 let mut tree = key_of::<S>(entry);
@@ -140,7 +144,7 @@ impl<S: DotStore> Causal<S> {
                 if kind == Kind::Tree && !revealed.is_empty() && revealed.contains_key(&key_of::<S>(entry)) {
                     return;
                 }
-                let mut asked = Undoing::new(Task::Reveal);
+                let mut asked = Undoing::new(Task::Reveal { going: if goes { retired() + delta.entry_count() } else { 0 } });
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 dependents.union_with(&asked.dependents);
                 if kind == Kind::Tree && asked.dependents.len() > 1 {
@@ -197,7 +201,12 @@ impl<S: DotStore> Causal<S> {
                     Observed::Flag(false) => &path[..],
                     _ => &[],
                 };
-                if item.is_none() && after == before && above.iter().any(|step| matches!(step, Step::Key(_))) {
+                // In JSON, an equal tag may stand for other content.
+                let is_tag = matches!(&after, Observed::Values(values) if values.iter().any(is_bare_tag));
+                if item.is_none()
+                    && after == before
+                    && (is_tag || above.iter().any(|step| matches!(step, Step::Key(_))))
+                {
                     unseen.push(path.clone());
                 }
                 // An item that was only edited is where it was.

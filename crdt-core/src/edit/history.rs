@@ -5,6 +5,7 @@
 //! invert.rs    makes the opposite edit
 //! restore.rs   makes the edit that leads to a saved version
 //! copies.rs    which new dots stand for old ones
+//! origin.rs    the same for the copies that others made
 //! undoing.rs   what both ask the data types
 //! ```
 
@@ -18,6 +19,7 @@ use crate::{DotSet, DotStore, Edit};
 
 mod copies;
 mod invert;
+mod origin;
 mod record;
 mod restore;
 #[cfg(test)]
@@ -26,7 +28,7 @@ mod undoing;
 
 use copies::Copies;
 use record::{Record, Recorder};
-pub(crate) use restore::{hidden_in, is_hidden};
+pub(crate) use record::{first_entry, runs_among};
 pub use undoing::Undoing;
 pub(crate) use undoing::{Moves, Task};
 
@@ -71,12 +73,13 @@ pub(crate) use undoing::{Moves, Task};
 ///   Text, items, elements and keys are there once, so the later undo may change nothing that a reader sees.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
-/// - The history of another writer does not know the copy, so it cannot undo its own write of the original any more.
+/// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came
+///   back with its item. All else counts as its original.
 ///
 /// **Cost.** The history holds what its steps removed, in memory only. An undo takes time in the size of its step, amortised.
 pub struct History<S: DotStore> {
     /// The steps to undo and those to redo, the next one last.
-    stacks: [VecDeque<Step>; 2],
+    stacks: [VecDeque<Step<S>>; 2],
     /// For each stack, the copies that its steps do not know of yet.
     copies: [Copies; 2],
     /// What all steps removed. It is one store, so that removed passages know where they stand to each other.
@@ -87,7 +90,7 @@ pub struct History<S: DotStore> {
 }
 
 /// Edits that are undone together, the oldest first.
-type Step = Vec<Record>;
+type Step<S> = Vec<Record<S>>;
 
 const UNDO: usize = 0;
 const REDO: usize = 1;
@@ -221,7 +224,7 @@ impl<S: DotStore> History<S> {
 
 /// Takes entries out of what a history holds.
 fn forget<S: DotStore>(removed: &mut Indexed<S>, dots: &DotSet) {
-    record::runs_among(removed, dots).into_iter().for_each(|dots| removed.take_back(dots));
+    runs_among(removed, dots).into_iter().for_each(|dots| removed.take_back(dots));
     removed.tidy();
 }
 
@@ -234,7 +237,7 @@ pub struct Noted<'h, S: DotStore, R> {
 }
 
 struct News<S: DotStore> {
-    step: Step,
+    step: Step<S>,
     removed: Indexed<S>,
     undone: Option<Undone>,
 }

@@ -24,7 +24,7 @@ mod whole;
 pub use counter::{Bounded, Counting, Growing};
 pub use document::{Nodes, Shown};
 pub use flag::{DisableWins, EnableWins};
-pub use json::MergedJson;
+pub use json::{MergedJson, WholeJsonValues};
 pub use lattice::{Greatest, GreatestByKey, Least};
 pub use list::ItemsByAge;
 pub use map::{AddWinsMap, BothFields, GrowingMap, StampedMap};

@@ -6,6 +6,7 @@
 //! moves.rs   where items were moved to
 //! rule.rs    whether an edit brings a removed item back
 //! whole.rs   lists whose items it does not bring back
+//! sight.rs   what a list hides
 //! edit.rs    the cursor
 //! store.rs   adds and removes entries
 //! bytes.rs   the bytes
@@ -21,6 +22,7 @@ mod entry;
 mod items;
 mod moves;
 mod rule;
+mod sight;
 mod store;
 #[cfg(test)]
 mod tests;

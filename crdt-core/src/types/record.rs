@@ -8,6 +8,7 @@ mod fields;
 mod grow_map;
 mod list;
 mod node;
+mod slot;
 mod whole;
 
 #[doc(hidden)]
@@ -17,3 +18,4 @@ pub use fields::{RemovableField, field_name};
 pub use grow_map::DocumentGrowMap;
 pub use list::{DocumentItem, DocumentList, Part};
 pub use node::{Node, NodeEntry, NodePlace};
+pub(crate) use slot::Slot;

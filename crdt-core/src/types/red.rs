@@ -96,6 +96,8 @@ impl<S: DotStore> DotStore for Red<S> {
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = true;
 
+    crate::plain::apply::plain_methods!();
+
     store_around!(data: S);
 
     fn is_red(_: &S::Entry) -> bool {

@@ -17,6 +17,7 @@ mod intervals;
 mod journal;
 mod paint;
 mod plain;
+mod sight;
 mod store;
 mod style;
 mod table;

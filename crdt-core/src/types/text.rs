@@ -324,6 +324,14 @@ const RUN_MAX: u32 = 1 << 30;
 /// What each branch on the way to a place takes, about.
 const BRANCH_WEIGHT: usize = 6;
 
+impl TextEntry {
+    /// The place of its first character.
+    pub(crate) fn place(&self, dot: Dot) -> Name {
+        let (branch, index) = self.branch.place(self.branch.index_of(dot).unwrap_or(0));
+        Name { branch: branch.clone(), index }
+    }
+}
+
 impl DotStore for Text {
     type Entry = TextEntry;
     /// The slot of the branch. Which of its elements a dot names follows from the dot.
@@ -331,6 +339,8 @@ impl DotStore for Text {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Text;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { sequence: None, seed }
@@ -421,6 +431,9 @@ impl DotStore for Text {
                 }
                 entry.text = Piece::of(&removed.text_of(dots, slot));
                 entry.branch = Name::new(&entry.branch, dots.first()).restoring(next);
+            }
+            (Task::Copies(dots), Some(now), _) => {
+                now.add_sharers(dots, &entry.branch, usize::MAX, &mut undoing.dependents)
             }
             (Task::Share { dots, going }, Some(now), _) => {
                 now.add_sharers(dots, &entry.branch, going, undoing.rivals.get_or_insert_default());

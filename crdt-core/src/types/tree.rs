@@ -6,6 +6,7 @@
 //! graph.rs     all edges, also those that are not in force
 //! shape.rs     which edge of each node is in force
 //! forest.rs    what a reader sees
+//! sight.rs     what a reader does not see
 //! edit.rs      the cursor
 //! store.rs     adds and removes entries
 //! bytes.rs     the bytes
@@ -20,6 +21,7 @@ mod forest;
 mod graph;
 mod position;
 mod shape;
+mod sight;
 mod store;
 
 pub use entry::{Parent, TreeEntry, TreePlace};
@@ -97,6 +99,12 @@ impl<V: Removable> Edit<'_, Tree<V>> {
 impl Edit<'_, DocumentTree> {
     /// Returns a cursor to edit the data of a node, or `None` if there is no such node.
     pub fn at(&mut self, node: Dot) -> Option<Edit<'_, DocumentItem>> {
+        self.data(node)
+    }
+}
+
+impl<M: Removable> Edit<'_, Forest<M>> {
+    pub(crate) fn data(&mut self, node: Dot) -> Option<Edit<'_, M>> {
         self.view()?.data(node)?;
         Some(self.inside(node, |tree, node| tree.data(*node), TreeEntry::inside))
     }

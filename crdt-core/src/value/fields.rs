@@ -36,6 +36,11 @@ impl Fields {
         fields.is_sorted_by(|left, right| left.0 < right.0).then_some(Self(fields))
     }
 
+    /// The same, for names that are known to ascend.
+    pub(crate) fn of(fields: &[(&str, &Value)]) -> Value {
+        Value::Record(Self(fields.iter().map(|(name, value)| (String::from(*name), Value::clone(value))).collect()))
+    }
+
     /// Returns the value under a name. Costs a binary search.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Value> {

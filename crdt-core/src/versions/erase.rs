@@ -3,17 +3,18 @@
 use alloc::vec::Vec;
 
 use super::archive::{Archive, Pool};
-use crate::edit::history::{Task, hidden_in, is_hidden};
+use crate::edit::history::Task;
 use crate::small::BTreeMap;
-use crate::{Causal, Dot, DotRun, DotSet, DotStore, Edit, Kind, Observed, Path, Step, Undoing};
+use crate::visibility::{Detail, Located};
+use crate::{Causal, Dot, DotSet, DotStore, Kind, Observed, Path, Step, Undoing};
 
 impl<S: DotStore> Archive<S> {
-    /// Erases from all versions what `state` has seen and no longer holds, at and below a path. So delete something in the state
+    /// Erases from all versions what `state` has seen and no longer shows, at and below a path. So delete something in the state
     /// first, and then erase it here. All other past values below that path go as well. What an undo or a restore has brought
     /// back stays. Returns the number of erased entries.
     ///
     /// Undo histories, logs, backups, forks and other archives may still have copies. So may the state, until
-    /// [`Edit::sweep_hidden`].
+    /// [`Edit::erase_hidden`](crate::Edit::erase_hidden).
     pub fn erase(&mut self, state: &Causal<S>, path: &[Step]) -> u64 {
         let is_same = |steps: (&Step, &Step)| match steps {
             (Step::Item { id, .. }, Step::Item { id: other, .. }) => id == other,
@@ -24,19 +25,23 @@ impl<S: DotStore> Archive<S> {
 
     /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
     pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
-        let (present, mut count) = (Present::of(state), 0);
+        let shape = S::plain_shape();
+        let (shown, mut count) = (state.without_hidden(&shape), 0);
+        let present = Present::of(&shown);
         for pool in &mut self.pools {
             let (store, clashes) = (&pool.entries.held.store, pool.entries.clashes_with(state));
             let mut erased = DotSet::new();
             store.visit(&mut |dots, place| {
-                let first = store.entry(dots.first(), &place);
-                if !is_erasable::<S>(&first, is_meant) {
+                let first = Located::<S>::new(dots, store.entry(dots.first(), &place), &shape);
+                // Nobody can delete running totals in the state.
+                let is_total = matches!(first.kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter);
+                if is_total && present.entries.contains_key(&first.path) || !is_meant(&first.path) {
                     return;
                 }
-                let is_gone = is_hidden::<S>(first, &state.held.store);
+                let is_gone = first.hidden(&state.held.store, Detail::Around).is_some();
                 // What has not arrived was not deleted.
                 for dot in dots.iter().filter(|dot| state.seen.contains(*dot)) {
-                    let is_held = || state.is_live(dot) || present.has_copy(dot, &store.entry(dot, &place));
+                    let is_held = || shown.is_live(dot) || present.has_copy(dot, &store.entry(dot, &place));
                     if is_gone || clashes.contains(dot) || !is_held() {
                         erased.insert(dot);
                     }
@@ -60,30 +65,6 @@ impl<S: DotStore> Archive<S> {
         }
         count
     }
-}
-
-impl<S: DotStore> Edit<'_, S> {
-    /// Removes what others wrote into whole items and nodes while those were being removed. No reader sees that, but it stays in the
-    /// state until the next edit of its list, map or tree. This visits all entries.
-    pub fn sweep_hidden(&mut self) {
-        self.sweep(add_hidden);
-    }
-}
-
-impl<S: DotStore> Causal<S> {
-    /// Whether [`Edit::sweep_hidden`] would remove something. This visits all entries.
-    #[must_use]
-    pub fn has_hidden(&self) -> bool {
-        let mut hidden = Vec::new();
-        add_hidden(&self.held.store, &mut hidden);
-        hidden.iter().any(|(item, _)| self.seen.contains(*item))
-    }
-}
-
-fn add_hidden<S: DotStore>(store: &S, hidden: &mut Vec<(Dot, DotRun)>) {
-    store.visit(&mut |dots, place| {
-        hidden.extend(hidden_in(store.entry(dots.first(), &place), store).map(|item| (item, dots)));
-    });
 }
 
 impl<S: DotStore> Pool<S> {
@@ -132,11 +113,4 @@ fn place_of<S: DotStore>(entry: &S::Entry) -> (Path, Kind) {
     S::default().observe(entry, &mut path);
     S::kinds_of(entry, &mut kinds);
     (path, kinds.pop().unwrap_or(S::KIND))
-}
-
-/// Running totals are left alone, as nobody can delete them in the state.
-fn is_erasable<S: DotStore>(entry: &S::Entry, is_meant: &dyn Fn(&[Step]) -> bool) -> bool {
-    let (path, kind) = place_of::<S>(entry);
-    let is_total = matches!(kind, Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter);
-    !is_total && is_meant(&path)
 }

@@ -66,6 +66,7 @@ crdt_core::law_suite! {
     whole_map_of_whole_lists: Store<WholeMap<bool, WholeList<Text>>>;
     tree_of_texts: Store<crdt_core::Tree<Text>>;
     json: Store<crdt_core::Json>;
+    whole_json: Store<crdt_core::WholeJson>;
     map_of_structs: Store<OrMap<u8, Task>>;
     grow_map_of_rights: Store<GMap<String, BoundedCounter>>;
     grow_map_of_maps_of_sets: Store<GMap<u8, OrMap<u16, OrSet<u32>>>>;

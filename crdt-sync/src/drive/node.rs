@@ -27,7 +27,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-use crdt_core::{Causal, DotSet, ReplicaId, Timestamp};
+use crdt_core::plain::Shape;
+use crdt_core::{Causal, Conflict, DotSet, Migration, ReplicaId, Timestamp};
 
 use self::acking::Home;
 use self::shared::Shared;
@@ -265,6 +266,29 @@ impl<S: Data> Node<S> {
     /// id. If the store is an older copy after all, edits may be lost, also acknowledged ones.
     pub fn take_former_id(&self) {
         self.core.take_former_id();
+    }
+
+    /// Returns the hidden edits that the data holds, and tells subscribers of later ones as [`Event::Conflicts`]. Call it before you
+    /// connect or edit, as later edits sweep some away. `shape` is `S::plain_shape()`, unless the data is a `Document`.
+    pub fn watch_conflicts(&self, shape: Shape) -> Vec<Conflict> {
+        self.core.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
+    }
+
+    /// Runs a [`Migration`], unless some replica has. `fill` reads the present data, and writes the new fields. Call it after
+    /// opening, and again after a sync. Returns whether anything changed; if the store has failed, nothing does.
+    ///
+    /// # Errors
+    /// That of `fill`.
+    pub fn migrate<E: From<crdt_core::EditError>>(
+        &self,
+        name: &str,
+        fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<bool, E> {
+        let filled = self.read_causal(|state| Migration::named(name).run(state, |new| fill(state, new)))?;
+        Ok(self.core.with_replica(|replica, now| {
+            !filled.seen().is_subset(replica.received())
+                && replica.merge_outside(&filled.into_delta(), &DotSet::new(), now) == Ok(true)
+        }))
     }
 
     /// The dots of all edits that were applied here: own edits, and those of peers.

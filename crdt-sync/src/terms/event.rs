@@ -244,6 +244,8 @@ pub enum Event {
         /// The size and the quota.
         over: OverQuota,
     },
+    /// A merge has hidden these edits. Only after [`watch_conflicts`](crate::Replica::watch_conflicts).
+    Conflicts(Vec<crdt_core::Conflict>),
 }
 
 /// The method that a repair used to exchange what differed, cheapest first.

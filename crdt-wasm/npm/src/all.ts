@@ -20,13 +20,13 @@ export { CrdtError, type CrdtErrorCode } from "./base/errors.js";
 export type { Field, Path } from "./base/field.js";
 export type { BoundedCounter, Counter, GCounter, PnCounter } from "./fields/counter.js";
 export type { Flag } from "./fields/flag.js";
-export type { Json, JsonField, JsonObject } from "./fields/json.js";
+export type { Json, JsonField, JsonObject } from "./fields/json/field.js";
 export type { Item, ListField } from "./fields/list.js";
 export type { LwwMap } from "./fields/lwwmap.js";
 export type { GrowMap, MapField } from "./fields/map.js";
 export type { TreeField, TreeParent } from "./fields/movable/field.js";
 export type { TreeNode, TreeSnapshot, TreeTop } from "./fields/movable/outline.js";
-export type { NodeData, TreeData } from "./fields/movable/plan.js";
+export type { NodeData, TreeData } from "./fields/movable/data.js";
 export type { LwwRegister, MvRegister, Written } from "./fields/register.js";
 export type { Attrs, Block, Inline, RichData, RowData, TableRow } from "./fields/rich/blocks.js";
 export type { RichCell, RichTable, RichTextField } from "./fields/rich/field.js";
@@ -58,6 +58,8 @@ export {
   t,
   type ValueOptions,
 } from "./fields/schema.js";
+export type { Conflict } from "./document/conflicts.js";
+export { migrate, type Migration, readAs } from "./document/migrate.js";
 export { copyOf, createSeed, plantSeed } from "./document/seed.js";
 export type { Session } from "./calls/session.js";
 export type { Governed, Policies, PolicyReport, PolicyWritten } from "./calls/policies.js";

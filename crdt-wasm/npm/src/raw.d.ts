@@ -49,12 +49,17 @@ export function tree_read(doc: number, handle: number, question: number, about: 
 export function archive_save(doc: number, archive: Uint8Array, state: Uint8Array, name: Uint8Array, limits: Uint8Array, wall: number): Bytes;
 export function archive_remove(doc: number, archive: Uint8Array, id: number, limits: Uint8Array, wall: number): Bytes;
 export function archive_erase(doc: number, archive: Uint8Array, handle: number, force: number): Bytes;
-export function sweep_hidden(doc: number): number;
+export function erase_hidden(doc: number, handle: number): Bytes;
+export function encode_shown(doc: number): Bytes;
+export function conflicts(doc: number, watch: number): Bytes;
+export function settle_conflict(doc: number, edit: Uint8Array, again: number): Bytes;
+export function migration(doc: number, name: Uint8Array, draft: Uint8Array): Bytes;
+export function writers(doc: number): number;
 export function forget_log(doc: number): number;
 export function archive_list(doc: number, archive: Uint8Array): Bytes;
 export function archive_view(doc: number, archive: Uint8Array, id: number): Bytes;
 export function successive(doc: number, from: Uint8Array, to: Uint8Array): Bytes;
-export function restore(doc: number, state: Uint8Array, red: Uint8Array): Bytes;
+export function restore(doc: number, state: Uint8Array): Bytes;
 export function sign_in(doc: number, user: Uint8Array): number;
 export function authors(doc: number, handle: number): Bytes;
 export function arrange(doc: number, handle: number, from: number, to: number): number;
@@ -80,7 +85,14 @@ export function resolve(doc: number, handle: number, anchor: Uint8Array): number
 export function rich_edit(doc: number, handle: number, action: number, id: Uint8Array, at: number, count: number, payload: Uint8Array): number;
 export function rich_read(doc: number, handle: number, question: number, id: Uint8Array, from: number, to: number, payload: Uint8Array): Bytes;
 export function read(doc: number, handle: number): Bytes;
-export function column(doc: number, handle: number): Bytes;
+export function set_shape(doc: number, shape: Uint8Array): number;
+export function read_plain(doc: number, handle: number, path: Uint8Array): Bytes;
+export function read_items(doc: number, handle: number): Bytes;
+export function plan(doc: number, handle: number, wish: number, base: Uint8Array, next: Uint8Array): Bytes;
+export function write_json(doc: number, handle: number, write: Uint8Array): Bytes;
+export function remove_keys(doc: number, handle: number, key: Uint8Array): number;
+export function other_types(doc: number, handle: number, samples: number): Bytes;
+export function compare(data: Uint8Array): Bytes;
 
 export function codec_open(): number;
 export function codec_run(codec: number, bytes: Uint8Array, unpacks: number): Bytes;

@@ -103,9 +103,9 @@ test("items that are moved or edited keep the concurrent edits of others", () =>
   assert.equal(a.edit(() => a.assign({ cards: cards("bcdefa") })).dots.length, 1);
 });
 
-test("an item that takes the place of another one is a new item", () => {
-  assert.deepEqual(merged("json", { a: ["x", "tag 1"] }, { a: ["x", "tag 2"] }, { a: ["x"] }), { a: ["x", "tag 2"] });
-  assert.deepEqual(merged("cards", cards("x"), cards("a"), cards("b")).map(({ title }) => title).sort(), ["a", "b"]);
+test("an item that takes the place of another one is an edit of that, but a base removes only what it knows", () => {
+  assert.deepEqual(merged("json", { a: ["x", "tag 1"] }, { a: ["x", "tag 2"] }, { a: ["x"] }), { a: ["x"] });
+  assert.match(merged("cards", cards("x"), cards("a"), cards("b")).map(({ title }) => title).join(), /^[ab]$/);
   const [{ root }] = pair({ cards: cards(["a", "theirs"]) });
   root.cards.assign(cards("a"), { base: cards(["a", "the old one"]) });
   assert.deepEqual(root.cards.snapshot(), cards(["a", "theirs"]));
@@ -159,7 +159,7 @@ test("refused data names its path and changes nothing", () => {
     [{ notes: { 1: "\ud800" } }, "notes[1]"],
     [{ names: { a: "x".repeat(600_000) } }, "names.a", "TOO_LARGE"],
     ...[new Date(), new Map(), undefined, 1n, Infinity, () => {}, new Uint8Array(1)].map((bad) => [{ json: { a: [0, bad] } }, "json.a[1]"]),
-    [{ json: { ["k".repeat(1_000)]: "x".repeat(524_280) } }, `json["${"k".repeat(60)}…"]`, "TOO_LARGE"],
+    [{ json: { ["k".repeat(100_000)]: "x".repeat(450_000) } }, `json["${"k".repeat(60)}…"]`, "TOO_LARGE"],
     [{ json: [] }, "json"],
     [{ json: circle }, `json${".a".repeat(32)}`],
     [{ visits: 0 }, "visits", "OUT_OF_RANGE"],

@@ -17,7 +17,7 @@ const REFUSED = [
   ["one", "set", [{ task: { dueAt: NaN } }], "BAD_VALUE", "value.task.dueAt: NaN"],
   ["one", "set", [{ photo: new Uint8Array(1 << 20) }], "TOO_LARGE", "value.photo: a value of"],
   ["many", "set", [[1, new Date(0)]], "BAD_VALUE", "value[1]: an instance of Date"],
-  ...["add", "has", "delete"].map((call) => ["set", call, [{ "a b": undefined }], "BAD_VALUE", 'value["a b"]: undefined']),
+  ...["add", "has", "delete"].map((call) => ["set", call, [{ "a b": [undefined] }], "BAD_VALUE", 'value["a b"][0]: undefined']),
   ["names", "set", ["k", 2n ** 200n], "OUT_OF_RANGE", "value: an integer of more than 128 bits"],
   ...["set", "has", "delete"].map((call) => ["names", call, ["\ud800", 1], "BAD_VALUE", "key: text with half"]),
   ...["get", "has", "delete"].map((call) => ["map", call, [1], "BAD_VALUE", "not number"]),
@@ -57,7 +57,7 @@ test("an error names the field and the cause, at any depth, and nothing is writt
 test("an error leads to the part of a value that was refused", () => {
   const { one } = open().root;
   const step = fc.oneof(fc.nat(3), fc.stringMatching(/^[b-y]{1,5}$/));
-  fc.assert(fc.property(fc.array(step, { maxLength: 6 }), fc.constantFrom(NaN, undefined, new Map(), Symbol(), "\udc00"), (way, bad) => {
+  fc.assert(fc.property(fc.array(step, { maxLength: 6 }), fc.constantFrom(NaN, () => {}, new Map(), Symbol(), "\udc00"), (way, bad) => {
     const around = (value, key) => (typeof key === "number" ? [...Array(key).fill([{ a: 1 }]), value, 2] : { a: [1], [key]: value, z: 2 });
     const path = way.map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`)).join("");
     refuses(() => one.set(way.reduceRight(around, bad)), "BAD_VALUE", `one: value${path}`, "");

@@ -196,12 +196,12 @@ for (const isHeard of [false, true]) {
   });
 }
 
-test("the first snapshot of a list takes one call for each field of its items", ({ mock }) => {
+test("the first snapshot of a list takes one call for its items", ({ mock }) => {
   const { cards } = createDoc({ schema: { cards: t.list(CARD) } }).root;
   for (let at = 0; at < 100; at++) cards.push((card) => card.title.set(at));
-  const [read, column] = [mock.method(seam, "read"), mock.method(seam, "column")];
+  const [read, items] = [mock.method(seam, "read"), mock.method(seam, "read_items")];
   const shown = cards.snapshot();
-  assert.deepEqual([shown[99].title, read.mock.callCount(), column.mock.callCount()], [99, 1, 4]);
+  assert.deepEqual([shown[99].title, read.mock.callCount(), items.mock.callCount()], [99, 1, 1]);
   cards.move(3, 50);
   cards.move(50, 3);
   assert.equal(cards.snapshot(), shown);

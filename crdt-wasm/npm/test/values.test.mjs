@@ -134,7 +134,7 @@ test("what would not come back as it was is refused", () => {
   const cyclic = [];
   cyclic.push(cyclic);
   const refused = [
-    undefined, NaN, Infinity, "\ud800", "a\udc00b", { "\ud800": 1 }, { a: undefined }, [,], new Date(0), new Map(),
+    undefined, NaN, Infinity, "\ud800", "a\udc00b", { "\ud800": 1 }, { a: [undefined] }, [,], new Date(0), new Map(),
     () => 0, Symbol("s"), new Uint16Array(1), cyclic,
   ];
   for (const value of refused) {

@@ -2,14 +2,16 @@
 
 use super::Task;
 use super::copies::Copies;
+use super::origin::copies_of;
 use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of, whole};
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
+use crate::types::json::sight::Tag;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError};
 
 impl<S: DotStore> Recorder<'_, S> {
     /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
-    pub(super) fn invert(&mut self, record: &Record, removed: &Indexed<S>, earlier: &Copies, copies: &mut Copies) {
+    pub(super) fn invert(&mut self, record: &Record<S>, removed: &Indexed<S>, earlier: &Copies, copies: &mut Copies) {
         let mut outdated = DotSet::new();
         let look = |dots| self.ask(Task::Look, &mut first_entry(removed, dots), None);
         for (dots, left) in &record.homes {
@@ -18,8 +20,16 @@ impl<S: DotStore> Recorder<'_, S> {
                 outdated.insert_dots(*dots);
             }
         }
-        for (dots, left) in &record.guards {
-            if look(*dots).rivals != Some(copies.followed(&earlier.followed(left))) {
+        let added = copies.followed(&earlier.followed(&record.added));
+        let (gone, restored) = self.restored_by_others(record, &added);
+        for (dots, left, tags) in &record.guards {
+            let (now, left) = (look(*dots), copies.followed(&earlier.followed(left)));
+            let is_restored = |rivals: &DotSet| {
+                !rivals.is_disjoint(&restored) && rivals.difference(&restored) == left.difference(&gone)
+            };
+            if !now.rivals.is_some_and(|rivals| rivals == left || is_restored(&rivals))
+                || !Tag::are_same(tags, &now.tags)
+            {
                 outdated.insert_dots(*dots);
             }
         }
@@ -29,8 +39,22 @@ impl<S: DotStore> Recorder<'_, S> {
                 return self.refuse(error);
             }
         }
-        self.take_out(copies.followed(&earlier.followed(&record.added)));
+        let mut added = copies.followed(&added);
+        added.union_with(&restored);
+        self.take_out(added);
         self.end_record();
+    }
+
+    /// Those of an edit's dots that are gone, and the copies that stand for them.
+    fn restored_by_others(&self, record: &Record<S>, added: &DotSet) -> (DotSet, DotSet) {
+        let (held, mut known) = (whole(self.root), added.clone());
+        let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
+        for (dots, entry) in record.written.iter().filter(|_| !gone.is_empty()) {
+            if dots.len() > 1 || !held.has(dots.first()) {
+                known.union_with(&copies_of(held, *dots, entry, &known));
+            }
+        }
+        (gone, known.difference(added))
     }
 
     /// Removes what an edit wrote. A whole item goes with what others wrote in it, so that a redo has all of it.

@@ -7,27 +7,36 @@ use alloc::vec::Vec;
 use super::{Step, Task, Undoing, forget};
 use crate::edit::{Edit, Ledger, Reach, Scope};
 use crate::indexed::Indexed;
-use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, ReplicaId};
+use crate::types::json::sight::Tag;
+use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, ReplicaId, Timestamp};
 
 /// What one edit did.
-#[derive(Default)]
-pub(super) struct Record {
+pub(super) struct Record<S: DotStore> {
     /// What it wrote, or the copies that stand for that by now.
     pub(super) added: DotSet,
+    /// What it wrote, to find the copies that others make of it.
+    pub(super) written: Vec<(DotRun, S::Entry)>,
     /// What it removed. The history holds these entries. For a running total it holds the amount that undoes it, under the dot
     /// of that total.
     pub(super) removed: DotSet,
-    /// Removed entries that have rivals, each with the rivals that the edit left.
-    pub(super) guards: Vec<(DotRun, DotSet)>,
+    /// Removed entries that have rivals, each with the rivals and tags that the edit left.
+    pub(super) guards: Vec<(DotRun, DotSet, Vec<Tag>)>,
     /// Removed entries in lists, each with the number of items around it that the edit left.
     pub(super) homes: Vec<(DotRun, u32)>,
     removes_items: bool,
 }
 
-impl Record {
+impl<S: DotStore> Default for Record<S> {
+    fn default() -> Self {
+        let (added, removed) = Default::default();
+        Self { added, written: Vec::new(), removed, guards: Vec::new(), homes: Vec::new(), removes_items: false }
+    }
+}
+
+impl<S: DotStore> Record<S> {
     /// Adds this edit to a step. Edits become one where that keeps their guards and homes true,
     /// so that a typed word comes back in one piece.
-    pub(super) fn join<S: DotStore>(mut self, step: &mut Step, removed: &mut Indexed<S>) {
+    pub(super) fn join(mut self, step: &mut Step<S>, removed: &mut Indexed<S>) {
         let Some(last) =
             step.last_mut().filter(|last| last.guards.is_empty() && self.guards.is_empty() && !self.removes_items)
         else {
@@ -39,6 +48,7 @@ impl Record {
         last.added.subtract(&passing);
         last.added.union_with(&self.added);
         last.removed.union_with(&self.removed);
+        last.written.append(&mut self.written);
         last.homes.append(&mut self.homes);
     }
 }
@@ -63,7 +73,7 @@ pub(super) fn way_of<S: DotStore>(entry: &S::Entry) -> Way {
 }
 
 /// Those of these dots that have an entry, ascending, in the longest runs that share a place.
-pub(super) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<DotRun> {
+pub(crate) fn runs_among<S: DotStore>(held: &Indexed<S>, dots: &DotSet) -> Vec<DotRun> {
     let mut runs = Vec::<DotRun>::new();
     for (replica, first, last) in dots.runs() {
         let mut before = None;
@@ -88,7 +98,7 @@ pub(super) fn first_of(dots: &DotSet) -> Option<Dot> {
     dots.runs().next().map(|(replica, first, _)| Dot::known(replica, first))
 }
 
-pub(super) fn first_entry<S: DotStore>(held: &Indexed<S>, dots: DotRun) -> S::Entry {
+pub(crate) fn first_entry<S: DotStore>(held: &Indexed<S>, dots: DotRun) -> S::Entry {
     held.entry(dots.first()).expect("dots that were found have entries")
 }
 
@@ -99,16 +109,18 @@ pub(super) fn whole<S: DotStore>(root: &dyn Scope<S>) -> &Indexed<S> {
 /// Passes an edit on, and notes it.
 pub(super) struct Recorder<'a, S: DotStore> {
     pub(super) root: &'a mut dyn Scope<S>,
-    record: Record,
+    record: Record<S>,
+    /// See [`Undoing::stamp`].
+    pub(super) stamp: Option<Timestamp>,
     /// The records that have ended.
-    pub(super) step: Step,
+    pub(super) step: Step<S>,
     pub(super) removed: Indexed<S>,
 }
 
 impl<'a, S: DotStore> Recorder<'a, S> {
     pub(super) fn new(root: &'a mut dyn Scope<S>) -> Self {
         let removed = Indexed::with_seed(whole(root).live.seed());
-        Self { root, record: Record::default(), step: Step::new(), removed }
+        Self { root, record: Record::default(), stamp: None, step: Step::new(), removed }
     }
 
     pub(super) fn cursor(&mut self) -> S::Cursor<'_> {
@@ -117,7 +129,7 @@ impl<'a, S: DotStore> Recorder<'a, S> {
 
     /// Gives a task to the data type of an entry.
     pub(super) fn ask(&self, task: Task, entry: &mut S::Entry, removed: Option<&S>) -> Undoing {
-        let mut undoing = Undoing::new(task);
+        let mut undoing = Undoing { stamp: self.stamp, ..Undoing::new(task) };
         S::undo(entry, self.store(), removed, &mut undoing);
         undoing
     }
@@ -136,7 +148,7 @@ impl<'a, S: DotStore> Recorder<'a, S> {
                 record.homes.push((dots, left.items_there));
             }
             if let Some(rivals) = left.rivals {
-                record.guards.push((dots, rivals));
+                record.guards.push((dots, rivals, left.tags));
             }
         }
         if !record.added.is_empty() || !record.removed.is_empty() {
@@ -179,6 +191,7 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
         match (self.next_dot(len), way_of::<S>(&entry)) {
             (Some(next), Way::ByDot) => {
                 self.record.added.insert_dots(DotRun::known(next, len));
+                self.record.written.push((DotRun::known(next, len), entry.clone()));
             }
             (Some(next), Way::ByAmount) => {
                 let mut amount = entry.clone();

@@ -3,16 +3,19 @@
 use alloc::vec::Vec;
 
 use super::copies::Copies;
-use super::record::{Recorder, Way, first_entry, runs_among, way_of, whole};
-use super::{Task, Undoing};
-use crate::edit::Ledger as _;
+use super::origin::equals_of;
+use super::record::{Recorder, Way, runs_among, way_of};
 use crate::indexed::Indexed;
+use crate::plain::view::{self, TOO_LARGE};
+use crate::plain::{Shape, View};
 use crate::sort::Sort as _;
-use crate::{Causal, Dot, DotSet, DotStore, Edit, Path, Step};
+use crate::visibility::{Detail, Hidden, Located};
+use crate::{Causal, DotSet, DotStore, Edit, EditError, Kind, Path, Step, Timestamp};
 
 impl<S: DotStore> Causal<S> {
     /// Edits another version of this state so that it looks like this one. It removes the newer entries, and writes copies of
     /// the missing ones. Concurrent edits stay, and items and nodes keep their ids. A [`History`](crate::History) can record it.
+    /// What looks the same in both is not written, and fields that the type does not know stay.
     ///
     /// `GCounter`, `PnCounter`, `BoundedCounter`, `GSet` and `Red` data stay as they are. Returns the paths at which those were
     /// edited in between.
@@ -31,23 +34,71 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// As [`restore_into`](Self::restore_into).
     pub fn restore_except<'a>(&self, root: &mut impl AsMut<Edit<'a, S>>, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let mut recorder = Recorder::new(root.as_mut().scope_mut());
-        let (old, now) = (&self.held, whole(recorder.root));
-        let mut common = DotSet::new();
-        for dots in runs_among(now, &self.live()) {
-            // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
-            let entry = first_entry(now, dots);
-            if is_hidden(entry.clone(), &now.store) == is_hidden(entry, &old.store) {
-                common.extend(dots.iter().filter(|dot| now.entry(*dot) == old.entry(*dot)));
-            }
+        self.restore_as(root.as_mut(), &S::plain_shape(), stays)
+    }
+
+    /// Like [`restore_except`](Self::restore_except), for what a shape shows.
+    ///
+    /// # Panics
+    /// As [`restore_into`](Self::restore_into).
+    pub fn restore_as(&self, root: &mut Edit<'_, S>, shape: &Shape, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
+        let (sides, mut equal, mut skipped) = ([&self.held, root.held()], Vec::new(), Vec::new());
+        view::with(shape, Some(&sides[0].store), |old| {
+            view::with(shape, root.view(), |now| add_equal(old, now, &mut Path::new(), &mut equal))
+        });
+        equal.order();
+        let is_equal =
+            |path: &[Step]| (0..=path.len()).any(|len| equal.binary_search_by(|it| it[..].cmp(&path[..len])).is_ok());
+        // For each side: the entries that only it has, and those of which the other side has a copy.
+        let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
+        for side in [0, 1] {
+            let (own, other) = (sides[side], sides[1 - side]);
+            Located::each(own, &own.live.to_dot_set(), shape, &mut |at| {
+                let [(here, own_root), (there, root)] = [own, other].map(|held| at.ask(&held.store, Detail::Around));
+                // Another writer may sweep hidden entries away. So an item comes and goes with all of its entries.
+                let [is_gone_here, is_gone_there] = [&here, &there].map(|it| it.sight.hidden == Some(Hidden::Removed));
+                let mut dots = DotSet::from_iter([at.dots]);
+                if is_gone_here == is_gone_there {
+                    dots.subtract(
+                        &at.dots
+                            .iter()
+                            .filter(|dot| other.entry(*dot).is_some_and(|it| Some(it) == own.entry(*dot)))
+                            .collect(),
+                    );
+                }
+                if dots.is_empty() || is_gone_here && is_gone_there && own_root == root && !here.keeps_item {
+                    return;
+                }
+                if way_of::<S>(&at.entry) != Way::ByDot || at.fit.is_red || stays(&at.path) {
+                    let mut path = at.path;
+                    path.pop_if(|step| matches!(step, Step::Element(_)));
+                    return skipped.push(path);
+                }
+                let is_shared = here.sight.hidden.is_none() && there.sight.hidden.is_none();
+                let root = Located::<S>::new(
+                    at.dots,
+                    if there.sight.hidden.is_some() { root } else { own_root },
+                    shape,
+                );
+                // Where an item stands belongs to its list.
+                let place = &root.path[..root.path.len() - usize::from(matches!(root.kind, Kind::List | Kind::Tree))];
+                if is_equal(place) || is_shared && there.items_gone == 0 && at.fit.leaves_at.is_some() {
+                    return;
+                }
+                only[side].union_with(&dots);
+                if is_gone_here == is_gone_there && at.kind != Kind::Counter {
+                    let equals = equals_of(other, at.dots, &at.entry);
+                    copied[1 - side].union_with(&equals);
+                    if at.dots.len() == 1 && !equals.is_empty() {
+                        copied[side].insert_dots(at.dots);
+                    }
+                }
+            });
         }
-        let mut skipped = Vec::new();
-        let missing = only_in(old, now, &common, stays, &mut skipped);
-        let newer = only_in(now, old, &common, stays, &mut skipped);
-        let mut copies = Copies::default();
-        match runs_among(old, &missing).into_iter().try_for_each(|dots| recorder.put_back(dots, old, &mut copies)) {
-            Ok(()) => recorder.retire_set(&newer),
-            Err(error) => recorder.refuse(error),
+        let [missing, newer] = [0, 1].map(|side| only[side].difference(&copied[side]));
+        match root.put_copies(&self.held, &missing, None) {
+            Ok(_) => _ = root.retire_runs(&runs_among(root.held(), &newer)),
+            Err(error) => root.refuse(error),
         }
         skipped.order();
         skipped.dedup();
@@ -55,42 +106,31 @@ impl<S: DotStore> Causal<S> {
     }
 }
 
-/// The entries in which one side differs from the other.
-fn only_in<S: DotStore>(
-    side: &Indexed<S>,
-    other: &Indexed<S>,
-    common: &DotSet,
-    stays: &dyn Fn(&[Step]) -> bool,
-    skipped: &mut Vec<Path>,
-) -> DotSet {
-    let mut only = DotSet::new();
-    for dots in runs_among(side, &side.live.to_dot_set().difference(common)) {
-        let entry = first_entry(side, dots);
-        let mut path = Path::new();
-        S::default().observe(&entry, &mut path);
-        if way_of::<S>(&entry) != Way::ByDot || stays(&path) {
-            path.pop_if(|step| matches!(step, Step::Element(_)));
-            skipped.push(path);
-        } else if ask_removal(entry, &other.store).dependents.is_empty() {
-            // Otherwise it keeps a whole item that both have. An undo would take a copy of it for the insertion of that item.
-            only.insert_dots(dots);
+impl<S: DotStore> Edit<'_, S> {
+    /// Writes copies of some entries of another state, as an undo does. Returns their dots.
+    pub(crate) fn put_copies(
+        &mut self,
+        from: &Indexed<S>,
+        dots: &DotSet,
+        stamp: Option<Timestamp>,
+    ) -> Result<DotSet, EditError> {
+        let (mut recorder, mut copies) = (Recorder::new(self.scope_mut()), Copies::default());
+        recorder.stamp = stamp;
+        runs_among(from, dots).into_iter().try_for_each(|dots| recorder.put_back(dots, from, &mut copies))?;
+        Ok(recorder.added().clone())
+    }
+}
+
+/// Adds the outermost places that read the same in both.
+fn add_equal(old: View<'_>, now: View<'_>, path: &mut Path, equal: &mut Vec<Path>) {
+    if Some(old.read()).is_some_and(|data| data == now.read() && !data.has_key(TOO_LARGE)) {
+        return equal.push(path.clone());
+    }
+    for step in old.steps() {
+        if let Some((old, now)) = old.below(&step).zip(now.below(&step)) {
+            path.push(step);
+            add_equal(old, now, path, equal);
+            path.pop();
         }
     }
-    only
-}
-
-fn ask_removal<S: DotStore>(mut entry: S::Entry, store: &S) -> Undoing {
-    let mut asked = Undoing::new(Task::Remove);
-    S::undo(&mut entry, Some(store), None, &mut asked);
-    asked
-}
-
-/// Whether an entry lies in a whole item or a node that is not in this store.
-pub(crate) fn is_hidden<S: DotStore>(entry: S::Entry, store: &S) -> bool {
-    hidden_in(entry, store).is_some()
-}
-
-/// The id of that item or node.
-pub(crate) fn hidden_in<S: DotStore>(entry: S::Entry, store: &S) -> Option<Dot> {
-    ask_removal(entry, store).hidden_in
 }

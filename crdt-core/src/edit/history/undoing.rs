@@ -3,7 +3,9 @@
 use alloc::vec::Vec;
 
 use crate::edit::checkpoint::Renaming;
-use crate::{Dot, DotRun, DotSet, DotStore, Observed};
+use crate::types::json::sight::Tag;
+use crate::visibility::{Detail, Sight};
+use crate::{Dot, DotRun, DotSet, DotStore, Observed, Timestamp};
 
 /// What a [`History`](crate::History) or a [`Checkpoint`](crate::Checkpoint) wants to know about an entry; see [`DotStore::undo`].
 #[derive(Debug)]
@@ -22,6 +24,14 @@ pub struct Undoing {
     pub(crate) dependents: DotSet,
     /// The answer to [`Task::Overruled`].
     pub(crate) overruled: Vec<(Dot, Observed)>,
+    /// The answer to [`Task::Sight`].
+    pub(crate) sight: Sight,
+    /// The tags of JSON on the way to the entry.
+    pub(crate) tags: Vec<Tag>,
+    /// The entries that have brought back the items and nodes on the way.
+    pub(crate) restorers: DotSet,
+    /// The time that a copy gets in place of its original's.
+    pub(crate) stamp: Option<Timestamp>,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
     /// The dot of an entry that is issued again, and the new names.
@@ -53,10 +63,17 @@ pub(crate) enum Task {
     Share { dots: DotRun, going: usize },
     /// If the entry keeps a whole item there, name all entries of that item.
     Remove,
-    /// Name the entries that may come into view, or go out of it, when this one comes or goes.
-    Reveal,
+    /// Name the entries that may come into view, or go out of it, when this one comes or goes. There are none if more than
+    /// `going` entries keep its item there.
+    Reveal { going: usize },
     /// The entry is an edge of a tree. Name the greatest overruled edge of each node, with what a reader would see by it.
     Overruled,
+    /// Say whether a reader sees the entry of this dot.
+    Sight(Dot, Detail),
+    /// Name the entries that may have gone out of view as this one came or went, as dependents or rivals.
+    Near { dot: Dot, is_gone: bool },
+    /// Name the copies and originals of these dots as dependents. Or name rivals, of which the equal ones count.
+    Copies(DotRun),
     /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits,
     /// and `removed` the state with those edits.
     Reissue,
@@ -73,6 +90,10 @@ impl Undoing {
             keeps_item: false,
             dependents: DotSet::new(),
             overruled: Vec::new(),
+            sight: Sight::default(),
+            tags: Vec::new(),
+            restorers: DotSet::new(),
+            stamp: None,
             moves: Moves::Whole,
             reissue: None,
         }
@@ -91,7 +112,7 @@ impl Undoing {
     ///
     /// An undo puts such an entry back only if these dots are still those that its edit left there.
     pub fn rivals(&mut self, list: impl FnOnce(&mut DotSet)) {
-        if !matches!(self.task, Task::Copy { .. } | Task::Remove | Task::Reveal) {
+        if !matches!(self.task, Task::Copy { .. } | Task::Remove | Task::Reveal { .. } | Task::Sight(..)) {
             list(self.rivals.insert(DotSet::new()));
         }
     }

@@ -187,6 +187,8 @@ impl DotStore for Counter {
 
     const KIND: Kind = Kind::Counter;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(_: u64) -> Self {
         Self::default()
     }
@@ -257,7 +259,11 @@ impl DotStore for Counter {
     }
 
     // Its entries mean the same under any dot.
-    fn undo(_: &mut Self::Entry, _: Option<&Self>, _: Option<&Self>, _: &mut crate::Undoing) {}
+    fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut crate::Undoing) {
+        if !undoing.restorers.is_empty() {
+            undoing.rivals_in(now);
+        }
+    }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
         to.dots(stores.iter().map(|store| store.runs().through(|(dots, _)| dots.iter())), ENTRIES_PER_BYTE);

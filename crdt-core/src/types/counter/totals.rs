@@ -448,6 +448,8 @@ macro_rules! is_totals {
 
             const KIND: $crate::Kind = $crate::Kind::$counter;
 
+            $crate::plain::apply::plain_methods!();
+
             fn with_seed(_: u64) -> Self {
                 Self::default()
             }

@@ -78,6 +78,8 @@ impl DotStore for DwFlag {
 
     const KIND: Kind = Kind::DwFlag;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(_: u64) -> Self {
         Self::default()
     }
@@ -108,7 +110,10 @@ impl DotStore for DwFlag {
         Observed::Flag(self.is_set())
     }
 
-    fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+    fn undo(enables: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        if let Some(flag) = undoing.judged().and(now).filter(|_| *enables) {
+            flag.calls.sorted().into_iter().filter(|call| !call.1).for_each(|call| undoing.sight.overrule(call.0));
+        }
         undoing.rivals_in(now);
     }
 

@@ -44,6 +44,10 @@ pub struct EwFlag {
 }
 
 impl EwFlag {
+    pub(crate) fn enables(&self) -> usize {
+        self.enables.len()
+    }
+
     /// Returns whether the flag is set.
     #[must_use]
     pub fn is_set(&self) -> bool {
@@ -71,6 +75,8 @@ impl DotStore for EwFlag {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::EwFlag;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(_: u64) -> Self {
         Self::default()

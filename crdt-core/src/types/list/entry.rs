@@ -22,6 +22,10 @@ pub(super) enum What<E> {
 }
 
 impl<E> ItemEntry<E> {
+    pub(crate) fn kept(item: Name) -> Self {
+        Self { item, what: What::Kept }
+    }
+
     pub(crate) fn inside(item: &Name, data: E) -> Self {
         Self { item: item.clone(), what: What::Data(data) }
     }

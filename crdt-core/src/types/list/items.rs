@@ -136,6 +136,10 @@ impl<M: Removable> Items<M> {
         self.order().name(*self.items.at(slot).0)
     }
 
+    pub(crate) fn name_by_id(&self, id: Dot) -> Option<Name> {
+        self.slots_from(self.position(id)?).next().map(|slot| self.name_of(slot))
+    }
+
     pub(super) fn index_of(&self, item: &Item<M>) -> Option<usize> {
         item.place.map(|place| self.order().index_of(place))
     }

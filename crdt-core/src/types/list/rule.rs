@@ -41,7 +41,7 @@ impl Rule {
     }
 
     /// A branch of this rule that hangs on no other.
-    pub(super) fn branch(self, head: Dot) -> Branch {
+    pub(crate) fn branch(self, head: Dot) -> Branch {
         Branch::at_root(self as u32, head)
     }
 }
@@ -52,6 +52,13 @@ pub(crate) type Remains = Vec<(Dot, DotRun)>;
 impl<M: Removable> Items<M> {
     pub(super) fn rule_of(&self, slot: u32) -> Rule {
         Rule::of(self.order().branch(self.items.at(slot).0.branch))
+    }
+
+    /// Whether the first item is whole, if there is one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_whole(&self) -> Option<bool> {
+        self.slots_from(0).next().map(|slot| self.rule_of(slot).is_whole())
     }
 
     /// The slot of the value that a reader sees, if this list is under a key of a whole map.
@@ -95,9 +102,12 @@ impl<M: Removable> Items<M> {
     /// Adds the dots that a reader sees or does not see together with a whole item.
     pub(super) fn add_dependents(&self, item: &Name, undoing: &mut Undoing) {
         let mut add = |dots, _| _ = undoing.dependents.insert_dots(dots);
+        let keepers = self.find(item).map(|slot| self.items.at(slot).1);
+        let keepers = keepers.map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
         match (undoing.task, Rule::of(&item.branch)) {
-            (Task::Reveal, Rule::Value) => self.visit(&mut add),
-            (Task::Reveal | Task::Remove, Rule::Whole | Rule::Value) => {
+            (Task::Reveal { going }, _) if keepers > going => {}
+            (Task::Reveal { .. } | Task::Near { .. }, Rule::Value) => self.visit(&mut add),
+            (Task::Reveal { .. } | Task::Remove, Rule::Whole | Rule::Value) | (Task::Near { is_gone: true, .. }, _) => {
                 self.find(item).into_iter().for_each(|slot| self.visit_item(slot, &mut add));
             }
             _ => {}

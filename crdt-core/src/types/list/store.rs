@@ -80,6 +80,8 @@ impl<M: Removable> DotStore for Items<M> {
 
     const KIND: Kind = Kind::List;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(seed: u64) -> Self {
         Self {
             sequence: None,
@@ -243,6 +245,20 @@ impl<M: Removable> DotStore for Items<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
+        if let Task::Sight(dot, detail) = undoing.task
+            && Self::judge(now, item, what, (dot, detail), &mut undoing.sight)
+        {
+            return;
+        }
+        if let Task::Copies(_) = undoing.task
+            && let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?)))
+        {
+            list.visit_keepers(slot, &mut |dots, (_, place)| match (&*what, place) {
+                (What::Inserted | What::Kept, _) => _ = undoing.dependents.insert_dots(dots),
+                (_, ItemPlace::Kept(_)) => _ = undoing.restorers.insert_dots(dots),
+                _ => {}
+            });
+        }
         if Self::has(now, item) {
             undoing.items_there += 1;
             undoing.keeps_item |= now.is_some_and(|list| list.rests_on_data(item));
@@ -257,7 +273,7 @@ impl<M: Removable> DotStore for Items<M> {
             (What::Data(data), _) => {
                 M::undo(data, now.and_then(|list| list.named(item)), removed.and_then(|list| list.named(item)), undoing)
             }
-            (What::Inserted | What::Kept, Task::Remove | Task::Reveal) => {
+            (What::Inserted | What::Kept, Task::Remove | Task::Reveal { .. } | Task::Near { .. }) => {
                 now.into_iter().for_each(|list| list.add_dependents(item, undoing));
             }
             // A second insertion would make another item.
@@ -266,6 +282,12 @@ impl<M: Removable> DotStore for Items<M> {
                 let place = Name::new(branch, dots.first());
                 let follows = |list: Option<&Self>| list?.aside.next_after(&place, list?.sequence.as_ref()?);
                 *branch = place.branch_of_copy(next, &|| [follows(now), follows(removed)]);
+            }
+            (What::Moved(branch), Task::Copies(dots)) => {
+                let Some((list, slot)) = now.and_then(|list| Some((list, list.find(item)?))) else { return };
+                let original = Name::new(branch, dots.first()).original();
+                let copies = list.moves.of(slot).filter(|(_, place)| list.order().name(*place).original() == original);
+                undoing.dependents.extend(copies.map(|(dot, _)| dot));
             }
             (What::Moved(_), _) => undoing.rivals(|rivals| {
                 if let Some(list) = now {

@@ -134,6 +134,8 @@ impl<V: Removable> DotStore for WholeList<V> {
 
     const KIND: Kind = Kind::List;
 
+    crate::plain::apply::plain_methods!();
+
     store_around!(items: List<V>);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

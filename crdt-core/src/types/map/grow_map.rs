@@ -149,6 +149,8 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     const KIND: Kind = Kind::GMap;
     const HAS_RED: bool = V::HAS_RED;
 
+    crate::plain::apply::plain_methods!();
+
     fn is_red((_, entry): &Self::Entry) -> bool {
         V::is_red(entry)
     }

@@ -14,6 +14,7 @@ use crate::nested::Nested as _;
 use crate::ordered::Ordered;
 use crate::small::SmallVec;
 use crate::types::siblings;
+use crate::visibility::Hidden;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Timestamp, Undoing};
 
 /// A map in which the last write wins, separately for each key. Removing a key counts as a write.
@@ -176,6 +177,8 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
 
     const KIND: Kind = Kind::LwwMap;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(seed: u64) -> Self {
         Self { writes: Keyed::with_seed(seed), crowded: None, present: 0 }
     }
@@ -233,7 +236,13 @@ impl<K: Element, T: Element> DotStore for LwwMap<K, T> {
         writes.and_then(value).map_or(Observed::Absent, |value| Observed::Values([value.to_value()].into()))
     }
 
-    fn undo((key, ..): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+    fn undo((key, stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        *stamp = undoing.stamp.unwrap_or(*stamp);
+        match undoing.judged().and_then(|_| winner(now?.writes.get(&*key)?)) {
+            Some(winner) if winner.value != *value => undoing.sight.overrule(winner.dot),
+            Some(_) if value.is_none() => undoing.sight.hidden = Some(Hidden::Tombstone),
+            _ => {}
+        }
         undoing.rivals(|rivals| {
             if let Some(writes) = now.and_then(|map| map.writes.get(&*key)) {
                 rivals.extend(writes.iter().map(|write| write.dot));

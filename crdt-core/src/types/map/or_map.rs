@@ -163,6 +163,8 @@ impl<K: Element, V: Removable> DotStore for OrMap<K, V> {
 
     const KIND: Kind = Kind::OrMap;
 
+    crate::plain::apply::plain_methods!();
+
     store_around!(values: GMap<K, V>);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -160,7 +160,7 @@ impl<K: Element, V: Removable> Edit<'_, WholeMap<K, V>> {
         }
     }
 
-    fn values(&mut self, key: K) -> Edit<'_, List<V>> {
+    pub(crate) fn values(&mut self, key: K) -> Edit<'_, List<V>> {
         self.inside(key, |map, key| map.keys.get(key), |key, entry| (key.clone(), entry))
     }
 
@@ -185,6 +185,8 @@ impl<K: Element, V: Removable> DotStore for WholeMap<K, V> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::OrMap;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self::of(Keys::with_seed(seed))

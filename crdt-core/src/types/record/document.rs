@@ -6,17 +6,21 @@ use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use super::Slot;
 use super::columns::{self, Columns};
 use super::node::{Node, NodeEntry, NodePlace};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
+use crate::edit::history::Task;
 use crate::keyed::Keyed;
 use crate::small::BTreeSet;
 use crate::sort::Sort as _;
 use crate::twins::Twins;
 use crate::types::counter::Rights;
+use crate::types::json::shown::is_bare_tag;
+use crate::types::json::sight;
 use crate::types::list::Remains;
-use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing, Value};
+use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Removable, Undoing, Value, hash};
 
 /// A record whose fields are known only at run time: data types of any kind under text names.
 ///
@@ -66,10 +70,19 @@ pub struct Nodes<K: Name> {
     twins: Twins,
     /// The slot that was written last. One edit looks up its name several times, and the next edit often has the same name.
     recent: u32,
-    /// In a whole map, the slots of the keys that have something to sweep.
-    #[allow(clippy::box_collection, reason = "each struct and item has this field, and few ever use it")]
-    unswept: Option<Box<BTreeSet<u32>>>,
+    /// Each struct and item has this field, and few ever use it.
+    unswept: Option<Box<Unswept>>,
 }
+
+#[derive(Clone, Default)]
+struct Unswept {
+    /// In a whole map, the slots of the keys that have something to sweep.
+    slots: BTreeSet<u32>,
+    /// In JSON, hashes of the last keys whose tags went.
+    untagged: Vec<u64>,
+}
+
+const UNTAGGED_MAX: usize = 1024;
 
 /// The type of the names in [`Nodes`]: `String` for the fields of a [`Document`], [`Value`] for the keys of a
 /// [`DocumentMap`].
@@ -125,15 +138,50 @@ impl<K: Name> Nodes<K> {
     fn note_remains(&mut self, slot: u32) {
         let Node::List(values) = self.nodes.at_mut(slot) else { return };
         if values.has_remains_of_values() {
-            self.unswept.get_or_insert_default().insert(slot);
+            self.unswept.get_or_insert_default().slots.insert(slot);
         } else if let Some(unswept) = &mut self.unswept {
-            unswept.remove(&slot);
+            unswept.slots.remove(&slot);
         }
     }
 
     pub(super) fn add_remains(&self, remains: &mut Remains) {
         let Some(unswept) = &self.unswept else { return };
-        unswept.iter().filter_map(|slot| self.nodes.at(*slot).1.list()).for_each(|values| values.add_remains(remains));
+        unswept
+            .slots
+            .iter()
+            .filter_map(|slot| self.nodes.at(*slot).1.list())
+            .for_each(|values| values.add_remains(remains));
+    }
+
+    /// Some names and their data, from the one that was written last on.
+    pub(crate) fn samples(&self, count: usize) -> impl Iterator<Item = (&K, &Node)> {
+        self.nodes
+            .window(self.recent as usize, count.saturating_mul(16))
+            .take(count)
+            .map(|((name, _), node)| (name, node))
+    }
+
+    /// Up to so many names and their data. Each turn has others.
+    pub(crate) fn window(&self, turn: u64, count: usize) -> impl Iterator<Item = (&K, &Node)> {
+        self.nodes.window(hash::of(0, &turn) as u32 as usize, count).map(|((name, _), node)| (name, node))
+    }
+
+    /// Whether this replica has lately seen a tag of JSON go from under a name.
+    pub(crate) fn has_lost_tag(&self, name: &K) -> bool {
+        self.unswept.as_ref().is_some_and(|unswept| unswept.untagged.contains(&hash::of(0, name)))
+    }
+
+    #[inline]
+    fn note_tag(&mut self, slot: u32, place: &NodePlace) {
+        if let (((name, _), Node::LwwRegister(register)), NodePlace::LwwRegister(write)) = (self.nodes.at(slot), place)
+            && is_bare_tag(register.value_at(*write))
+        {
+            let untagged = &mut self.unswept.get_or_insert_default().untagged;
+            if untagged.len() == UNTAGGED_MAX {
+                *untagged = untagged.split_off(UNTAGGED_MAX / 2);
+            }
+            untagged.push(hash::of(0, name));
+        }
     }
 
     fn slot_or(&mut self, name: (K, Kind), make: impl FnOnce() -> Node) -> u32 {
@@ -199,10 +247,18 @@ impl<K: Name> Edit<'_, Nodes<K>> {
     ///
     /// Data of kinds that are not [`Removable`](crate::Removable) stays, such as a [`PnCounter`](crate::PnCounter).
     pub fn remove(&mut self, name: impl Into<K>) -> usize {
-        let name = name.into();
+        self.remove_kinds(&name.into(), Kind::KNOWN)
+    }
+
+    /// Like [`remove`](Self::remove), but data of other kinds stays.
+    pub fn remove_kind(&mut self, name: impl Into<K>, kind: Kind) -> usize {
+        self.remove_kinds(&name.into(), &[kind])
+    }
+
+    fn remove_kinds(&mut self, name: &K, kinds: &[Kind]) -> usize {
         let mut dots = Vec::new();
         if let Some(nodes) = self.view() {
-            for &kind in Kind::KNOWN {
+            for &kind in kinds {
                 if let Some(node) = nodes.node(&(name.clone(), kind)).filter(|node| node.is_removable()) {
                     node.visit(&mut |run, _| dots.push(run));
                 }
@@ -215,7 +271,7 @@ impl<K: Name> Edit<'_, Nodes<K>> {
 
 impl Node {
     /// Whether all that is in it may live under a key that can be removed.
-    pub(super) fn is_removable(&self) -> bool {
+    pub(crate) fn is_removable(&self) -> bool {
         match self {
             Node::Record(fields) => fields.nodes.slots().all(|(_, (_, node))| node.is_removable()),
             node => node.kind().is_removable(),
@@ -235,6 +291,8 @@ impl<K: Name> DotStore for Nodes<K> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = <K as Name>::KIND;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { nodes: Keyed::with_seed(seed), twins: Twins::default(), recent: 0, unswept: None }
@@ -283,6 +341,7 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn prune_run(&mut self, dots: DotRun, (slot, place): &Self::Place) {
+        self.note_tag(*slot, place);
         self.nodes.at_mut(*slot).prune_run(dots, place);
         self.drop_if_empty(*slot);
     }
@@ -329,6 +388,13 @@ impl<K: Name> DotStore for Nodes<K> {
     }
 
     fn undo((name, entry): &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        let is_in_map = <K as Name>::KIND == Kind::OrMap;
+        if matches!((undoing.task, is_in_map), (Task::Sight(..), _) | (Task::Look | Task::Near { .. }, true)) {
+            let key = name.to_value();
+            if sight::answer(now.map_or(Slot::Empty, |nodes| Slot::of(nodes, &key)), &key, entry, undoing) {
+                return;
+            }
+        }
         let name = (name.clone(), entry.kind());
         entry.undo(now.and_then(|nodes| nodes.node(&name)), removed.and_then(|nodes| nodes.node(&name)), undoing);
     }

@@ -207,6 +207,32 @@ macro_rules! fields {
                     }
                 }
 
+                fn plain_shape() -> $crate::plain::Shape {
+                    $crate::plain::Shape::record($crate::codec::StoreVec::from([
+                        $((::core::convert::From::from($stored), <$store as $crate::DotStore>::plain_shape()),)*
+                    ]))
+                }
+
+                fn write_plain(
+                    edit: &mut $crate::Edit<'_, Self>,
+                    at: $crate::plain::Writing<'_>,
+                ) -> ::core::result::Result<::core::option::Option<$crate::Dot>, $crate::EditError> {
+                    $(if let ::core::option::Option::Some(at) = at.in_field($stored, <$store as $crate::DotStore>::KIND) {
+                        let mut field = edit.inside(
+                            (),
+                            |store: &$name, ()| ::core::option::Option::Some(&store.$field),
+                            |(), entry| Entry::$field(entry),
+                        );
+                        return <$store as $crate::DotStore>::write_plain(&mut field, at);
+                    })*
+                    let mut unknown = edit.inside(
+                        (),
+                        |store: &$name, ()| ::core::option::Option::Some(&store.$unknown),
+                        |(), entry| Entry::__unknown(entry),
+                    );
+                    <$crate::Document as $crate::DotStore>::write_plain(&mut unknown, at)
+                }
+
                 fn with_seed(seed: u64) -> Self {
                     Self {
                         $($field: <$store as $crate::DotStore>::with_seed(seed),)*

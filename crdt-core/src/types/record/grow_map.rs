@@ -42,6 +42,8 @@ impl DotStore for DocumentGrowMap {
 
     const KIND: Kind = Kind::GMap;
 
+    crate::plain::apply::plain_methods!();
+
     store_around!(nodes: DocumentMap);
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {

@@ -80,7 +80,7 @@ macro_rules! nodes {
             }
 
             /// Adds the kind of each store that contains this entry.
-            pub(super) fn kinds(&self, kinds: &mut Vec<Kind>) {
+            pub(crate) fn kinds(&self, kinds: &mut Vec<Kind>) {
                 match self {
                     $(NodeEntry::$kind(entry) => <$store as DotStore>::kinds_of(entry, kinds),)+
                 }
@@ -122,7 +122,7 @@ macro_rules! nodes {
                 }
             }
 
-            pub(super) fn empty(kind: Kind, seed: u64) -> Self {
+            pub(crate) fn empty(kind: Kind, seed: u64) -> Self {
                 match kind {
                     $(Kind::$kind => Node::$kind(<$store>::with_seed(seed)),)+
                 }
@@ -199,7 +199,7 @@ macro_rules! nodes {
                 }
             }
 
-            pub(super) fn visit(&self, visit: &mut dyn FnMut(DotRun, NodePlace)) {
+            pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, NodePlace)) {
                 match self {
                     $(Node::$kind(store) => store.visit(&mut |dots, place| visit(dots, NodePlace::$kind(place))),)+
                 }
@@ -228,7 +228,7 @@ macro_rules! nodes {
                 }
             }
 
-            pub(super) fn decode_many(
+            pub(crate) fn decode_many(
                 kind: Kind,
                 count: usize,
                 from: &mut Decoder<'_>,
@@ -281,6 +281,8 @@ impl<S: DotStore> DotStore for Box<S> {
 
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = S::HAS_RED;
+
+    crate::plain::apply::plain_methods!();
 
     fn is_red(entry: &Self::Entry) -> bool {
         S::is_red(entry)

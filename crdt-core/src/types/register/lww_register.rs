@@ -65,7 +65,16 @@ impl<T: Element> LwwRegister<T> {
         Self::default()
     }
 
-    fn winner(&self) -> Option<&(Dot, (Timestamp, T))> {
+    pub(crate) fn value_at(&self, slot: u32) -> &T {
+        &self.siblings.get(slot).1
+    }
+
+    /// In any order.
+    pub(crate) fn writes(&self) -> impl Iterator<Item = &(Dot, (Timestamp, T))> {
+        self.siblings.iter()
+    }
+
+    pub(crate) fn winner(&self) -> Option<&(Dot, (Timestamp, T))> {
         self.siblings.iter().max_by_key(|(dot, (stamp, value))| (*stamp, *dot, value))
     }
 
@@ -155,6 +164,8 @@ impl<T: Element> DotStore for LwwRegister<T> {
 
     const KIND: Kind = Kind::LwwRegister;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(_: u64) -> Self {
         Self::default()
     }
@@ -192,7 +203,12 @@ impl<T: Element> DotStore for LwwRegister<T> {
         self.get().map_or(Observed::Absent, |value| Observed::Values([value.to_value()].into()))
     }
 
-    fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+    fn undo((stamp, value): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        *stamp = undoing.stamp.unwrap_or(*stamp);
+        if let Some((winner, _)) = undoing.judged().and_then(|_| now?.winner()).filter(|(_, (_, shown))| shown != value)
+        {
+            undoing.sight.overrule(*winner);
+        }
         undoing.rivals_in(now);
     }
 

@@ -128,6 +128,8 @@ impl<T: Element> DotStore for MvRegister<T> {
 
     const KIND: Kind = Kind::MvRegister;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(_: u64) -> Self {
         Self::default()
     }

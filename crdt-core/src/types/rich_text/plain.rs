@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use super::style::TABLE;
 use super::table::{HERE, SPAN};
 use super::{Axis, Flow, RichText};
-use crate::{Element, Fields, Value};
+use crate::{Element, Fields, Value, hash};
+use crate::nested::Nested as _;
 
 /// A table inside so many others is shown like one without an embed.
 const NESTING_MAX: usize = 8;
@@ -39,6 +40,27 @@ impl RichText {
             }
         }
         Some(Value::List(blocks))
+    }
+
+    /// All text, and a hash of all that shows.
+    pub(crate) fn digest(&self) -> Value {
+        let (mut text, mut sum) = (String::new(), 0);
+        for (_, flow) in self.flows() {
+            let passage = flow.passage(..);
+            let mut add = |at: usize, value: &Value| sum = hash::of(0, &(sum, at, value));
+            add(passage.text.len(), &flow.id.as_str().into());
+            add(0, &flow.attributes().into());
+            for (at, attributes) in [passage.blocks, passage.embeds].into_iter().through(|all| all) {
+                add(at, &attributes.into());
+            }
+            for mark in passage.marks {
+                add(mark.range.start, &mark.key.into());
+                add(mark.range.end, mark.value);
+            }
+            text.push_str(if text.is_empty() || passage.text.is_empty() { "" } else { "\n" });
+            text.push_str(&passage.text);
+        }
+        Value::List([text.into(), sum.into()].into())
     }
 }
 

@@ -7,6 +7,7 @@ use super::style::Style;
 use super::{Flow, FlowId, RichText, bytes};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
+use crate::edit::history::Task;
 use crate::types::sequence::{DEPTH_MAX, Name};
 use crate::types::text::TextEntry;
 use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Text, Undoing, hash};
@@ -95,6 +96,8 @@ impl DotStore for RichText {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::RichText;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         Self { main: Flow::empty(FlowId::default(), seed), seed, ..Self::default() }
@@ -193,6 +196,19 @@ impl DotStore for RichText {
         if let Part::Text(text) = &mut entry.part {
             let [now, removed] = [now, removed].map(|all| all?.flow(&entry.flow).map(Flow::text));
             Text::undo(text, now, removed, undoing);
+        }
+        if let Some((all, flow)) =
+            now.and_then(|all| Some((all, all.flow(&entry.flow).filter(|flow| !flow.styles.is_empty())?)))
+        {
+            let near = |names: &[Name]| flow.styles_near(names).into_iter().map(|held| held.dot).collect();
+            match (&mut entry.part, undoing.task, undoing.judged()) {
+                (Part::Style(style, names), _, Some(dot)) => all.judge(flow, dot, (style, names), &mut undoing.sight),
+                (Part::Style(_, names), Task::Near { .. } | Task::Copies(_), _) => undoing.rivals = Some(near(names)),
+                (Part::Text(text), Task::Near { dot, is_gone: true }, _) => {
+                    undoing.rivals = Some(near(&[text.place(dot)]))
+                }
+                _ => {}
+            }
         }
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);

@@ -22,6 +22,17 @@ impl Sequence {
 }
 
 impl Name {
+    /// The id of the element that this is a copy of, or its own.
+    pub(crate) fn original(&self) -> Dot {
+        let (mut branch, mut index) = (&self.branch, self.index);
+        while let (Some(above), 0, &Hook { index: behind, side: Side::Right, rank: RANK }) =
+            (branch.above(), index, branch.hook())
+        {
+            (branch, index) = (above, behind);
+        }
+        branch.dot(index)
+    }
+
     /// The branch for a copy of this element under the dot `head`.
     ///
     /// A copy of a copy hangs deeper each time. So a deep one takes any place before the elements that follow: `next` returns

@@ -159,6 +159,8 @@ impl<T: Element> DotStore for GSet<T> {
 
     const KIND: Kind = Kind::GSet;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(seed: u64) -> Self {
         Self { elements: Keyed::with_seed(seed) }
     }

@@ -218,6 +218,8 @@ impl<T: Element> DotStore for OrSet<T> {
 
     const KIND: Kind = Kind::OrSet;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(seed: u64) -> Self {
         Self { elements: Keyed::with_seed(seed) }
     }

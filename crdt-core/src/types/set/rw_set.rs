@@ -147,6 +147,8 @@ impl<T: Element> DotStore for RwSet<T> {
 
     const KIND: Kind = Kind::RwSet;
 
+    crate::plain::apply::plain_methods!();
+
     fn with_seed(seed: u64) -> Self {
         Self { calls: Keyed::with_seed(seed), len: 0 }
     }
@@ -191,7 +193,14 @@ impl<T: Element> DotStore for RwSet<T> {
         if self.contains(element) { Observed::Present } else { Observed::Absent }
     }
 
-    fn undo((element, _): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+    fn undo((element, inserts): &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut Undoing) {
+        match undoing.judged().and_then(|_| now?.calls.get(&*element)) {
+            Some(calls) if *inserts => {
+                calls.iter().filter(|call| !call.1).for_each(|call| undoing.sight.overrule(call.0))
+            }
+            Some(_) => undoing.sight.hidden = Some(crate::visibility::Hidden::Tombstone),
+            None => {}
+        }
         undoing.rivals(|rivals| {
             if let Some(calls) = now.and_then(|set| set.calls.get(&*element)) {
                 rivals.extend(calls.iter().map(|(dot, _)| *dot));

@@ -39,14 +39,18 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         }
         self.sweep(Forest::add_remains);
         let position = self.make_room(parent, index + usize::from(from.is_some_and(|from| from < index)))?;
+        self.put_at(node, Edge { parent, position, rank })
+    }
+
+    fn put_at(&mut self, node: Dot, new: Edge) -> Result<(), EditError> {
         // The node goes back to the edge in force if this move is overruled, and to the last one elsewhere if the parent is
         // removed. They differ only after a move among siblings.
-        let (tree, _) = self.find(node)?;
+        let (tree, slot) = self.find(node)?;
         let in_force = tree.shape().edge_of(slot);
-        let is_elsewhere = |edge: &u32| tree.graph.edge(*edge).parent != parent;
+        let is_elsewhere = |edge: &u32| tree.graph.edge(*edge).parent != new.parent;
         let elsewhere = in_force.into_iter().chain(tree.graph.edges_below(slot, in_force)).find(is_elsewhere);
         let kept = [in_force, in_force.and(elsewhere)];
-        self.put_move(node, Edge { parent, position, rank }, &|edge| kept.contains(&Some(edge)))
+        self.put_move(node, new, &|edge| kept.contains(&Some(edge)))
     }
 
     /// Moves a node with all below it to the end of the bin, unless it is a child of the bin already.
@@ -71,8 +75,16 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         if tree.top(node) == Some(Parent::Root) {
             return Ok(());
         }
-        let (parent, index) = tree.place_before_bin(slot).unwrap_or((Parent::Root, tree.child_count(Parent::Root)));
-        self.move_to(node, parent, index)
+        let Some(Edge { parent, position, .. }) = tree.edge_before_bin(slot).cloned() else {
+            return self.move_to(node, Parent::Root, tree.child_count(Parent::Root));
+        };
+        let (rank, index) = (tree.rank_of_move(slot, parent)?, tree.count_before(parent, &position));
+        self.sweep(Forest::add_remains);
+        // An index would forget its order to the siblings that are still in the bin.
+        match position.renewed(self.next_dot(1).ok_or(EditError::Exhausted)?) {
+            Some(position) => self.put_at(node, Edge { parent, position, rank }),
+            None => self.move_to(node, parent, index),
+        }
     }
 
     /// Removes a node and all that this replica sees below it. Returns whether it was there.
@@ -174,15 +186,12 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Where a child of the bin was before, if that is below the root.
-    fn place_before_bin(&self, node: u32) -> Option<(Parent, usize)> {
+    fn edge_before_bin(&self, node: u32) -> Option<&Edge> {
         self.edge_of(node).filter(|edge| edge.parent == Parent::Bin)?;
         let mut earlier = self.graph.edges_below(node, self.shape().edge_of(node)).map(|edge| self.graph.edge(edge));
-        let Edge { parent, position, .. } = earlier.find(|edge| edge.parent != Parent::Bin)?;
-        if matches!(parent, Parent::Node(parent) if self.top(*parent) != Some(Parent::Root)) {
-            return None;
-        }
-        let is_before = |other: &u32| self.edge_of(*other).is_some_and(|edge| edge.position < *position);
-        Some((*parent, self.row(*parent)?.chunks().map(|chunk| chunk.partition_point(is_before)).sum()))
+        let is_away =
+            |edge: &&Edge| matches!(edge.parent, Parent::Node(parent) if self.top(parent) != Some(Parent::Root));
+        earlier.find(|edge| edge.parent != Parent::Bin).filter(|edge| !is_away(edge))
     }
 
     /// What is left of removed nodes, and the moves that are passed over. Those would come into force when the shape changes,
@@ -203,4 +212,4 @@ impl<M: Removable> Forest<M> {
 }
 
 /// The rank of a move that only makes room beside a node which was never moved.
-const RANK_OF_SHIFT: u64 = 1;
+pub(super) const RANK_OF_SHIFT: u64 = 1;

@@ -114,6 +114,11 @@ impl<M: Removable> Forest<M> {
         self.graph.find(node).map_or(Observed::Absent, |node| self.edge_of(node).map_or(stray, Edge::observed))
     }
 
+    /// The data of some nodes, without working out the shape.
+    pub(crate) fn samples(&self, count: usize) -> Vec<&M> {
+        self.data.iter().rev().take(count).into_vec()
+    }
+
     pub(super) fn shape(&self) -> &Shape {
         self.shape.get(&self.graph)
     }

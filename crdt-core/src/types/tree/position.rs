@@ -78,6 +78,13 @@ impl Position {
         Self([&self.0[..], &[Digit::new(nth as i64 * WHOLE, dot, false)]].concat().into())
     }
 
+    /// A position for the edge with this dot, before all that writers put behind this one. It grows only the first time.
+    pub(super) fn renewed(&self, dot: Dot) -> Option<Self> {
+        const NUMBER: i64 = -(1 << 22) * WHOLE;
+        let stem = &self.0[..self.0.len() - usize::from(self.0.len() > 1 && self.0[self.0.len() - 1].number == NUMBER)];
+        (stem.len() < DIGITS_MAX).then(|| Self([stem, &[Digit::new(NUMBER, dot, false)]].concat().into()))
+    }
+
     /// The dot of the edge that it was made for. Copies of that edge have other dots, and the same origin.
     pub(super) fn origin(&self) -> Dot {
         self.0[self.0.len() - 1].dot()

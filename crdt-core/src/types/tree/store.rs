@@ -11,6 +11,7 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Task;
 use crate::ordered::Ordered;
 use crate::small::BTreeSet;
+use crate::visibility::{Detail, Hidden};
 use crate::{COUNTER_MAX, Dot, DotRun, DotStore, Edit, Removable, Undoing};
 
 /// What a dot takes in the bytes if its replica is not in the table, about.
@@ -77,18 +78,31 @@ impl<M: Removable> Forest<M> {
     }
 
     /// Does a task for an edge of a node.
-    fn answer(&self, id: Dot, is_birth: bool, undoing: &mut Undoing) {
-        let graph = &self.graph;
+    fn answer(&self, id: Dot, edge: &Edge, undoing: &mut Undoing) {
+        let (graph, is_birth) = (&self.graph, edge.is_birth());
+        let (node, edges) = (graph.nodes.slot(&id), |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge)));
+        let has_birth = |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
         match undoing.task {
-            Task::Remove | Task::Reveal if is_birth => {
-                if let Some(node) = graph.nodes.slot(&id) {
+            Task::Reveal { going } if has_birth(going) => {}
+            Task::Remove | Task::Reveal { .. } if is_birth => {
+                if let Some(node) = node {
                     self.visit_node(node, &mut |dots, _| _ = undoing.dependents.insert_dots(dots));
                 }
-                if matches!(undoing.task, Task::Reveal) {
+                if matches!(undoing.task, Task::Reveal { .. }) {
                     for node in self.shape().dependents(graph, id) {
                         undoing.dependents.extend(graph.edges_of(node).next().map(|birth| graph.dot(birth)));
                     }
                 }
+            }
+            Task::Sight(_, Detail::Entry | Detail::All) => {
+                node.into_iter().for_each(|node| self.judge(node, edge, &mut undoing.sight))
+            }
+            Task::Copies(_) => undoing.rivals = node.map(|node| edges(node).collect()),
+            Task::Near { .. } => {
+                if let Some(node) = node.filter(|node| !graph.exists(*node)) {
+                    self.visit_node(node, &mut |dots, _| _ = undoing.dependents.insert_dots(dots));
+                }
+                node.iter().chain(self.shape().unswept.iter()).for_each(|node| undoing.dependents.extend(edges(*node)));
             }
             Task::Overruled => {
                 for node in self.shape().overruled.iter() {
@@ -108,6 +122,8 @@ impl<M: Removable> DotStore for Forest<M> {
     type Cursor<'a> = Edit<'a, Self>;
 
     const KIND: Kind = Kind::Tree;
+
+    crate::plain::apply::plain_methods!();
 
     fn with_seed(seed: u64) -> Self {
         let (graph, shape) = (Graph::with_seed(seed), LazyShape::default());
@@ -222,10 +238,21 @@ impl<M: Removable> DotStore for Forest<M> {
                 What::Data(data) => M::undo(data, None, None, undoing),
             };
         }
-        if now.is_some_and(|tree| tree.contains(*node)) {
+        if let Some((graph, slot)) = now.and_then(|tree| Some((&tree.graph, tree.graph.find(*node)?))) {
             undoing.items_there += 1;
+            if let Task::Copies(_) = undoing.task {
+                let births = graph.edges_of(slot).take_while(|edge| graph.edge(*edge).is_birth());
+                undoing.restorers.extend(births.map(|birth| graph.dot(birth)).filter(|birth| birth != node));
+            }
         } else {
             undoing.items_gone += 1;
+            if let Task::Sight(_, detail) = undoing.task {
+                (undoing.sight.hidden, undoing.sight.origin) = (Some(Hidden::Removed), Some(*node));
+                if let Some(birth) = Self::new_birth(now.filter(|_| detail == Detail::All), *node) {
+                    *what = What::Edge(birth);
+                }
+                return;
+            }
             if matches!(undoing.task, Task::Look | Task::Remove) {
                 undoing.hidden_in = Some(*node);
                 // As for a whole item: all entries have this rival while the node is gone, so all come back or none.
@@ -237,7 +264,7 @@ impl<M: Removable> DotStore for Forest<M> {
                 let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));
                 M::undo(data, now, removed, undoing);
             }
-            What::Edge(edge) => now.into_iter().for_each(|tree| tree.answer(*node, edge.is_birth(), undoing)),
+            What::Edge(edge) => now.into_iter().for_each(|tree| tree.answer(*node, edge, undoing)),
         }
     }
 

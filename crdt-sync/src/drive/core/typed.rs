@@ -95,6 +95,10 @@ impl<S: Data> Core<S> {
         self.typed_input(|machine, now| machine.replica.stamp(now))
     }
 
+    pub(in crate::drive) fn with_replica<R>(&self, f: impl FnOnce(&mut Replica<S>, Now) -> R) -> R {
+        self.typed_input(|machine, now| f(&mut machine.replica, now))
+    }
+
     pub(in crate::drive) fn take_former_id(&self) {
         self.typed_input(|machine, now| machine.replica.take_former_id(now));
     }

@@ -81,7 +81,11 @@ impl<S: DotStore> Replica<S> {
         Ok(edited)
     }
 
-    fn try_edit_changes<R, E>(
+    /// The same with a closure that can fail, as in [`try_edit`](Self::try_edit).
+    ///
+    /// # Errors
+    /// As that.
+    pub fn try_edit_changes<R, E>(
         &mut self,
         now: Now,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,

@@ -114,6 +114,7 @@ impl<S: DotStore> Replica<S> {
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
             quota: Quota::default(),
+            conflicts: None,
             events: VecDeque::new(),
             stats: Stats::default(),
             config,

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crdt_core::plain::Shape;
 use crdt_core::small::Nested as _;
-use crdt_core::{Change, Dot, DotSet, DotStore, Merge as _, Moves, Observed, ReplicaId};
+use crdt_core::{Change, Conflict, ConflictWatch, Dot, DotSet, DotStore, Merge as _, Moves, Observed, ReplicaId};
 
 use super::connect::{CANCEL, HELLO};
 use crate::replica::Replica;
@@ -275,6 +276,14 @@ impl<S: DotStore> Replica<S> {
 
     /// Merges a delta; says which dots it moved, and what a reader sees differently.
     pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
+        let merging = self.conflicts.is_some().then(|| ConflictWatch::before(&self.state, &delta));
+        let merged = self.merge_into_state(delta);
+        let conflicts = self.conflicts.as_mut().zip(merging).map(|(watch, merging)| watch.after(&self.state, &merging));
+        self.events.extend(conflicts.filter(|all| !all.is_empty()).map(Event::Conflicts));
+        merged
+    }
+
+    fn merge_into_state(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
         self.quota.note_merge(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);
@@ -349,6 +358,12 @@ impl<S: DotStore> Replica<S> {
     /// [`Config::report_places`](crate::Config::report_places).
     pub fn report_places(&mut self, wanted: bool) {
         self.config.report_places = wanted;
+    }
+
+    /// Returns the conflicts in what this shape shows, and tells of later ones as [`Event::Conflicts`]. `None` ends that.
+    pub fn watch_conflicts(&mut self, shape: Option<Shape>) -> Vec<Conflict> {
+        self.conflicts = shape.map(|shape| Box::new(ConflictWatch::new(shape)));
+        self.conflicts.as_mut().map(|watch| watch.look(&self.state)).unwrap_or_default()
     }
 
     pub(super) fn tell(&mut self, news: News) {

@@ -59,6 +59,17 @@ export class Writer {
     for (let at = 0; at < 8; at++) this.#bytes[this.#at++] = NUMBER_BYTES[at] as number;
   }
 
+  u32(int: number): void {
+    this.#room(4);
+    for (let shift = 0; shift < 32; shift += 8) this.#bytes[this.#at++] = int >>> shift;
+  }
+
+  /** A length of four bytes, and that many bytes. */
+  block(bytes: Uint8Array): void {
+    this.u32(bytes.length);
+    this.raw(bytes);
+  }
+
   /** A number from 0 up, seven bits a byte, the lowest first. */
   varint(int: number | bigint): void {
     if (typeof int === "bigint") {

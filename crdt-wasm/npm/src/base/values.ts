@@ -10,7 +10,7 @@ import { placed } from "./path.js";
  *   Use `bigint` for integers above 2^53: a `number` of that size may have lost digits, so it counts as a fraction. `-0` is
  *   stored as `0`.
  * * `undefined`, `NaN`, infinities, functions, class instances (except `Uint8Array`) and strings with half a surrogate pair throw
- *   `BAD_VALUE`, because they could not be restored exactly.
+ *   `BAD_VALUE`, because they could not be restored exactly. A property that is `undefined` counts as absent.
  * * A value can be nested 32 levels deep and take up to 512 KiB.
  */
 export type Value =
@@ -76,10 +76,14 @@ function bad(what: string): CrdtError {
 }
 
 /** @throws `BAD_VALUE` for half a surrogate pair. */
-export function writeText(text: string, to: Writer): void {
+export function checkText(text: string): string {
   // Different halves would all be written as the same replacement character.
   if (/\p{Surrogate}/u.test(text)) throw bad("text with half a surrogate pair");
-  to.text(text);
+  return text;
+}
+
+export function writeText(text: string, to: Writer): void {
+  to.text(checkText(text));
 }
 
 function writeInt(int: number | bigint, to: Writer): void {
@@ -92,7 +96,7 @@ function writeInt(int: number | bigint, to: Writer): void {
   }
 }
 
-function writeValue(value: Value, to: Writer, way: Way): void {
+export function writeValue(value: Value, to: Writer, way: Way): void {
   switch (typeof value) {
     case "string":
       to.byte(Tag.Text);
@@ -137,7 +141,7 @@ function writeObject(value: Exclude<Value & object, null>, to: Writer, way: Way)
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) {
     throw bad(`an instance of ${value.constructor?.name || "a class"} is no value: turn it into plain data`);
   }
-  const fields = Object.entries(value).sort(([left], [right]) => byCodePoint(left, right));
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined).sort(([left], [right]) => byCodePoint(left, right));
   to.byte(Tag.Record);
   to.varint(fields.length);
   for (const [name, field] of fields) {
@@ -165,8 +169,7 @@ function isHalf(code: number): boolean {
 }
 
 /** The next value, frozen. */
-export function readValue(from: Reader, depth = 0): Value {
-  const tag = from.byte();
+export function readValue(from: Reader, depth = 0, tag = from.byte()): Value {
   switch (tag) {
     case Tag.Null:
       return null;

@@ -1,6 +1,7 @@
 import { type Bytes, hex, isBytes, utf8 } from "../base/bytes.js";
 import type { Batch } from "../fields/change.js";
 import { broadcast, canBroadcast, isBroadcast } from "./broadcast.js";
+import type { Conflict } from "./conflicts.js";
 import type { Hub, Port } from "./port.js";
 import { notAsync } from "../calls/asks.js";
 import { CrdtError } from "../base/errors.js";
@@ -302,6 +303,34 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   onChange(listener: (batch: Batch) => void): () => void {
     return this.inside.core.onChange(listener);
+  }
+
+  /**
+   * Calls a function for each edit that a concurrent one has hidden: first for those that the document holds, then for each new one.
+   * Later edits sweep hidden ones away, so call this right after opening.
+   * @returns a function that removes the listener.
+   */
+  onConflict(listener: (conflict: Conflict) => void): () => void {
+    return this.inside.conflicts.listen(listener);
+  }
+
+  /** The hidden edits that the document still holds. It looks through all of it. */
+  conflicts(): readonly Conflict[] {
+    return this.inside.conflicts.all();
+  }
+
+  /**
+   * Writes a hidden edit again, in place of what shows. An item that it lies in comes back: whole if `onConflict` saw its removal
+   * hide the edit, and else with this edit alone.
+   * @throws `OUT_OF_RANGE` if a move would close a cycle or its parent is gone, or if the text of a mark is gone.
+   */
+  writeAgain(conflict: Conflict, options: { origin?: unknown } = {}): void {
+    this.inside.conflicts.settle(conflict, true, options.origin);
+  }
+
+  /** Drops a hidden edit, so that it is not told again after the next opening, on any replica. */
+  dismiss(conflict: Conflict): void {
+    this.inside.conflicts.settle(conflict, false);
   }
 
   /**

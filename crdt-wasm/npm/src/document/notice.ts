@@ -12,6 +12,8 @@ export type Notice =
    * `path`. The other one is kept and passed on, but not shown.
    */
   | { readonly kind: "otherKind"; readonly path: Path; readonly found: Kind }
+  /** Replicas have run this migration on different data, and one result stays. `readAs` shows all edits of the old fields. */
+  | { readonly kind: "migrated"; readonly name: string }
   /** Another replica used the same id, for example because a browser profile was copied. This replica continues with a new id. */
   | { readonly kind: "replicaChanged"; readonly replicaId: string }
   /**

@@ -3,6 +3,7 @@ import { Asks } from "../calls/asks.js";
 import { type Bytes, hex, type Reader, unhex, Writer } from "../base/bytes.js";
 import { Commits } from "../calls/commits.js";
 import { type Committed, Core } from "../fields/core.js";
+import { Conflicts } from "./conflicts.js";
 import { Deferred } from "../base/deferred.js";
 import { Earlier } from "../store/earlier.js";
 import { CrdtError } from "../base/errors.js";
@@ -58,6 +59,9 @@ export class Inside implements Outputs {
   readonly acks: Acks;
   readonly asks: Asks;
   readonly commits: Commits;
+  readonly conflicts: Conflicts;
+  /** What runs after edits have arrived, by name. */
+  readonly afterArrival = new Map<string, () => void>();
   /** Rights were asked for under this id: they would be lost with it. */
   keepsId = false;
   readonly keeper: Keeper | undefined;
@@ -115,10 +119,11 @@ export class Inside implements Outputs {
       this.machine,
       schema,
       (committed, origin) => this.#committed(committed, origin),
-      (at, value) => this.#notice({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
-      (at, found) => this.#notice({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
+      (at, value) => this.notice({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
+      (at, found) => this.notice({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
     );
     this.asks = new Asks(this.core, voters.voters !== undefined, (ticket) => this.reach(ticket));
+    this.conflicts = new Conflicts(this.core);
     this.commits = new Commits(this.asks);
     if (stored) {
       this.core.stores = true;
@@ -127,7 +132,7 @@ export class Inside implements Outputs {
       this.keeper.loaded(stored.loaded);
     }
     this.status = new StatusField(() => this.#look(), this.deferred);
-    if (kept?.rolledBack) this.#notice({ kind: "rolledBack" });
+    if (kept?.rolledBack) this.notice({ kind: "rolledBack" });
     // A write that was begun when a page goes is still done.
     if (kept) page.addEventListener?.("pagehide", this.#leave);
     this.machine.poll();
@@ -156,8 +161,8 @@ export class Inside implements Outputs {
     this.#identity = "ephemeral";
     this.#made = move.count;
     this.core.moved(move, from, this.source);
-    this.#notice({ kind: "replicaChanged", replicaId: move.to });
-    this.#notice({ kind: "reissued", edits: move.count, replicaId: move.to });
+    this.notice({ kind: "replicaChanged", replicaId: move.to });
+    this.notice({ kind: "reissued", edits: move.count, replicaId: move.to });
   }
 
   /** What a document with only this state shows. */
@@ -183,7 +188,7 @@ export class Inside implements Outputs {
     const givenUp = () => {
       links?.closeAll();
       this.#endPending(-1, cause);
-      this.#notice({ kind: "lost", cause }, "");
+      this.notice({ kind: "lost", cause }, "");
       this.status.update();
     };
     // What breaks it each time is not opened for ever.
@@ -202,13 +207,14 @@ export class Inside implements Outputs {
       this.#takeId(this.#storedId);
       this.#guard(keeper.kept);
       this.core.reopen();
+      this.conflicts.reopen();
     } catch (error) {
       // It broke again, of which this is told by itself.
       if (CrdtError.is(error) && error.code === "POISONED") return;
       return givenUp();
     }
     resume?.();
-    this.#notice({ kind: "reopened", cause });
+    this.notice({ kind: "reopened", cause });
     this.status.update();
     machine.wake();
   }
@@ -313,7 +319,7 @@ export class Inside implements Outputs {
     this.machine.adopt(randomBytes(16), 1);
     this.#identity = "ephemeral";
     this.#made = 0;
-    this.#notice({ kind: "replicaChanged", replicaId: this.machine.replica });
+    this.notice({ kind: "replicaChanged", replicaId: this.machine.replica });
     this.machine.wake();
   }
 
@@ -340,7 +346,7 @@ export class Inside implements Outputs {
     };
   }
 
-  #notice(notice: Notice, once?: string): void {
+  notice(notice: Notice, once?: string): void {
     if (once !== undefined) {
       const key = `${notice.kind} ${once}`;
       if (this.#told.has(key)) return;
@@ -352,7 +358,7 @@ export class Inside implements Outputs {
   }
 
   refused(link: Link, cause: unknown): void {
-    this.#notice({ kind: "refused", link, cause });
+    this.notice({ kind: "refused", link, cause });
   }
 
   /** Who listens first is told what happened before, while the document was opened for example. */
@@ -418,7 +424,7 @@ export class Inside implements Outputs {
   #stored(): void {
     const failure = this.keeper?.failure;
     if (failure) {
-      this.#notice({ kind: "storageFailed", cause: failure.cause }, "");
+      this.notice({ kind: "storageFailed", cause: failure.cause }, "");
       for (const { done } of this.#pending) done.emit(failure);
     }
     this.status?.update();
@@ -496,6 +502,7 @@ export class Inside implements Outputs {
 
   changed(changes: Reader): void {
     this.core.changed(changes, this.source);
+    for (const task of this.afterArrival.values()) this.deferred.add(() => this.core.closed || task());
     this.#moveIn();
   }
 
@@ -529,23 +536,23 @@ export class Inside implements Outputs {
         this.#startAnew();
         break;
       case Happened.Equivocation:
-        this.#notice({ kind: "duplicateId", replica: hex(from.raw(16)), counter: from.float() });
+        this.notice({ kind: "duplicateId", replica: hex(from.raw(16)), counter: from.float() });
         break;
       case Happened.Diverged:
         from.u32();
-        this.#notice({ kind: "diverged" });
+        this.notice({ kind: "diverged" });
         break;
       case Happened.Skewed: {
         const replica = hex(from.raw(16));
-        this.#notice({ kind: "clockSkew", replica, aheadMs: from.float() }, replica);
+        this.notice({ kind: "clockSkew", replica, aheadMs: from.float() }, replica);
         break;
       }
       case Happened.BadFrame:
-        this.#notice({ kind: "badFrame" });
+        this.notice({ kind: "badFrame" });
         break;
       case Happened.TooLarge:
         if (!this.links) from.u32();
-        this.#notice({ kind: "tooLarge" });
+        this.notice({ kind: "tooLarge" });
         break;
       case Happened.Dormant:
       case Happened.Retired:
@@ -554,11 +561,11 @@ export class Inside implements Outputs {
       case Happened.NotLent:
         from.u32();
         from.byte();
-        this.#notice({ kind: "notLent" });
+        this.notice({ kind: "notLent" });
         break;
       case Happened.ReadOnly:
         from.u32();
-        this.#notice({ kind: "readOnly" });
+        this.notice({ kind: "readOnly" });
         break;
       case Happened.Lent:
         this.#lent = { id: from.raw(16).slice(), next: from.float() };
@@ -570,7 +577,10 @@ export class Inside implements Outputs {
         this.#moved(from);
         break;
       case Happened.Contested:
-        this.#notice({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
+        this.notice({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
+        break;
+      case Happened.Conflicts:
+        for (const conflict of this.conflicts.read(from)) this.deferred.add(() => this.conflicts.listeners.emit(conflict));
         break;
       case Happened.AsksForReaders:
         void this.keeper?.lookForReaders();

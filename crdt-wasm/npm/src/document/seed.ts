@@ -54,14 +54,16 @@ function partsOf(at: Spot, data: unknown, room = KEYS_MAX): Part[] {
   }
   const entries = kind === "map" && whole ? at.entries(data) : undefined;
   if (!entries || entries.size > room) return assigning(data);
-  return Array.from(entries, ([key, value]) => ({
+  return [...entries].filter(([, value]) => value !== undefined).map(([key, value]) => ({
     write: (root) => (fieldIn(root) as WholeMap<unknown, unknown, Key>).set(key),
     inside: partsOf(at.below(key), value, room / entries.size),
   }));
 }
 
-/** The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
-function written(schema: Schema, around: Bytes | undefined, write: Part["write"]): Bytes {
+const seedWriter = (draft: Bytes): Uint8Array => answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES);
+
+/** @internal The writer is named after the bytes, not after the data: a release that writes the data differently must use other dots. */
+export function written(schema: Schema, around: Bytes | undefined, write: Part["write"], writerOf = seedWriter): Bytes {
   const by = (writer: Uint8Array) =>
     stateOf(schema, around, (doc) => {
       const { machine, core } = doc.inside;
@@ -72,8 +74,7 @@ function written(schema: Schema, around: Bytes | undefined, write: Part["write"]
         write(core.root);
       });
     });
-  const draft = by(new Uint8Array(16).fill(1));
-  return by(answerOf(seam.scope_of(utf8(hex(draft)))).raw(16).slice().fill(0, 0, LOW_BYTES));
+  return by(writerOf(by(new Uint8Array(16).fill(1))));
 }
 
 function stateOf(schema: Schema, initial: Bytes | undefined, fill: (doc: Doc<Schema>) => void): Bytes {
@@ -99,12 +100,15 @@ export function plantSeed<S extends Schema>(doc: Doc<S>, seed: Uint8Array): bool
 
 /**
  * All of a document, as `initial` for one with another name. Items keep their ids, and fields outside the schema are copied, too.
+ * What no reader sees is left out, as `erase` removes it. With `hidden`, the copy is exact.
  *
  * ```ts
  * const copy = await openDoc({ schema, store, documentId: newDocumentId(), initial: await copyOf(doc) });
  * ```
  */
-export async function copyOf<S extends Schema>(doc: Doc<S>): Promise<Bytes> {
+export async function copyOf<S extends Schema>(doc: Doc<S>, options?: { hidden?: boolean } | number): Promise<Bytes> {
+  // `docs.map(copyOf)` passes an index.
+  if (typeof options !== "object" || !options.hidden) return doc.inside.exportStored("copyOf", seam.encode_shown);
   return withoutName(await doc.inside.exportStored("copyOf", seam.encode));
 }
 

@@ -25,7 +25,8 @@ export function send(doc: StoredDoc<Schema>, server: Hub, wanted: Promise<void>)
     const look = () => {
       const { state } = link.status.snapshot();
       if (state === "offline" || state === "refused") resolve(state);
-      return doc.status.snapshot().unacked === 0;
+      // It also takes what the server has. So the next opening finds the conflicts of these edits, even if others have swept them since.
+      return doc.status.snapshot().server === "synced";
     };
     void Promise.race([doc.until(look, { within: TRY_MS }), wanted]).catch(() => {}).then(() => resolve(undefined));
   });

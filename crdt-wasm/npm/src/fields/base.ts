@@ -1,4 +1,4 @@
-import { assign } from "./assign.js";
+import { assign } from "./plain/assign.js";
 import type { Bytes } from "../base/bytes.js";
 import type { Batch } from "./change.js";
 import type { Core } from "./core.js";

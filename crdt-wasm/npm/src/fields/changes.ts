@@ -3,9 +3,9 @@ import type { Change } from "./change.js";
 import type { Core } from "./core.js";
 import type { Path } from "../base/field.js";
 import type { Base } from "./base.js";
-import { readId } from "./ids.js";
-import { PLACES_MAX } from "./spot.js";
-import { isHidden, JsonValue } from "./json.js";
+import { JsonRoot } from "./json/field.js";
+import { JsonMirror } from "./json/mirror.js";
+import { type RawStep, readPath, Step } from "./plain/read.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
@@ -45,13 +45,6 @@ const enum Seen {
   Revision = 80,
 }
 
-const enum Step {
-  Field,
-  Key,
-  Element,
-  Item,
-}
-
 type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
 
 /** What came to a set or a list, what went, and what was moved. */
@@ -63,7 +56,7 @@ interface Group {
 /** One change as Rust tells it: from the deepest place with a handle, the way to what is different. */
 export interface RawChange {
   readonly handle: number;
-  readonly steps: readonly { readonly tag: number; readonly value: Value }[];
+  readonly steps: readonly RawStep[];
   readonly before: Observed;
   readonly after: Observed;
 }
@@ -72,10 +65,7 @@ export function readChanges(from: Reader): RawChange[] {
   const changes: RawChange[] = [];
   for (let left = from.u32(); left > 0; left--) {
     const handle = from.u32();
-    const steps = Array.from({ length: from.byte() }, () => {
-      const tag = from.byte();
-      return { tag, value: tag === Step.Field ? from.blockText() : tag === Step.Item ? readId(from) : readValue(from) };
-    });
+    const steps = readPath(from);
     changes.push({ handle, steps, before: readObserved(from), after: readObserved(from) });
   }
   return changes;
@@ -99,7 +89,8 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
     up.up?.note(up.name);
     yield up;
   }
-  for (const { tag, value } of steps) {
+  for (const [depth, { tag, value }] of steps.entries()) {
+    if (at instanceof JsonRoot) return at.noteAt(steps.slice(depth));
     if (at instanceof LwwMap || tag === Step.Element) {
       // What is there now may not be said, or be said of a field of another kind under the same name.
       if (at?.core.mixed || after.tag === Seen.Crowded || (before.tag === Seen.Absent && after.tag === Seen.Absent)) at?.drop();
@@ -122,18 +113,36 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
 export class Telling {
   readonly #core: Core;
   readonly #known = new Map<string, Set<string | number>>();
+  /** Each field of JSON that is not empty, and those of them that were written. */
+  readonly #mirrors = new Map<string, JsonMirror>();
+  readonly #written = new Map<JsonMirror, JsonRoot>();
 
   constructor(core: Core) {
     this.#core = core;
     this.#learn(core.root);
   }
 
+  /** Whether changes of JSON wait until all that is in the document was reported. */
+  get isBehind(): boolean {
+    return this.#written.size > 0;
+  }
+
+  #noteJson(at: JsonRoot, path: readonly RawStep[]): undefined {
+    const mirror = this.#mirrors.get(idOf(at)) ?? new JsonMirror();
+    this.#mirrors.set(idOf(at), mirror);
+    this.#written.set(mirror, at);
+    mirror.note(path);
+  }
+
+  #follow(at: JsonRoot, mirror: JsonMirror, changes?: Change[]): void {
+    this.#written.delete(mirror);
+    if (mirror.follow(at, changes).isEmpty) this.#mirrors.delete(idOf(at));
+    else this.#mirrors.set(idOf(at), mirror);
+  }
+
   #learn(at: Base<unknown>): void {
     if (!hasMap(at.type)) return;
-    if (at instanceof JsonValue && at.path.length < PLACES_MAX) {
-      const container = at.shown();
-      if (container) this.#learn(container);
-    }
+    if (at instanceof JsonRoot) this.#follow(at, new JsonMirror());
     if (at instanceof StructField) for (const name of Object.keys(at.type.fields ?? {})) this.#learn(at.part(name));
     if (at instanceof GrowMap) {
       const keys = at.readKeys();
@@ -174,7 +183,6 @@ export class Telling {
       const [was, is] = [raw.before.tag, raw.after.tag];
       // A tombstone: only the keys above it may be different.
       if (was === Seen.Absent && is === Seen.Absent) continue;
-      if (is !== Seen.Absent && isHidden(at)) continue;
       if (hasItems(at.up) && element === undefined && was <= Seen.Present && is <= Seen.Present) {
         note(at.up, at.name, raw);
         continue;
@@ -199,6 +207,7 @@ export class Telling {
     for (const { change, items } of groups.values()) {
       for (const [item, was, is] of items.values()) (was ? (is ? change.moved : change.removed) : is ? change.added : undefined)?.push(item);
     }
+    if (this.isBehind && this.#core.isTold) for (const [mirror, at] of this.#written) this.#follow(at, mirror, changes);
     for (const [map, keys] of maps) this.#compare(map, keys, changes);
     return changes.filter((change) => !("added" in change) || change.added.length + change.removed.length > 0 || ("moved" in change && change.moved.length > 0));
   }
@@ -214,14 +223,10 @@ export class Telling {
       else maps.set(map, new Set([key]));
     };
     for (let below = at; below; below = below.up) if (below.up instanceof GrowMap) touch(below.up, below.name);
-    for (const { tag, value } of steps) {
+    for (const [depth, { tag, value }] of steps.entries()) {
+      if (at instanceof JsonRoot) return this.#noteJson(at, steps.slice(depth));
       if (tag === Step.Element) return at && { at, element: value };
       if (at instanceof LwwMap) return typeof value === "string" ? { at, entry: value } : undefined;
-      // A register and its containers have one name, so the handle may be that of any of them.
-      if (at?.up?.type.item?.json) {
-        if (at.path.length >= PLACES_MAX) return undefined;
-        at = (at.up.child(at.name) as JsonValue).container(tag === Step.Item ? "list" : "map");
-      }
       if (tag === Step.Field && at instanceof StructField) at = at.byKey(value as string);
       else if (tag === Step.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
         touch(at, value);
@@ -239,7 +244,7 @@ export class Telling {
     const known = this.#known.get(id) ?? new Set();
     const [added, removed]: [Value[], Value[]] = [[], []];
     for (const key of keys) {
-      const there = map.has(key) && !(map.item.json && isHidden(map.child(key)));
+      const there = map.has(key);
       if (there === known.has(key)) continue;
       (there ? added : removed).push(key);
       if (there) known.add(key);
@@ -276,7 +281,7 @@ function idOf(at: Base<unknown>): string {
 }
 
 function hasMap(type: AnyType | undefined): boolean {
-  return (type?.json ?? type?.item?.json) !== undefined || hasKind(type, ["map", "growMap"]);
+  return hasKind(type, ["map", "growMap"]);
 }
 
 const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {

@@ -5,7 +5,8 @@ import { CrdtError } from "../base/errors.js";
 import type { Base } from "./base.js";
 import { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
 import { Flag } from "./flag.js";
-import { JsonRoot, JsonValue } from "./json.js";
+import { JsonRoot } from "./json/field.js";
+import { shapeOf } from "./plain/write.js";
 import { WholeMap } from "./wholemap.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
@@ -48,9 +49,8 @@ const CLASSES = {
   tree: TreeField,
 } satisfies Record<Kind, unknown>;
 
-function classOf({ kind, json, item, whole }: AnyType): unknown {
-  if (kind === "map") return whole ? WholeMap : item?.json ? JsonRoot : MapField;
-  return json ? JsonValue : CLASSES[kind];
+function classOf({ kind, json, whole }: AnyType): unknown {
+  return json ? JsonRoot : kind === "map" && whole ? WholeMap : CLASSES[kind];
 }
 
 const NO_KEY = new Uint8Array();
@@ -143,6 +143,7 @@ export class Core {
     readonly told: (at: Base<unknown>, found: Kind) => void,
   ) {
     this.root = new StructField(this, undefined, "", NO_KEY, { kind: "struct", fields: schema }, 0);
+    ok(seam.set_shape(this.doc, shapeOf(this.root.type)));
     // Every field of the schema gets its handle now.
     const make = (struct: StructField): void => {
       this.#structs.push(struct);
@@ -169,6 +170,7 @@ export class Core {
         else this.nodes.set(handle, part);
       }
     };
+    ok(seam.set_shape(this.doc, shapeOf(this.root.type)));
     hold(this.root);
     ok(seam.set_changes(this.doc, (this.#report = Report.Nothing)));
     if (this.eager) seam.set_deltas(this.doc, 1);
@@ -403,7 +405,7 @@ export class Core {
 
   #take(from: Reader, origin: unknown, local: boolean, isKnown = local): boolean {
     const raws = readChanges(from);
-    if (raws.length === 0) return false;
+    if (raws.length === 0 && !this.#telling?.isBehind) return false;
     // One frame may bring several records, and each of them may change the same text.
     const changesAt = new Map<Base<unknown>, (readonly Splice[])[]>();
     for (const raw of raws) {

@@ -1,5 +1,6 @@
 import { Base } from "./base.js";
 import { type Weak, weak } from "../base/host.js";
+import { readItems } from "./plain/read.js";
 import type { AnyType } from "./schema.js";
 import type { Value } from "../base/values.js";
 
@@ -53,10 +54,10 @@ export abstract class Entries<V, S, K extends string | number> extends Base<V> {
     return entry;
   }
 
-  /** @internal The snapshots of these entries. They are kept, and no others. If most are new, `readAll` reads them at once. */
-  keepOnly(keys: readonly K[], readAll: (() => S[]) | undefined): S[] {
+  /** @internal The snapshots of these entries. They are kept, and no others. If most are new, they are read at once. */
+  keepOnly(keys: readonly K[]): S[] {
     const [before, snapshots, kept] = [this.#bare, new Map<K, S>(), new Map<K, Base<S>>()];
-    const all = keys.length > 2 * (this.kept.size + (before?.snapshots.size ?? 0)) ? readAll?.() : undefined;
+    const all = keys.length > 2 * (this.kept.size + (before?.snapshots.size ?? 0)) ? readItems(this as Base<unknown>) : undefined;
     const values = keys.map((key, at) => {
       const isBare = before?.isFresh && before.snapshots.has(key);
       if (isBare || (all && !this.#known(key))) {

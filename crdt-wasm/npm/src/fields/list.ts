@@ -1,6 +1,5 @@
-import { planItem } from "./assign.js";
+import { planItem } from "./plain/assign.js";
 import type { Base } from "./base.js";
-import { hasColumns, readColumn } from "./columns.js";
 import { Entries } from "./entries.js";
 import { bytesOfId, counterOf, readId } from "./ids.js";
 import { Order } from "./order.js";
@@ -226,8 +225,7 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
     this.#items ??= new Order({
       readAll: () => {
         const ids = this.#readOrder();
-        const inColumns = () => readColumn(this.child(ids[0] as string), ids.length) as S[];
-        return [ids, this.keepOnly(ids, hasColumns(this.item) ? inColumns : undefined)];
+        return [ids, this.keepOnly(ids)];
       },
       indexOf: (id) => {
         const index = this.indexOf(id);

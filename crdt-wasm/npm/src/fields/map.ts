@@ -59,7 +59,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
   }
 
   /** @internal */
-  readKeys(wanted = this.item.kind): K[] {
+  readKeys(): K[] {
     return this.reach((handle) => {
       const from = answerOf(seam.read(this.core.doc, handle));
       const keys: K[] = [];
@@ -67,7 +67,7 @@ export class GrowMap<F, S, K extends string | number = string, L extends boolean
         const kind = from.byte();
         const key = readValue(from);
         // Other programs may use other keys and kinds: that is kept and passed on, and not shown.
-        if (this.takes(key) && kind === KINDS[wanted]) keys.push(key);
+        if (this.takes(key) && kind === KINDS[this.item.kind]) keys.push(key);
       }
       return keys;
     });
@@ -136,7 +136,7 @@ export class MapField<F, S, K extends string | number = string, L extends boolea
   delete(key: K): boolean {
     const bytes = this.bytesOf(key);
     return this.edit((doc, handle) => {
-      const removed = seam.remove(doc, handle, bytes);
+      const removed = seam.remove_keys(doc, handle, bytes);
       const known = removed > 0 ? this.known() : undefined;
       known?.note(key);
       known?.below(key)?.drop();
@@ -147,7 +147,7 @@ export class MapField<F, S, K extends string | number = string, L extends boolea
   /** Removes all keys, with all that this replica has seen under them. */
   clear(): void {
     this.edit((doc, handle) => {
-      const removed = seam.clear(doc, handle);
+      const removed = seam.remove_keys(doc, handle, new Uint8Array());
       if (removed > 0) this.known()?.drop();
       return removed;
     });

@@ -2,7 +2,7 @@ import { CrdtError } from "../base/errors.js";
 import type { Field } from "../base/field.js";
 import type { BoundedCounter, Counter, GCounter, PnCounter } from "./counter.js";
 import type { Flag } from "./flag.js";
-import type { JsonField, JsonObject } from "./json.js";
+import type { JsonField, JsonObject } from "./json/field.js";
 import type { ListField } from "./list.js";
 import type { LwwMap } from "./lwwmap.js";
 import type { GrowMap, MapField } from "./map.js";
@@ -75,8 +75,8 @@ export interface FieldType<F, S, R extends Removable | Fixed> {
   readonly whole?: boolean;
   /** @internal */
   readonly idKey?: string | undefined;
-  /** @internal Of a value in JSON: the types of the containers that it can be. */
-  readonly json?: { readonly [kind in "map" | "list"]: AnyType };
+  /** @internal Whether this map is JSON, and which. */
+  readonly json?: "merged" | "whole";
   readonly [types]?: [F, S, R];
 }
 
@@ -176,17 +176,9 @@ type LwwMapOf<T extends Value, L extends boolean> = FieldType<LwwMap<T, L>, MapS
 function type<F, S, R extends Removable | Fixed>(
   kind: Kind,
   options: FieldOptions & { check?: (value: Value) => boolean; keys?: KeyName; large?: boolean } = {},
-  inside: { item?: AnyType; fields?: Schema; whole?: boolean } = {},
+  inside: { item?: AnyType; fields?: Schema; whole?: boolean; json?: "merged" | "whole" } = {},
 ): FieldType<F, S, R> {
   return Object.freeze({ kind, ...options, ...inside });
-}
-
-function jsonValue(idKey: string | undefined): AnyType {
-  const json = {} as Record<"map" | "list", AnyType>;
-  const item: AnyType = { kind: "lwwRegister", json };
-  json.map = { kind: "map", item };
-  json.list = { kind: "list", whole: true, item, idKey };
-  return item;
 }
 
 /** Containers nest at most this deep. */
@@ -358,8 +350,12 @@ export const t = {
     type<TreeField<FieldOf<T>, SnapshotOf<T>>, TreeSnapshot<SnapshotOf<T>>, Removable>("tree", options, { item }),
 
   /** A JSON object of any shape. Objects merge by key, and arrays by item. It starts as `{}`, and nothing checks that it is a `T`. */
+  wholeJson: <T extends object = JsonObject>(options?: ListOptions) =>
+    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "whole" }),
+
+  /** Like {@link t.wholeJson}, but two new objects or arrays under one key join, and arrays of numbers take far more room. */
   json: <T extends object = JsonObject>(options?: ListOptions) =>
-    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { item: jsonValue(options?.idKey) }),
+    type<JsonField<NoInfer<T>>, NoInfer<T>, Removable>("map", options, { json: "merged" }),
 
   /**
    * A map from which no key can be removed, with a field of any type under each key, such as a {@link t.boundedCounter}. Keys are

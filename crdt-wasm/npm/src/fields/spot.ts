@@ -15,7 +15,7 @@ const [VALUE_LEVELS_MAX, LEVELS_MAX] = [31, 64];
 const ENTRY_BYTES_MAX = 480 << 10;
 
 /** Which container a value of JSON is, if any. */
-export function containerOf(value: unknown): "map" | "list" | undefined {
+function containerOf(value: unknown): "map" | "list" | undefined {
   return typeof value !== "object" || value === null ? undefined : Array.isArray(value) ? "list" : "map";
 }
 
@@ -27,8 +27,6 @@ export class Spot {
     readonly path: readonly Value[],
     /** How many containers are around it in the bytes. */
     readonly levels: number,
-    /** Whether it is in a list of the data. Items are matched by guessing, so none may inherit a field that it leaves out. */
-    readonly isInList: boolean,
     /** Its path in the data, if that is not the one in the document. */
     readonly pathInData?: () => Path,
   ) {}
@@ -36,17 +34,17 @@ export class Spot {
   static of(field: Base<unknown>): Spot {
     let levels = 0;
     for (let { up } = field; up; up = up.up) levels += levelsOf(up.type);
-    return new Spot(field.core, field.type, field.path, levels, false);
+    return new Spot(field.core, field.type, field.path, levels);
   }
 
   below(name: Key, type = this.type.item ?? this.type): Spot {
     const pathInData = this.pathInData && (() => [...this.shownPath, name]);
-    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), this.isInList || this.type.kind === "list", pathInData);
+    return new Spot(this.core, type, [...this.path, name], this.levels + levelsOf(this.type), pathInData);
   }
 
   /** The same place, under another path in errors. */
   shownAs(pathInData: () => Path): Spot {
-    return new Spot(this.core, this.type, this.path, this.levels, this.isInList, pathInData);
+    return new Spot(this.core, this.type, this.path, this.levels, pathInData);
   }
 
   get shownPath(): Path {
@@ -62,25 +60,31 @@ export class Spot {
   }
 
   expected(what: string, data: unknown): CrdtError {
-    if (typeof (data as Partial<Base<unknown>> | null)?.snapshot === "function") return this.refusal(`expected ${what}, not a field: pass its snapshot()`);
-    const found = data === null ? "null" : typeof data === "object" ? (data.constructor?.name ?? "Object") : typeof data;
-    return this.refusal(`expected ${what}, not ${found}`);
+    return this.refusal(`expected ${what}, not ${foundOf(data)}`);
+  }
+
+  encoded(data: unknown, what: "value" | "key"): Uint8Array {
+    try {
+      return encodeValue(data as Value, what);
+    } catch (error) {
+      throw placed(error, this.shownPath);
+    }
+  }
+
+  /** The bytes of a value or key that can be written here. */
+  checked(data: unknown, what: "value" | "key"): Uint8Array {
+    const bytes = this.encoded(data, what);
+    const weight = this.path.reduce((sum: number, step) => sum + 3 * String(step).length, what === "key" ? 0 : bytes.length);
+    if (weight > ENTRY_BYTES_MAX) throw this.refusal(`with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`, "TOO_LARGE");
+    const value = typeof data === "object" ? decodeValue(bytes) : (data as Value);
+    if (depthOf(value) > Math.min(VALUE_LEVELS_MAX, LEVELS_MAX - 1 - this.levels)) throw this.refusal("nested too deep");
+    if (what === "value" && this.#failsCheck(value)) throw this.refusal("the value fails the check of the schema");
+    return bytes;
   }
 
   /** A checked copy of a value or key. */
   value(data: unknown, what: "value" | "key" = "value"): Value {
-    let value = data as Value;
-    try {
-      const bytes = encodeValue(value, what);
-      const weight = this.path.reduce((sum: number, step) => sum + 3 * String(step).length, what === "key" ? 0 : bytes.length);
-      if (weight > ENTRY_BYTES_MAX) throw new CrdtError("TOO_LARGE", `with its path, the ${what} takes more than ${ENTRY_BYTES_MAX} bytes`);
-      if (typeof value === "object") value = decodeValue(bytes);
-    } catch (error) {
-      throw placed(error, this.shownPath);
-    }
-    if (depthOf(value) > Math.min(VALUE_LEVELS_MAX, LEVELS_MAX - 1 - this.levels)) throw this.refusal("nested too deep");
-    if (what === "value" && this.#failsCheck(value)) throw this.refusal("the value fails the check of the schema");
-    return value;
+    return decodeValue(this.checked(data, what));
   }
 
   #failsCheck(value: Value): boolean {
@@ -106,6 +110,12 @@ export class Spot {
     const isNumber = (key: string) => this.type.keys === "number" && String(Number(key)) === key;
     return new Map(Object.entries(data).map(([key, value]) => [isNumber(key) ? Number(key) : key, value]));
   }
+}
+
+/** What some data is, for a message. */
+export function foundOf(data: unknown): string {
+  if (typeof (data as Partial<Base<unknown>> | null)?.snapshot === "function") return "a field: pass its snapshot()";
+  return data === null ? "null" : typeof data === "object" ? (data.constructor?.name ?? "Object") : typeof data;
 }
 
 const levelsOf = ({ kind, whole }: AnyType) => (kind === "list" || kind === "tree" ? 2 : whole ? 3 : 1);

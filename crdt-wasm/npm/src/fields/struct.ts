@@ -2,11 +2,14 @@ import { Base } from "./base.js";
 import { utf8 } from "../base/bytes.js";
 import type { Core } from "./core.js";
 import { type Path, START_SNAPSHOT } from "../base/field.js";
-import { type AnyType, KINDS, type Schema } from "./schema.js";
+import type { AnyType, Schema } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
 
 type Plain = { readonly [name: string]: unknown };
+
+/** So many keys or items of a field are looked at for other types. */
+const SAMPLES = 32;
 
 /** Fixed fields under names. Users see its {@link StructField.face}, which has nothing but the fields and three names. */
 export class StructField extends Base<Plain> {
@@ -15,6 +18,9 @@ export class StructField extends Base<Plain> {
   readonly #face: object;
   /** How many fields were here when it was looked through last. */
   #size = 0;
+  #hasContainers: boolean | undefined;
+  /** The fields in which it has found another type. */
+  #mixed: Set<string> | undefined;
 
   /** @internal */
   constructor(core: Core, up: Base<unknown> | undefined, name: string | number, key: Uint8Array, type: AnyType, handle?: number) {
@@ -52,18 +58,18 @@ export class StructField extends Base<Plain> {
     return field && this.part(field[0]);
   }
 
-  /** Looks for fields of another kind under a name of the schema, where there are more or fewer fields than last time. */
+  /** Looks for data of another type in the fields of the schema. Unless fields came or went, it looks only at the newest keys. */
   survey(): void {
     const { core } = this;
     this.reach((handle) => {
       const size = ok(seam.size(core.doc, handle));
-      if (size === this.#size) return;
+      if (size === this.#size && !(this.#hasContainers ??= Object.values(this.type.fields as Schema).some(({ item, json }) => item ?? json))) return;
+      const from = answerOf(seam.other_types(core.doc, handle, size === this.#size ? 1 : SAMPLES));
       this.#size = size;
-      const from = answerOf(seam.read(core.doc, handle));
-      for (let left = from.u32(); left > 0; left--) {
+      while (!from.done) {
         const [kind, key] = [from.byte(), from.blockText()];
-        const part = this.byKey(key);
-        if (part && KINDS[part.type.kind] !== kind) core.otherKind(part, kind);
+        if (!this.#mixed?.has(key)) core.otherKind(this.byKey(key) as Base<unknown>, kind);
+        (this.#mixed ??= new Set()).add(key);
       }
     });
   }

@@ -1,6 +1,6 @@
 import { readValue } from "../base/values.js";
 import { answerOf, seam } from "../seam/wasm.js";
-import { planItem } from "./assign.js";
+import { planItem } from "./plain/assign.js";
 import { MapField } from "./map.js";
 import type { Plain } from "./schema.js";
 

@@ -32,6 +32,7 @@ export const enum Happened {
   Reissued,
   Contested,
   AsksForReaders,
+  Conflicts,
   Progress = 40,
   OverQuota,
 }

@@ -54,7 +54,7 @@ export function onBroken(listener: (cause: unknown) => void): void {
   breaks.add(listener);
 }
 
-function refused(code: number): CrdtError {
+export function refused(code: number): CrdtError {
   const name = CODES[code];
   if (!name) throw new Error(`unknown error code ${code}`);
   return new CrdtError(name, MESSAGES[name] ?? name);
@@ -82,7 +82,7 @@ export function answerOf(answer: Bytes): Reader {
 const BYTES_MAX = 256 << 20;
 
 /** These calls take or make bytes of any length and depth. All others take what was measured before: a link checks its own frames. */
-const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve", "restore", "successive"];
+const TAKES_ANY: readonly string[] = ["encode", "load", "load_copy", "merge", "delta_since", "scope_of", "gossip", "join", "resolve", "restore", "successive", "encode_shown", "erase_hidden", "conflicts", "settle_conflict"];
 
 /**
  * Every function of the seam, guarded: before the bytes are there it is `NOT_READY`, and a trap, which is a bug of ours,

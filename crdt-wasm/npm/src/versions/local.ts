@@ -63,7 +63,7 @@ class InStore<S extends Schema> implements Archive {
   }
 
   async save(name: string | undefined): Promise<Version> {
-    const [named, copy] = [encodeValue(name ?? null).slice(), copyOf(this.#doc)];
+    const [named, copy] = [encodeValue(name ?? null).slice(), copyOf(this.#doc, { hidden: true })];
     // Its turn is taken now, so that a later erasure finds it.
     const saved = this.#inTurn(async () => {
       const state = await copy;

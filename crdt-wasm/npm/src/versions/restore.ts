@@ -1,6 +1,5 @@
 // Two ways to make a document look like a version. Each returns the places that it has left alone.
 import type { Path } from "../base/field.js";
-import { encodeValue, type Value } from "../base/values.js";
 import { readChanges } from "../fields/changes.js";
 import type { Core } from "../fields/core.js";
 import type { AnyType, Kind } from "../fields/schema.js";
@@ -9,7 +8,7 @@ import { answerOf, seam } from "../seam/wasm.js";
 /** @internal Puts the entries back. That needs all edits of the version. */
 export function restoreEntries(core: Core, state: Uint8Array, origin: unknown): Path[] {
   core.admit(core.root);
-  const from = answerOf(seam.restore(core.doc, state, encodeValue(redIn(core.root.type))));
+  const from = answerOf(seam.restore(core.doc, state));
   // What the schema does not name has only the handle of the root.
   const places = readChanges(from).filter(({ handle }) => handle !== 0);
   core.undone(from, origin);
@@ -32,11 +31,4 @@ export function restoreValues(core: Core, snapshot: unknown): Path[] {
   };
   core.root.assign(restorable(core.root.type, snapshot, []) as never);
   return skipped;
-}
-
-/** Where the red fields are, as the seam takes it. */
-function redIn({ red, kind, fields, item }: AnyType): Value {
-  if (red) return true;
-  if (fields) return Object.fromEntries(Object.entries(fields).map(([name, type]) => [type.key ?? name, redIn(type)]));
-  return kind === "growMap" && item ? [redIn(item)] : false;
 }

@@ -5,6 +5,7 @@ import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
 import { copyOf } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
+import { named, readPath } from "../fields/plain/read.js";
 import type { Schema } from "../fields/schema.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
 import { restoreEntries, restoreValues } from "./restore.js";
@@ -19,6 +20,12 @@ export interface Version {
   readonly time: number;
   /** Who has edited since the version before it; see `signIn`. */
   readonly authors: readonly string[];
+}
+
+/** What `erase` answers. */
+export interface Erased {
+  /** The fields in which hidden data may stay: red ones, and those that the schema does not know. */
+  readonly kept: readonly Path[];
 }
 
 /** @internal Where versions are kept. */
@@ -67,7 +74,7 @@ export class Versions<S extends Schema> {
 
   /**
    * A version as a new document in memory, under another name. Dispose of it when you are done. It is also a fork: edit it, and
-   * take the edits over with `doc.merge(await copyOf(fork))`.
+   * take the edits over with `doc.merge(await copyOf(fork, { hidden: true }))`.
    */
   async view(version: number | Uint8Array): Promise<MemoryDoc<S>> {
     return this.#open(await this.#stateOf(version));
@@ -75,7 +82,7 @@ export class Versions<S extends Schema> {
 
   /** What `onChange` would tell on the way from one version to another, or to the present. Restored text counts as unchanged. */
   async diff(from: number | Uint8Array, to?: number | Uint8Array): Promise<readonly Change[]> {
-    const [first, second] = await Promise.all([this.#stateOf(from), to === undefined ? copyOf(this.#doc) : this.#stateOf(to)]);
+    const [first, second] = await Promise.all([this.#stateOf(from), to === undefined ? copyOf(this.#doc, { hidden: true }) : this.#stateOf(to)]);
     const states = answerOf(seam.successive(this.#doc.inside.core.doc, first, second));
     const [doc, batches] = [this.#open(states.block()), [] as (readonly Change[])[]];
     try {
@@ -116,22 +123,29 @@ export class Versions<S extends Schema> {
   }
 
   /**
-   * Erases from all versions whatever this field, or the document, does not hold any more. So delete a secret first, and then call
+   * Erases from the document and all versions whatever this field, or the document, does not show. So delete a secret first, and then call
    * this. It also clears the undo histories and the sync log here, and rewrites the document's store. Other tabs and devices are out of reach.
    * @throws `OUT_OF_RANGE` if versions have edits that the document lacks. `force` erases all of those, in any field.
    */
-  async erase(field: Pick<Field<unknown>, "path">, { force = false }: { force?: boolean } = {}): Promise<void> {
+  async erase<R extends Erased | void = Erased>(field: Pick<Field<unknown>, "path">, { force = false }: { force?: boolean } = {}): Promise<R> {
     if (!Array.isArray(field?.path)) throw new CrdtError("BAD_VALUE", "erase takes a field, or the document");
     const { inside } = this.#doc;
     const { core, keeper } = inside;
-    await this.#archive.erase(field.path.reduce((at: Base<unknown>, name) => at.child(name as string), core.root), force);
-    core.step(() => ok(seam.sweep_hidden(core.doc)));
+    const place = field.path.reduce((at: Base<unknown>, name) => at.child(name as string), core.root);
+    const kept: Path[] = [];
+    core.step(() => {
+      const from = place.reach((handle) => answerOf(seam.erase_hidden(core.doc, handle)));
+      core.undone(from, undefined);
+      while (!from.done) kept.push(named(core.root.type, readPath(from).map(({ value }) => value))[0]);
+    });
+    await this.#archive.erase(place, force);
     await inside.stored();
     core.step(() => core.histories.forEach((history) => history.clear()));
     ok(seam.forget_log(core.doc));
     core.machine.wake();
     await inside.stored();
     await keeper?.purge();
+    return { kept } as Erased as R;
   }
 
   #open(initial: Uint8Array): MemoryDoc<S> {

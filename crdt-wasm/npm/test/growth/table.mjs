@@ -76,7 +76,7 @@ const list = (type) =>
     "move by id": byId((f, id) => f.move(id, 1)),
     clear,
   });
-const append = (f, n) => (f.has("items") ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
+const append = (f, n) => (f.snapshot().items ? f.setIn(["items", f.snapshot().items.length], { title: n }) : f.setIn(["items"], []));
 /** The root has many children, and the bin few. A snapshot copies the siblings of what has changed. */
 const binned = (f, n) => f.create("bin", { title: n }).id;
 const onNode = (run) => ({ before: (f, n) => [binned(f, n), binned(f, n)], run: (f, n, [id, other]) => run(f, id, other, n) });
@@ -98,6 +98,13 @@ function addBlock(f, n) {
   f.mark(f.length - 5, f.length, "bold");
 }
 const inTable = (run) => ({ before: (f) => f.insertTable(0, 2, 2), run: (_, __, table) => run(table) });
+
+const json = (type) =>
+  row(type, { grow: append, churn: (f, n) => f.setIn(["title"], n) }, {
+    setIn: (f, n) => f.setIn(["items", 5, "title"], n),
+    "setIn of a new object": (f, n) => f.setIn(["items", 5, key(n)], { tags: [n] }),
+    deleteIn: (f) => f.deleteIn(["items", 5]),
+  });
 
 export const TABLE = {
   gCounter: counter(t.gCounter(), { "increment many times in one turn": (f) => Array.from({ length: 8 }, () => f.increment()) }),
@@ -164,15 +171,8 @@ export const TABLE = {
   tree,
   wholeList: list(t.wholeList),
   wholeMap: map(t.wholeMap(t.lwwRegister(), { large: true }), putValue, toggle(putValue), { get: { before: putValue, run: (f, n) => f.get(key(n)).set(0) }, set: putValue, ...removable(putValue) }),
-  // At run time its root is a map, whose members the declarations do not offer.
-  json: map(t.json(), append, (f, n) => f.setIn(["title"], n), {
-    get: (f) => f.get("title"),
-    delete: (f) => f.delete("title"),
-    setIn: (f, n) => f.setIn(["items", 5, "title"], n),
-    "setIn of a new object": (f, n) => f.setIn(["items", 5, key(n)], { tags: [n] }),
-    deleteIn: (f) => f.deleteIn(["items", 5]),
-    clear,
-  }),
+  json: json(t.json()),
+  wholeJson: json(t.wholeJson()),
 };
 
 /** Members of `t` that make no field of their own. */

@@ -67,6 +67,7 @@ export const FIELDS = {
       map.delete("key 1");
     },
   },
+  wholeJson: { edit: (json, round) => json.assign({ round, at: [1, round, 3], shared: { [round]: [null, { a: 0.25 }, []] } }) },
   json: { edit: (json, round) => json.assign({ round, shared: { [round]: [null, { a: 0.25 }, []] } }) },
   tree: {
     of: (t) => t.lwwRegister(),

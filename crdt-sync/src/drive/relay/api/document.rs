@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use super::patch::Patch;
 use super::reply::Reply;
 use super::request::{Action, DocumentRequest, hash};
-use super::schema::{self, Fields};
+use super::schema;
 use crate::drive::core::random::fresh_id;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::reading::ReadError;
@@ -156,7 +156,12 @@ fn level(names: Option<&str>, age_ms: Option<u32>) -> Result<Level, Reply> {
     })
 }
 
-async fn read(mut session: Session<Document>, level: Level, within: Duration, schema: Option<Fields>) -> Outcome {
+async fn read(
+    mut session: Session<Document>,
+    level: Level,
+    within: Duration,
+    schema: Option<crdt_core::plain::Shape>,
+) -> Outcome {
     let answer = session.read(level, within, |document| super::read::document(document, schema.as_ref())).await;
     let answer = answer.map_err(unread)?;
     let token = session.token().await?;

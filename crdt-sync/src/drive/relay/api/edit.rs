@@ -1,15 +1,11 @@
-//! One operation of a patch, on its way down its path. It writes what the same edit in JavaScript does.
+//! Turns one operation of a patch into calls of crdt-core's planner, so it writes what the same edit in JavaScript does.
 
-mod leaves;
-mod tree;
-
-use crdt_core::types::record::{Name, NodeEntry, Nodes};
-use crdt_core::{Document, DocumentList, DocumentMap, Edit, Kind, Node, Timestamp, Value};
-use serde_json::{Value as Json, json};
+use crdt_core::plain::{Op, PlainError, PlainErrorKind, Planner, Snapshot, Stored, TOPS, Type, View, parse_id};
+use crdt_core::{EditError, Extent, Kind, Node, Parent, Splice, Step, Value};
+use serde_json::Value as Json;
 
 use super::read;
-use super::schema::{Fields, Type};
-use super::values::{from_json, integer};
+use super::values::{data_of, from_json, to_json};
 
 #[derive(Clone, Copy)]
 pub(super) enum Act<'p> {
@@ -24,17 +20,10 @@ pub(super) enum Act<'p> {
     Test(&'p Json),
 }
 
-/// An operation, with the rest of its path.
-#[derive(Clone, Copy)]
-pub(super) struct Step<'p> {
-    pub(super) path: &'p [Json],
-    pub(super) act: Act<'p>,
-    pub(super) stamp: Timestamp,
-}
-
 pub(super) struct Refusal {
     /// The operation might fit other data.
     pub(super) is_conflict: bool,
+    pub(super) is_too_large: bool,
     /// Its last step comes first.
     pub(super) place: Vec<Json>,
     pub(super) why: String,
@@ -46,12 +35,12 @@ const UNFIT: &str = "this type has no such operation";
 
 impl From<&str> for Refusal {
     fn from(why: &str) -> Self {
-        Self { is_conflict: false, place: Vec::new(), why: why.to_owned() }
+        Self { is_conflict: false, is_too_large: false, place: Vec::new(), why: why.to_owned() }
     }
 }
 
 fn conflict(why: impl ToString) -> Refusal {
-    Refusal { is_conflict: true, place: Vec::new(), why: why.to_string() }
+    Refusal { is_conflict: true, is_too_large: false, place: Vec::new(), why: why.to_string() }
 }
 
 fn at(step: &Json, mut done: Done) -> Done {
@@ -61,219 +50,169 @@ fn at(step: &Json, mut done: Done) -> Done {
     done
 }
 
-fn test(found: &Json, expected: &Json) -> Done {
-    if from_json(found) == Ok(from_json(expected)?) {
-        Ok(())
-    } else {
-        Err(conflict("the test has found another value"))
+impl From<PlainError> for Refusal {
+    fn from(PlainError { kind, path, why, .. }: PlainError) -> Self {
+        let is_conflict = matches!(kind, PlainErrorKind::OtherType | PlainErrorKind::Missing);
+        let is_too_large = matches!(kind, PlainErrorKind::TooLarge | PlainErrorKind::TooDeep);
+        Self { is_conflict, is_too_large, place: path.iter().rev().map(to_json).collect(), why: why.to_owned() }
     }
 }
 
-impl<'p> Step<'p> {
-    fn here(self, act: Act<'p>) -> Self {
-        Self { path: &[], act, ..self }
+impl From<EditError> for Refusal {
+    fn from(error: EditError) -> Self {
+        conflict(error)
     }
+}
 
-    /// Goes on below the next key of the path, or below each key of an object that is set.
-    fn by_key(self, below: &mut dyn FnMut(&Json, Self) -> Done) -> Done {
-        let mut below = |key: &Json, step| at(key, below(key, step));
-        match (self.path, self.act) {
-            ([key, path @ ..], _) => below(key, Self { path, ..self }),
-            (_, Act::Set(value)) => {
-                let fields = value.as_object().ok_or("expected an object")?;
-                fields.iter().try_for_each(|(key, value)| below(&json!(key), self.here(Act::Set(value))))
-            }
-            _ => Err(UNFIT.into()),
+/// Plans an operation at a path below a place.
+pub(super) fn plan(planner: &mut Planner, now: View<'_>, path: &[Json], act: Act<'_>) -> Done {
+    let [name, rest @ ..] = path else { return here(planner, now, act) };
+    if now.kind() == Some(Kind::Tree) {
+        return at(name, in_tree(planner, now, parent_of(name)?, rest, act));
+    }
+    at(name, step_of(now, name).and_then(|step| below(planner, now, step, rest, act)))
+}
+
+fn step_of(now: View<'_>, name: &Json) -> Done<Step> {
+    now.step(&from_json(name)?).filter(|step| now.shape.below(step).is_some()).ok_or_else(|| match now.kind() {
+        Some(Kind::Record) => "the schema has no such field".into(),
+        Some(Kind::List) => name.as_u64().map_or("expected an index".into(), |index| beyond(now, index)),
+        Some(Kind::OrMap) => conflict("this is an object, whose keys are strings"),
+        None => conflict(NO_CONTAINER),
+        _ => "the path goes on, but this type has no parts".into(),
+    })
+}
+
+const NO_CONTAINER: &str = "there is no object or array here";
+
+fn beyond(list: View<'_>, index: impl std::fmt::Display) -> Refusal {
+    conflict(format_args!("{index} is beyond the {} items of the list", list.count()))
+}
+
+/// An edit with another type would make data that no page shows, or hide theirs.
+fn check_type(now: View<'_>, step: &Step) -> Done {
+    const SAMPLES: usize = 32;
+    let is_whole = |it: &View<'_>| {
+        it.shape.of == Type::Of(Kind::List) && matches!(it.stored, Stored::List(list) if list.is_whole() == Some(true))
+    };
+    let other = now.survey(step, SAMPLES).mismatch().or(now.below(step).filter(is_whole).map(|_| Kind::List));
+    other.map_or(Ok(()), |kind| Err(conflict(format_args!("the document has another type here, stored as {kind:?}"))))
+}
+
+/// JSON has no spelling for such keys, so a map that is set would lose them.
+fn has_other_keys(data: &Snapshot) -> bool {
+    match data {
+        Snapshot::List(items, _) => items.iter().any(has_other_keys),
+        Snapshot::Map(entries) => {
+            entries.iter().any(|(key, data)| !matches!(key, Value::Text(_) | Value::Int(_)) || has_other_keys(data))
+        }
+        _ => false,
+    }
+}
+
+fn below(planner: &mut Planner, now: View<'_>, step: Step, rest: &[Json], act: Act<'_>) -> Done {
+    check_type(now, &step)?;
+    let (there, empty) = (now.below(&step), now.empty_below(&step).ok_or(UNFIT)?);
+    // In these, a place without data is like an empty one.
+    let place = there.or(matches!(now.shape.of, Type::Of(Kind::Record | Kind::OrMap | Kind::GMap)).then_some(empty));
+    match (rest, act) {
+        ([], Act::Test(expected)) => test(place, expected),
+        ([], Act::Set(value)) if !now.shape.is_json() && there.is_some_and(|it| has_other_keys(&it.read())) => {
+            test(there, value)
+                .map_err(|_| conflict("a map has keys that are no strings or integers: set them one by one"))
+        }
+        ([], Act::Set(value)) => Ok(planner.set(now, step, &data_of(value, empty.shape)?)?),
+        ([], Act::Remove) if now.kind() == Some(Kind::GMap) => Err("a growMap keeps its keys".into()),
+        ([], Act::Remove) if !place.is_none_or(View::is_removable) => Err("this type cannot be removed".into()),
+        ([], Act::Remove) => Ok(planner.remove(now, step)?),
+        _ if now.kind() == Some(Kind::LwwMap) => Err("a value of an lwwMap is set or removed as a whole".into()),
+        _ => {
+            planner.path.push(step);
+            plan(planner, place.ok_or_else(|| conflict("there is no such key or node"))?, rest, act)
         }
     }
+}
 
-    /// The same for a map, which also loses the keys that such an object lacks.
-    fn in_map(self, keys: Vec<Value>, below: &mut dyn FnMut(Value, Self) -> Done) -> Done {
-        if let Act::Set(Json::Object(fields)) = self.act {
-            for key in keys {
-                match &key {
-                    Value::Text(text) if fields.contains_key(text) => {}
-                    Value::Text(_) => below(key, self.here(Act::Remove))?,
-                    _ => return Err(conflict("the map has keys that are no strings: set them one by one")),
-                }
-            }
+fn test(place: Option<View<'_>>, expected: &Json) -> Done {
+    let holds = |place: View<'_>| data_of(expected, place.shape).is_ok_and(|data| Planner::holds(place, &data));
+    if from_json(&place.map_or(Json::Null, read::shown)) == Ok(from_json(expected)?) || place.is_some_and(holds) {
+        return Ok(());
+    }
+    Err(conflict("the test has found another value"))
+}
+
+fn here(planner: &mut Planner, now: View<'_>, act: Act<'_>) -> Done {
+    let within = |index: usize, end: usize| if index < end { Ok(index) } else { Err(beyond(now, index)) };
+    let op = match (now.kind().ok_or_else(|| conflict(NO_CONTAINER))?, act) {
+        (_, Act::Test(expected)) => return test(Some(now), expected),
+        (_, Act::Set(value)) => {
+            let mut fields = value.as_object().ok_or("expected an object")?.iter();
+            return fields.try_for_each(|(name, value)| plan(planner, now, &[name.as_str().into()], Act::Set(value)));
         }
-        self.by_key(&mut |key, step| below(from_json(key)?, step))
-    }
-
-    pub(super) fn record(self, record: &mut Edit<'_, Document>, fields: &Fields) -> Done {
-        self.by_key(&mut |name, step| {
-            let field = name.as_str().and_then(|name| fields.get_key_value(name));
-            let (name, of) = field.ok_or("the schema has no such field")?;
-            step.under(record, name.clone(), of)
-        })
-    }
-
-    fn under<K: Name>(self, nodes: &mut Edit<'_, Nodes<K>>, name: K, of: &Type) -> Done {
-        // The cursors of maps and items lack the kinds that the check of the schema rules out there.
-        macro_rules! cursor {
-            ($kind:ident: $store:ty $(, $boxed:path)?) => {
-                &mut nodes.inside::<K, $store>(
-                    name,
-                    |nodes, name| match nodes.get(name.clone(), Kind::$kind) {
-                        Some(Node::$kind(store)) => Some(store),
-                        _ => None,
-                    },
-                    |name, entry| (name.clone(), NodeEntry::$kind($($boxed)?(entry))),
-                )
-            };
+        (Kind::BoundedCounter, _) => {
+            return Err("a patch holds no rights, so it cannot change a bounded counter".into());
         }
-        let has = |kind: &Kind| nodes.view().is_some_and(|nodes| nodes.get(name.clone(), *kind).is_some());
-        // It would make a second field of that name, which no page shows.
-        if !matches!(of, Type::InJson)
-            && !has(&of.kind())
-            && let Some(kind) = Kind::KNOWN.iter().copied().find(has)
-        {
-            return Err(conflict(format_args!("the document has another type here, {kind:?}")));
+        (Kind::GCounter, Act::Increment(..0)) | (Kind::GSet, Act::Discard(_)) => {
+            return Err("this type only grows".into());
         }
-        match (self.path, self.act, of) {
-            ([], Act::Test(expected), _) => {
-                let found = nodes.view().and_then(|nodes| read::under(nodes, &name, Some(of)));
-                test(&found.unwrap_or_else(|| read::empty(of)), expected)
-            }
-            ([], Act::Remove, _) => {
-                nodes.remove(name.clone());
-                let is_gone = of.fits(true) && nodes.view().is_none_or(|nodes| nodes.get(name, Kind::Record).is_none());
-                if is_gone { Ok(()) } else { Err("this type cannot be removed".into()) }
-            }
-            (.., Type::Struct(fields)) => self.record(cursor!(Record: Document, Box::new), fields),
-            (.., Type::GrowMap(item)) => self.grow_map(cursor!(GMap: DocumentMap, Box::new), item),
-            (.., Type::Map(item)) => self.map(&mut nodes.map(name), item),
-            (.., Type::WholeMap(item)) => self.whole_map(&mut nodes.map(name), item),
-            (.., Type::List(item)) => self.list(&mut nodes.list(name), item, false),
-            (.., Type::WholeList(item)) => self.list(&mut nodes.list(name), item, true),
-            (.., Type::Tree(item)) => self.tree(&mut nodes.tree(name), item),
-            (.., Type::Json) => self.map(&mut nodes.map(name), &Type::InJson),
-            (.., Type::InJson) => self.json(nodes, name),
-            (.., Type::LwwMap) => self.lww_map(&mut nodes.lww_map(name)),
-            ([_, ..], ..) => Err("the path goes on, but this type has no parts".into()),
-            (.., Type::GCounter) => self.g_counter(cursor!(GCounter: crdt_core::GCounter)),
-            (.., Type::PnCounter) => self.pn_counter(cursor!(PnCounter: crdt_core::PnCounter)),
-            (.., Type::BoundedCounter) => Err("a patch holds no rights, so it cannot change a bounded counter".into()),
-            (.., Type::Counter) => self.counter(&mut nodes.counter(name)),
-            (.., Type::EwFlag) => self.ew_flag(&mut nodes.flag(name)),
-            (.., Type::DwFlag) => self.dw_flag(cursor!(DwFlag: crdt_core::DwFlag)),
-            (.., Type::LwwRegister) => self.lww_register(&mut nodes.lww(name)),
-            (.., Type::MvRegister) => self.mv_register(&mut nodes.register(name)),
-            (.., Type::GSet) => self.g_set(cursor!(GSet: crdt_core::GSet<Value>)),
-            (.., Type::OrSet) => self.or_set(&mut nodes.set(name)),
-            (.., Type::RwSet) => self.rw_set(cursor!(RwSet: crdt_core::RwSet<Value>)),
-            (.., Type::RichText) => Err("a patch can only test or remove a rich text".into()),
-            (.., Type::Text) => self.text(&mut nodes.text(name)),
+        (Kind::GCounter | Kind::PnCounter | Kind::Counter, Act::Increment(by)) => Op::Add(by),
+        (Kind::GSet | Kind::OrSet | Kind::RwSet, Act::Add(value)) => Op::Insert(from_json(value)?),
+        (Kind::OrSet | Kind::RwSet, Act::Discard(value)) => Op::Remove(Step::Element(from_json(value)?)),
+        (Kind::List, Act::Insert(index, value)) => {
+            return insert(planner, now, Parent::Root, within(index.unwrap_or(now.count()), now.count() + 1)?, value);
         }
-    }
+        (Kind::List, Act::Move(from, to)) => match now.step(&from.into()) {
+            Some(Step::Item { id, .. }) => Op::Move(id, Parent::Root, within(to, now.count())?),
+            _ => return Err(beyond(now, from)),
+        },
+        (Kind::Text, Act::Splice(at, remove, text)) => {
+            let len = if let Stored::Leaf(Node::Text(text)) = now.stored { text.len() } else { 0 };
+            let [at, removed] = [at.unwrap_or(len.saturating_sub(remove)), remove].map(|len| Extent { len, utf16: 0 });
+            if at.len.saturating_add(remove) > len {
+                return Err(conflict(format_args!("the text has only {len} characters")));
+            }
+            Op::Splice(vec![Splice { at, removed, inserted: Extent::default(), text: text.into() }])
+        }
+        _ => return Err(UNFIT.into()),
+    };
+    Ok(planner.push(now, op)?)
+}
 
-    /// The keys of a map, if the operation is about all of it.
-    fn keys(self, map: &Edit<'_, DocumentMap>) -> Vec<Value> {
-        map.view().filter(|_| self.path.is_empty()).into_iter().flat_map(read::names).cloned().collect()
-    }
+fn insert(planner: &mut Planner, now: View<'_>, parent: Parent, index: usize, value: &Json) -> Done {
+    let data = data_of(value, now.shape.below(&Step::Key(Value::Null)).ok_or(UNFIT)?)?;
+    at(&index.into(), planner.insert(now, parent, index, &data).map(drop).map_err(Refusal::from))
+}
 
-    fn map(self, map: &mut Edit<'_, DocumentMap>, item: &Type) -> Done {
-        self.in_map(self.keys(map), &mut |key, step| match (item, &key) {
-            (Type::InJson, key) if !matches!(key, Value::Text(_)) => {
-                Err(conflict("this is an object, whose keys are strings"))
-            }
-            _ if map.view().is_some_and(|map| map.whole(key.clone()).is_some()) => {
-                Err(conflict("the document has a wholeMap here"))
-            }
-            _ => step.under(map, key, item),
-        })
-    }
-
-    fn grow_map(self, map: &mut Edit<'_, DocumentMap>, item: &Type) -> Done {
-        self.in_map(self.keys(map), &mut |key, step| match (step.path, step.act) {
-            ([], Act::Remove) => Err("a growMap keeps its keys".into()),
-            _ => step.under(map, key, item),
-        })
-    }
-
-    fn whole_map(self, map: &mut Edit<'_, DocumentMap>, item: &Type) -> Done {
-        self.in_map(self.keys(map), &mut |key, step| {
-            let mut stored =
-                Kind::KNOWN.iter().copied().filter_map(|kind| map.view()?.get(key.clone(), kind)).peekable();
-            if stored.peek().is_some() && stored.all(|node| node.as_whole().is_none()) {
-                return Err(conflict("the document has no wholeMap here"));
-            }
-            if let ([], Act::Remove) = (step.path, step.act) {
-                map.remove_whole(key);
-                return Ok(());
-            }
-            if let Some(mut value) = map.whole(key.clone()) {
-                return step.under(&mut value, ().into(), item);
-            }
-            match (step.path, step.act) {
-                ([], Act::Set(_)) => step.under(&mut map.insert_whole(key), ().into(), item),
-                ([], Act::Test(expected)) => test(&Json::Null, expected),
-                _ => Err(conflict("there is no such key")),
-            }
-        })
-    }
-
-    fn list(self, list: &mut Edit<'_, DocumentList>, item: &Type, is_whole: bool) -> Done {
-        let len = list.len();
-        let below = |index: usize, end: usize| {
-            if index < end {
-                Ok(index)
+fn in_tree(planner: &mut Planner, now: View<'_>, parent: Parent, path: &[Json], act: Act<'_>) -> Done {
+    let item = |id| Step::Item { id, index: None };
+    match (parent, path, act) {
+        (_, [part], Act::Insert(index, value)) if *part == "children" => {
+            let len = if let Stored::Tree(tree) = now.stored { tree.child_count(parent) } else { 0 };
+            let at = index.unwrap_or(len);
+            if at > len {
+                Err(EditError::OutOfBounds { at, len }.into())
             } else {
-                Err(conflict(format_args!("{index} is beyond the {len} items of the list")))
+                insert(planner, now, parent, at, value)
             }
-        };
-        let insert = |list: &mut Edit<'_, DocumentList>, index: usize, value| {
-            let mut new = if is_whole { list.insert_whole(index) } else { list.insert(index) };
-            at(&json!(index), self.here(Act::Set(value)).under(&mut new, ().into(), item))
-        };
-        match (self.path, self.act) {
-            ([step, path @ ..], act) => {
-                let index =
-                    below(step.as_u64().and_then(|index| index.try_into().ok()).ok_or("expected an index")?, len)?;
-                match (path, act) {
-                    ([], Act::Remove) => list.remove(index..index + 1),
-                    _ => at(step, Self { path, ..self }.under(&mut list.at(index), ().into(), item))?,
-                }
-            }
-            (_, Act::Insert(index, value)) => insert(list, below(index.unwrap_or(len), len + 1)?, value)?,
-            (_, Act::Move(from, to)) => list.move_to(below(from, len)?, below(to, len)?),
-            (_, Act::Set(value)) => {
-                list.clear();
-                let values = value.as_array().ok_or("expected an array")?;
-                values.iter().enumerate().try_for_each(|(index, value)| insert(list, index, value))?;
-            }
-            _ => return Err(UNFIT.into()),
         }
-        Ok(())
+        (Parent::Node(node), [part], Act::Set(to)) if *part == "parent" => {
+            Ok(planner.push(now, Op::Move(node, parent_of(to)?, usize::MAX))?)
+        }
+        (Parent::Node(node), [], Act::Remove) => Ok(planner.remove(now, item(node))?),
+        (Parent::Node(node), [part, ..], _) if *part == "data" && now.below(&item(node)).is_none() => {
+            Err(conflict("there is no such node"))
+        }
+        (Parent::Node(node), [part], Act::Remove) if *part == "data" => Ok(planner.empty(now, item(node))?),
+        (Parent::Node(node), [part, rest @ ..], _) if *part == "data" => below(planner, now, item(node), rest, act),
+        _ => Err(UNFIT.into()),
     }
+}
 
-    fn json<K: Name>(self, nodes: &mut Edit<'_, Nodes<K>>, name: K) -> Done {
-        let mut tag = nodes.view().and_then(|nodes| nodes.lww(name.clone())?.get()).cloned();
-        let mut is_set = false;
-        if let ([], Act::Set(value)) = (self.path, self.act) {
-            let new = match value {
-                Json::Object(_) => from_json(&json!({}))?,
-                Json::Array(_) => Value::List(Vec::new()),
-                scalar => match from_json(scalar)? {
-                    Value::Int(number) if !integer(number).is_number() => {
-                        return Err("JSON has integers of only 53 bits: send a string".into());
-                    }
-                    scalar => scalar,
-                },
-            };
-            if tag.as_ref() != Some(&new) {
-                // The containers go, too: they hold the old value, or edits that came after that was removed.
-                nodes.remove(name.clone());
-                nodes.lww(name.clone()).write(self.stamp, new.clone());
-            }
-            (tag, is_set) = (Some(new), true);
-        }
-        match tag.as_ref().and_then(read::container_of) {
-            Some(Kind::List) => self.list(&mut nodes.list(name), &Type::InJson, true),
-            Some(_) => self.map(&mut nodes.map(name), &Type::InJson),
-            None if is_set => Ok(()),
-            None => Err(conflict("there is no object or array here")),
-        }
-    }
+fn parent_of(step: &Json) -> Done<Parent> {
+    let text = step.as_str().unwrap_or_default();
+    let top = TOPS.into_iter().find(|(name, _)| *name == text).map(|(_, top)| top);
+    // An id may also have the hyphens of a UUID.
+    Ok(top
+        .or_else(|| parse_id(&text.replace('-', "")).map(Parent::Node))
+        .ok_or("expected the id of a node, root or bin")?)
 }

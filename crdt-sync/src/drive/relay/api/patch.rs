@@ -1,11 +1,12 @@
 //! The body of a patch: a schema and operations, which make one edit or none.
 
 use crdt_core::codec::NAME_BYTES_MAX;
+use crdt_core::plain::{Planner, Stored, Sweep, View};
 use crdt_core::{Document, Edit, Timestamp};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::edit::{Act, Refusal, Step};
+use super::edit::{Act, Refusal, plan};
 use super::reply::Reply;
 use super::schema::{self, Fields};
 
@@ -86,7 +87,7 @@ fn weigh(value: &Json, depth: usize, above: usize) -> Option<usize> {
 impl Patch {
     pub(super) fn parse(text: &str) -> Result<Self, Reply> {
         let patch: Self = serde_json::from_str(text).map_err(Reply::bad)?;
-        schema::check(&patch.schema)?;
+        schema::shape_of(&patch.schema)?;
         match (patch.ops.len(), patch.ops.iter().map(Op::weigh).sum::<Option<usize>>()) {
             (0, _) => Err(Reply::bad("`ops` is empty")),
             (..=OPS_MAX, Some(..=WEIGHT_MAX)) => Ok(patch),
@@ -100,14 +101,19 @@ impl Patch {
     }
 
     pub(super) fn apply(&self, root: &mut Edit<'_, Document>, stamp: Timestamp) -> Result<(), Reply> {
+        let shape = schema::shape_of(&self.schema)?;
         self.ops.iter().map(Op::parts).enumerate().try_for_each(|(number, (path, act))| {
-            Step { path, act, stamp }.record(root, &self.schema).map_err(|Refusal { is_conflict, place, why }| {
+            let mut planner = Planner::default();
+            let planned =
+                plan(&mut planner, View::new(&shape, root.view().map_or(Stored::Empty, Stored::Record)), path, act);
+            let done = planned.and_then(|()| {
+                let applied = planner.finish().apply(root, &shape, stamp, Sweep::Nested);
+                applied.map_err(|error| Refusal { place: path.iter().rev().cloned().collect(), ..error.into() })
+            });
+            done.map_err(|Refusal { is_conflict, is_too_large, place, why }| {
+                let detail = format!("ops[{number}]: {why}, at {}", Json::from_iter(place.into_iter().rev()));
                 let (status, code) = if is_conflict { (409, "conflict") } else { (422, "bad_patch") };
-                Reply::problem(
-                    status,
-                    code,
-                    format_args!("ops[{number}]: {why}, at {}", Json::from_iter(place.into_iter().rev())),
-                )
+                if is_too_large { Reply::too_large(detail) } else { Reply::problem(status, code, detail) }
             })
         })
     }

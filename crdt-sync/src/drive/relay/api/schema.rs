@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use crdt_core::plain::{self, Shape};
 use crdt_core::{Document, Kind};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::reply::Reply;
 
 pub(super) type Fields = BTreeMap<String, Type>;
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Type {
+pub(in crate::drive::relay) enum Type {
     GCounter,
     PnCounter,
     BoundedCounter,
@@ -27,6 +28,7 @@ pub(super) enum Type {
     Text,
     RichText,
     Json,
+    WholeJson,
     Map(Box<Type>),
     WholeMap(Box<Type>),
     GrowMap(Box<Type>),
@@ -34,69 +36,59 @@ pub(super) enum Type {
     WholeList(Box<Type>),
     Tree(Box<Type>),
     Struct(Fields),
-    /// A value inside JSON: a register with a scalar, or with `{}` or `[]` for the map or list of the same name.
-    #[serde(skip)]
-    InJson,
 }
 
 impl Type {
-    pub(super) fn kind(&self) -> Kind {
-        match self {
-            Self::GCounter => Kind::GCounter,
-            Self::PnCounter => Kind::PnCounter,
-            Self::BoundedCounter => Kind::BoundedCounter,
-            Self::Counter => Kind::Counter,
-            Self::EwFlag => Kind::EwFlag,
-            Self::DwFlag => Kind::DwFlag,
-            Self::LwwRegister | Self::InJson => Kind::LwwRegister,
-            Self::MvRegister => Kind::MvRegister,
-            Self::GSet => Kind::GSet,
-            Self::OrSet => Kind::OrSet,
-            Self::RwSet => Kind::RwSet,
-            Self::LwwMap => Kind::LwwMap,
-            Self::Text => Kind::Text,
-            Self::RichText => Kind::RichText,
-            Self::Json | Self::Map(_) | Self::WholeMap(_) => Kind::OrMap,
-            Self::GrowMap(_) => Kind::GMap,
-            Self::List(_) | Self::WholeList(_) => Kind::List,
-            Self::Tree(_) => Kind::Tree,
-            Self::Struct(_) => Kind::Record,
-        }
-    }
-
-    pub(super) fn item(&self) -> Option<&Self> {
-        match self {
-            Self::Map(item) | Self::WholeMap(item) | Self::GrowMap(item) | Self::List(item) | Self::WholeList(item) => {
-                Some(item)
-            }
-            Self::Tree(item) => Some(item),
-            Self::Json | Self::InJson => Some(&Self::InJson),
-            _ => None,
-        }
-    }
-
-    /// No replica would decode a type that cannot be removed in a place that can.
-    pub(super) fn fits(&self, is_removed: bool) -> bool {
-        match self {
-            Self::Struct(fields) => fields.values().all(|field| field.fits(is_removed)),
-            Self::GrowMap(item) => !is_removed && item.fits(false),
-            Self::Map(item) | Self::WholeMap(item) | Self::List(item) | Self::WholeList(item) => item.fits(true),
-            Self::Tree(item) => item.fits(true),
-            leaf => !is_removed || leaf.kind().is_removable(),
-        }
+    /// None if a type that cannot be removed lies in a place that can. No replica would decode that.
+    fn shape(&self, is_removed: bool) -> Option<Shape> {
+        use plain::Type::{Json, Of, WholeJson, WholeList, WholeMap};
+        let (of, item) = match self {
+            Self::Struct(fields) => return record(fields, is_removed).ok(),
+            Self::GCounter => (Of(Kind::GCounter), None),
+            Self::PnCounter => (Of(Kind::PnCounter), None),
+            Self::BoundedCounter => (Of(Kind::BoundedCounter), None),
+            Self::Counter => (Of(Kind::Counter), None),
+            Self::EwFlag => (Of(Kind::EwFlag), None),
+            Self::DwFlag => (Of(Kind::DwFlag), None),
+            Self::LwwRegister => (Of(Kind::LwwRegister), None),
+            Self::MvRegister => (Of(Kind::MvRegister), None),
+            Self::GSet => (Of(Kind::GSet), None),
+            Self::OrSet => (Of(Kind::OrSet), None),
+            Self::RwSet => (Of(Kind::RwSet), None),
+            Self::LwwMap => (Of(Kind::LwwMap), None),
+            Self::Text => (Of(Kind::Text), None),
+            Self::RichText => (Of(Kind::RichText), None),
+            Self::Json => (Json, None),
+            Self::WholeJson => (WholeJson, None),
+            Self::Map(item) => (Of(Kind::OrMap), Some(item)),
+            Self::WholeMap(item) => (WholeMap, Some(item)),
+            Self::GrowMap(item) => (Of(Kind::GMap), Some(item)),
+            Self::List(item) => (Of(Kind::List), Some(item)),
+            Self::WholeList(item) => (WholeList, Some(item)),
+            Self::Tree(item) => (Of(Kind::Tree), Some(item)),
+        };
+        let shape = match item {
+            Some(item) => Shape::around(of, item.shape(of != Of(Kind::GMap))?),
+            None => Shape::new(of),
+        };
+        (!is_removed || shape.kind()?.is_removable()).then_some(shape)
     }
 }
 
-pub(super) fn parse(text: &str) -> Result<Fields, Reply> {
-    let fields = serde_json::from_str(text).map_err(|error| Reply::bad(format_args!("`schema`: {error}")))?;
-    check(&fields).map(|()| fields)
+fn record(fields: &Fields, is_removed: bool) -> Result<Shape, &String> {
+    let shapes = fields.iter().map(|(name, of)| Ok((name.clone(), of.shape(is_removed).ok_or(name)?)));
+    shapes.collect::<Result<_, _>>().map(Shape::record)
 }
 
-pub(super) fn check(fields: &Fields) -> Result<(), Reply> {
+pub(super) fn parse(text: &str) -> Result<Shape, Reply> {
+    shape_of(&serde_json::from_str(text).map_err(|error| Reply::bad(format_args!("`schema`: {error}")))?)
+}
+
+pub(super) fn shape_of(fields: &Fields) -> Result<Shape, Reply> {
     if fields.contains_key(Document::VOTERS) {
         return Err(Reply::bad(format_args!("`schema`: the field {} is reserved", Document::VOTERS)));
     }
-    fields.iter().find(|(_, field)| !field.fits(false)).map_or(Ok(()), |(name, _)| {
-        Err(Reply::bad(format_args!("`schema`: {name:?} has a type that cannot be removed inside a map or a list")))
+    record(fields, false).map_err(|name| {
+        Reply::bad(format_args!("`schema`: {name:?} has a type that cannot be removed inside a map or a list"))
     })
 }

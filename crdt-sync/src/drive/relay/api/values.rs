@@ -2,7 +2,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use crdt_core::{Fields, Float, Value};
+use crdt_core::plain::{Shape, Snapshot, Type};
+use crdt_core::{Fields, Float, Kind, Step, Value};
 use serde_json::{Value as Json, json};
 
 /// The largest integer that every reader of JSON takes exactly.
@@ -56,6 +57,34 @@ pub(super) fn from_json(json: &Json) -> Result<Value, &'static str> {
                 let fields = fields.iter().map(|(name, value)| from_json(value).map(|value| (name, value)));
                 Value::Record(Fields::new(fields.collect::<Result<Vec<_>, _>>()?).map_err(|_| "a key is too long")?)
             }
+        },
+    })
+}
+
+/// Data for a place of this shape. Only values have `$bytes` and `$int`: in containers and in JSON, these are ordinary keys.
+pub(super) fn data_of(json: &Json, shape: &Shape) -> Result<Snapshot, &'static str> {
+    let is_tree = shape.of == Type::Of(Kind::Tree);
+    let has_parts =
+        is_tree || matches!(shape.kind(), Some(Kind::Record | Kind::OrMap | Kind::GMap | Kind::LwwMap | Kind::List));
+    let inner = |name: &str, json| {
+        let step = if shape.kind() == Some(Kind::Record) { Step::Field(name.into()) } else { Step::Key(Value::Null) };
+        data_of(json, shape.below(&step).filter(|_| !is_tree || name == "data").unwrap_or(shape))
+    };
+    Ok(match json {
+        Json::Array(items) if has_parts => {
+            Snapshot::List(items.iter().map(|item| inner("", item)).collect::<Result<_, _>>()?, Vec::new())
+        }
+        Json::Object(fields) if has_parts => Snapshot::map(
+            fields
+                .iter()
+                .map(|(name, json)| Ok((name.as_str().into(), inner(name, json)?)))
+                .collect::<Result<_, &str>>()?,
+        ),
+        _ => match from_json(json)? {
+            Value::Int(number) if shape.is_json() && !integer(number).is_number() => {
+                return Err("JSON has integers of only 53 bits: send a string");
+            }
+            value => value.into(),
         },
     })
 }

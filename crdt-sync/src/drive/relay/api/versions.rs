@@ -4,13 +4,14 @@ mod json;
 pub(super) mod request;
 
 use std::cell::Cell;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use crdt_core::codec::DEPTH_MAX;
-use crdt_core::{Document, DotSet, DotStore as _, Step};
+use crdt_core::plain::{Shape, Type};
+use crdt_core::{Document, DotSet, DotStore as _, Path, Step};
 use futures_util::FutureExt as _;
 use serde_json::{Value as Json, json};
 
@@ -59,10 +60,20 @@ impl Relay {
                     .await
             }
             Wish::DeleteAll => chronicle.at_desk(|desk| Ok(desk.delete_all().map(|()| Reply::DONE)?)).await,
-            Wish::Erase { path, force } => {
-                sweep(guest, token, self.write(document, None, "", false, within)?).await?;
+            Wish::Erase { path, force, schema } => {
+                let (shape, kept) =
+                    (schema.as_ref().map_or(Ok(Shape::new(Type::Any)), schema::shape_of)?, Arc::new(OnceLock::new()));
+                sweep(
+                    guest,
+                    token,
+                    self.write(document, None, "", false, within)?,
+                    (shape, path.clone()),
+                    Arc::clone(&kept),
+                )
+                .await?;
                 let count = self.erase(document, move |saved, state| erase(saved, state, &path, force)).await?;
-                Ok(Reply::ok(&json!({ "erased": count })))
+                let kept = kept.get().filter(|kept| !kept.is_empty()).map(|kept| ("kept", json::paths(kept)));
+                Ok(Reply::ok(&kept.into_iter().chain([("erased", count.into())]).collect()))
             }
             Wish::Restore { id, except, key, majority } => {
                 let write = self.write(document, key, &json!(["restore", id, except]).to_string(), majority, within)?;
@@ -155,15 +166,21 @@ async fn restore(guest: Guest, token: Token, write: Write, old: Option<State>, e
     .await
 }
 
-async fn sweep(guest: Guest, token: Token, write: Write) -> Outcome {
+/// Takes hidden data out of the document, and notes where some may stay.
+async fn sweep(
+    guest: Guest,
+    token: Token,
+    write: Write,
+    (shape, below): (Shape, Vec<Json>),
+    kept: Arc<OnceLock<Vec<Path>>>,
+) -> Outcome {
     in_session(guest, token, move |session| {
         let sweep = async move {
             session.node.core.read(|replica| check_weight(replica.state(), &DotSet::new()))?;
-            if !session.node.core.read(|replica| replica.state().has_hidden()) {
-                return Ok(Reply::DONE);
-            }
+            let is_meant = |path: &[Step]| path.iter().map(json::step).take(below.len()).eq(below.iter().cloned());
             let written = write.run(session, Level::eventual(), |root, _| {
                 root.sweep_hidden();
+                kept.get_or_init(|| root.erase_hidden(&shape, &is_meant));
                 Ok(())
             });
             written.await.map(|_| Reply::DONE)

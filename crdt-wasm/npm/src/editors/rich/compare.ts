@@ -1,7 +1,7 @@
 // From an edit in ProseMirror to a draft. The steps say which characters stay, and only the blocks that differ are looked at.
 import type { Node, NodeType } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
-import { match } from "../../fields/match.js";
+import { match } from "../../fields/plain/compare.js";
 import { type Attrs, commonEnds, EMBED, equal, NONE, only } from "../../fields/rich/blocks.js";
 import { alignReplacedBlocks, type Draft, type GridDraft, mayContinue, type Token } from "../../fields/rich/draft.js";
 import type { Flow } from "../../fields/rich/lines.js";
@@ -127,7 +127,7 @@ export class Comparison {
     if (rows.every((row) => row < 0)) {
       const [were, are] = [olds, news].map((grid) => grid.map((cells) => cells.map((cell) => cell?.node.textContent))) as [unknown[][], unknown[][]];
       const turned = (grid: unknown[][]) => grid[0]?.map((_, column) => grid.map((cells) => cells[column])) ?? [];
-      [rows, columns] = [match(were, are, undefined), match(turned(were), turned(are), undefined)];
+      [rows, columns] = [match(were, are), match(turned(were), turned(are))];
     }
     const renderer = Renderer.of(node.type.schema);
     return {

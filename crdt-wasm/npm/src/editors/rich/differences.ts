@@ -1,7 +1,7 @@
 // What a reader would call the changes between two documents of ProseMirror.
 import type { Node } from "prosemirror-model";
 import { EMBED } from "../../fields/rich/blocks.js";
-import { splicesBetween } from "../../fields/words.js";
+import { splicesBetween } from "../../fields/plain/compare.js";
 
 /** A change, at its positions in the later document. */
 export interface Difference {

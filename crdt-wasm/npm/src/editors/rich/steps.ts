@@ -1,7 +1,7 @@
 // Brings an editor to another document by small steps, so that decorations and node views elsewhere stay.
 import { Fragment, type Node } from "prosemirror-model";
 import type { EditorState, Transaction } from "prosemirror-state";
-import { rising } from "../../fields/match.js";
+import { rising } from "../../fields/plain/compare.js";
 import { commonEnds, equal, sharedEnds } from "../../fields/rich/blocks.js";
 import { storedMarks } from "./attrs.js";
 import { childrenOf } from "./flatten.js";

@@ -4,15 +4,14 @@ import { brief } from "../../base/path.js";
 import type { Value } from "../../base/values.js";
 import { type Move, movedId } from "../../seam/moves.js";
 import { answerOf, seam } from "../../seam/wasm.js";
-import { planItem } from "../assign.js";
+import { planItem } from "../plain/assign.js";
 import type { Base } from "../base.js";
-import { hasColumns, readColumn } from "../columns.js";
 import { Entries } from "../entries.js";
 import { bytesOfId, counterOf, readId } from "../ids.js";
 import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
 import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
-import type { TreeData } from "./plan.js";
+import type { TreeData } from "./data.js";
 
 /** The id of a node, or one of the parents that are none. */
 export type TreeParent = TreeTop | (string & {});
@@ -268,8 +267,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       readAll: () => {
         this.core.wasRead(this.size);
         const [ids, parents] = this.#descendants(TOPS);
-        const inColumns = () => readColumn(this.child(ids[0] as string), ids.length) as S[];
-        return [ids, parents, this.keepOnly(ids, hasColumns(this.item) ? inColumns : undefined)];
+        return [ids, parents, this.keepOnly(ids)];
       },
       placeOf: (id) => {
         const place = this.#placeOf(id);

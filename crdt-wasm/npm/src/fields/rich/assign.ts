@@ -1,6 +1,6 @@
 // Checks plain data for a rich text, and finds what differs from a moment of it.
 import type { Core } from "../core.js";
-import { match } from "../match.js";
+import { match } from "../plain/compare.js";
 import { isPlainObject, type Spot } from "../spot.js";
 import { type Attrs, type Block, CELLS_MAX, COLUMNS_MAX, commonEnds, EMBED, equal, expandsByDefault, type Inline, NESTING_MAX, NONE, only, TABLE_LIMITS, type TableRow, without } from "./blocks.js";
 import { alignByWords, type Draft, type GridDraft, type Token, tokensOf } from "./draft.js";
@@ -42,7 +42,7 @@ function partsOf(at: Spot, data: unknown, ...names: string[]) {
   return { parts, attrs: (name: string, reserved?: string) => only(checkedAttrs(at.below(name), parts.get(name), reserved), (_, value) => value !== null) };
 }
 
-function checkedBlocks(at: Spot, data: unknown, depth: number): Block[] {
+export function checkedBlocks(at: Spot, data: unknown, depth: number): Block[] {
   const blocks = typeof data === "string" ? data.split(/\r?\n/).map((content) => ({ content })) : at.array(data);
   return (blocks.length > 0 ? blocks : [{}]).map((block, index) => {
     const { parts, attrs } = partsOf(at.below(index), block, "attrs", "content");
@@ -112,7 +112,7 @@ function gridOf(base: Table | undefined, rows: readonly TableRow[]): GridDraft {
   const [olds, news] = [base?.cells.map((cells) => cells.map(plainCell)) ?? [], rows.map(({ cells }) => cells)];
   const columnsOf = (all: typeof news) => all[0]?.map((_, column) => all.map((cells) => cells[column])) ?? [];
   return {
-    sources: [match(olds, news, undefined), match(columnsOf(olds), columnsOf(news), undefined)],
+    sources: [match(olds, news), match(columnsOf(olds), columnsOf(news))],
     rowAttrs: (row, stored) => [stored, rows[row]!.attrs],
     span: (row, column) => (news[row]![column] ? spanOf(news[row]![column].attrs) : null),
     cell(row, column, flow) {

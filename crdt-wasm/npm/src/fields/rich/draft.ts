@@ -1,5 +1,5 @@
 // How editors and `assign` say what they want: some lines as they were shown, and as they shall be, character by character.
-import { splicesBetween } from "../words.js";
+import { splicesBetween } from "../plain/compare.js";
 import { type Attrs, EMBED, NONE, without } from "./blocks.js";
 import { type ByAxis, type Flow, isShown, type Line, lineOf, type Run, type Table } from "./lines.js";
 

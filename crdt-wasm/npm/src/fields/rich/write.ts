@@ -1,7 +1,7 @@
 // Turns a draft into edits. Others may have edited since its base: it finds characters by their ids, and writes only what differs.
 import { utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
-import { rising } from "../match.js";
+import { rising } from "../plain/compare.js";
 import { Spot } from "../spot.js";
 import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";

@@ -2,10 +2,12 @@
 
 use std::time::{Duration, UNIX_EPOCH};
 
-use crdt_core::{Authors, Change, Document, DotSet, GSet, Observed, Parent, Path, Splice, Step, Value, Version};
+use crdt_core::plain::{TOPS, spell_id};
+use crdt_core::{
+    Authors, Change, Document, DotSet, GSet, Observed, Parent, Path, Splice, Step, Value, Version, WholeJson,
+};
 use serde_json::{Value as Json, json};
 
-use crate::drive::relay::api::read::{TOPS, id_of};
 use crate::drive::relay::api::values::{integer, to_json};
 use crate::drive::relay::notice::timestamp;
 use crate::drive::relay::versions::Saved;
@@ -30,17 +32,13 @@ pub(super) fn versions(saved: &Saved, authors: &Authors<Value>) -> Vec<Json> {
 }
 
 pub(super) fn step(step: &Step) -> Json {
-    match step {
-        Step::Field(name) => name.as_str().into(),
-        Step::Key(value) | Step::Element(value) => to_json(value),
-        Step::Item { id, .. } => id_of(*id).into(),
-    }
+    to_json(&step.clone().into_value())
 }
 
 /// `None` in the fields that are not the application's.
 fn path(path: &Path) -> Option<Json> {
     let is_ours = matches!(path.first(), Some(Step::Field(name)) if name == AUTHORS || name == Document::VOTERS);
-    (!is_ours).then(|| path.iter().map(step).collect())
+    (!is_ours).then(|| WholeJson::place_of(path).iter().map(step).collect())
 }
 
 pub(super) fn paths(paths: &[Path]) -> Json {
@@ -71,7 +69,7 @@ fn observed(observed: &Observed) -> Json {
         Observed::Number(number) => integer(*number),
         Observed::Values(values) => values.iter().map(to_json).collect(),
         Observed::Index(index) => json!({ "index": index }),
-        Observed::Node { parent: Parent::Node(node), .. } => json!({ "parent": id_of(*node) }),
+        Observed::Node { parent: Parent::Node(node), .. } => json!({ "parent": spell_id(*node) }),
         Observed::Node { parent, .. } => {
             json!({ "parent": TOPS.iter().find(|(_, top)| top == parent).map(|(name, _)| name) })
         }

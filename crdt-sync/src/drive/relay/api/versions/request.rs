@@ -14,6 +14,7 @@ use crate::drive::relay::api::document::Outcome;
 use crate::drive::relay::api::query::Query;
 use crate::drive::relay::api::reply::Reply;
 use crate::drive::relay::api::request::{self, Action, DocumentRequest, NAME_BYTES_MAX};
+use crate::drive::relay::api::schema::Fields;
 use crate::drive::relay::receipts::Hash;
 use crate::drive::relay::versions::{Audience, RelayVersions, Trouble};
 use crate::terms::ScopeId;
@@ -73,7 +74,7 @@ pub(in crate::drive::relay::api) enum Wish {
     Restore { id: u64, except: Vec<Vec<String>>, key: Option<Hash>, majority: bool },
     Delete { id: u64 },
     DeleteAll,
-    Erase { path: Vec<Json>, force: bool },
+    Erase { path: Vec<Json>, force: bool, schema: Option<Fields> },
 }
 
 #[derive(Deserialize)]
@@ -94,6 +95,7 @@ struct Erasing {
     path: Vec<Json>,
     #[serde(default)]
     force: bool,
+    schema: Option<Fields>,
 }
 
 impl Relay {
@@ -167,11 +169,11 @@ fn wish(part: Part, head: &Parts, user: Option<&str>, query: &mut Query, body: &
             Wish::Restore { id, except, key: request::key(head, user)?, majority: query.is("ack", "majority")? }
         }
         (Part::Erase, _) => {
-            let Erasing { path, force } = parse(body)?;
+            let Erasing { path, force, schema } = parse(body)?;
             if !path.iter().all(|step| step.is_string() || step.is_number()) {
                 return Err(Reply::bad("`path` has only strings and numbers"));
             }
-            Wish::Erase { path, force }
+            Wish::Erase { path, force, schema }
         }
     })
 }

@@ -1,0 +1,139 @@
+//! Plain data in and out. Rust, the npm package and the relay's HTTP API all use this module, so they merge alike.
+//!
+//! ```
+//! use crdt_core::plain::{self, PlainError};
+//! use crdt_core::{Causal, EwFlag, Fields, Merge, ReplicaId, Text, Timestamp, Value, WholeList, Writer};
+//!
+//! crdt_core::fields! { pub struct Bill { name: Text, paid: EwFlag } }
+//! let bills = |names: [&str; 3]| Value::List(names.map(|name| Fields::new([("name", name.into())]).unwrap().into()).into());
+//!
+//! let (mut alice, mut bob) = (Writer::new(ReplicaId::from_u128(1)), Writer::new(ReplicaId::from_u128(2)));
+//! let (mut a, now) = (Causal::<WholeList<Bill>>::new(), Timestamp::new(1, 0));
+//! let _ = a.try_edit(&mut alice, |list| plain::assign(list, now, bills(["gas", "rent", "water"])))?;
+//! let (paid, ()) = a.clone().edit(&mut bob, |list| list.at(1).paid().enable());
+//!
+//! let _ = a.try_edit(&mut alice, |list| plain::assign(list, now, bills(["rent", "water", "phone"])))?;
+//! a.merge(paid);
+//! let rent = a.get(0).flatten().unwrap();
+//! assert!(rent.name().to_string() == "rent" && rent.paid().is_set());
+//! # Ok::<(), PlainError>(())
+//! ```
+//!
+//! | type | plain data |
+//! |---|---|
+//! | struct | a record. Fields that it leaves out stay, but in an item of a list they are empty |
+//! | map, JSON | a record |
+//! | list, set | a list |
+//! | counter, flag, text | an integer, a boolean, a string |
+//! | `LwwRegister`; `MvRegister` | the value; a list of the values |
+//! | tree | `root`, `bin` and `strays`, each an outline of `{ id, depth, data }` |
+//! | rich text | its [blocks](crate::RichText::to_value), which `assign` takes only unchanged |
+//!
+//! ```text
+//! shape.rs       the types that a caller expects
+//! snapshot.rs    plain data, with the ids of its items
+//! view.rs        what a shape shows of a store
+//! survey.rs      whether a store holds other types than its shape
+//! plan.rs        which edits lead to some data
+//! matching.rs    which item is which
+//! diff.rs        what differs between two texts
+//! align.rs       common subsequences, for both
+//! graphemes.rs   where a text may be cut
+//! patch.rs       the planned edits
+//! apply.rs       each type's shape, and its part in a patch
+//! ```
+
+mod align;
+pub(crate) mod apply;
+mod diff;
+mod error;
+mod graphemes;
+mod matching;
+mod patch;
+mod plan;
+mod shape;
+mod snapshot;
+mod survey;
+pub(crate) mod view;
+
+pub use diff::splices_between;
+pub use error::{PlainError, PlainErrorKind};
+pub use shape::{Keys, Shape, Type};
+pub use snapshot::Snapshot;
+#[doc(hidden)]
+pub use {
+    crate::types::json::array::packed_id,
+    align::rising,
+    matching::sources,
+    patch::{Op, Patch, Sweep, Write, Writing},
+    plan::Planner,
+    snapshot::{parse_id, spell_id},
+    survey::Survey,
+    view::{Stored, TOPS, View},
+};
+
+use crate::{DotStore, Edit, Timestamp};
+
+/// Reads a data type as plain data. Takes time in its size.
+///
+/// # Panics
+/// If it holds a store of your own whose bytes are not those of its [`KIND`](DotStore::KIND).
+#[must_use]
+pub fn read<S: DotStore>(store: &S) -> Snapshot {
+    S::plain_shape().read(store)
+}
+
+/// Makes the edits after which [`read`] gives this data. It writes only what differs, so concurrent edits of the rest stay.
+///
+/// # Errors
+/// If the data does not fit. Then nothing was written.
+pub fn assign<'a, S: DotStore>(
+    cursor: &mut impl AsMut<Edit<'a, S>>,
+    stamp: Timestamp,
+    data: impl Into<Snapshot>,
+) -> Result<(), PlainError> {
+    S::plain_shape().assign(cursor, stamp, None, data)
+}
+
+/// Like [`assign`], for data that was made from an earlier snapshot, as in a form. Edits since then stay.
+///
+/// # Errors
+/// As [`assign`].
+pub fn assign_from<'a, S: DotStore>(
+    cursor: &mut impl AsMut<Edit<'a, S>>,
+    stamp: Timestamp,
+    base: &Snapshot,
+    data: impl Into<Snapshot>,
+) -> Result<(), PlainError> {
+    S::plain_shape().assign(cursor, stamp, Some(base), data)
+}
+
+/// For a [`Document`](crate::Document), which has no types of its own, for an earlier schema, or for an [`id_key`](Self::id_key).
+impl Shape {
+    /// Reads what this shape shows of a data type.
+    ///
+    /// # Panics
+    /// As [`read`].
+    #[must_use]
+    pub fn read<S: DotStore>(&self, store: &S) -> Snapshot {
+        view::with(self, Some(store), |view| view.read()).expect("the bytes of a store are those of its kind")
+    }
+
+    /// Assigns data of this shape, as [`assign`] and [`assign_from`] do. What the shape does not show stays.
+    ///
+    /// # Errors
+    /// As [`assign`].
+    pub fn assign<'a, S: DotStore>(
+        &self,
+        cursor: &mut impl AsMut<Edit<'a, S>>,
+        stamp: Timestamp,
+        base: Option<&Snapshot>,
+        data: impl Into<Snapshot>,
+    ) -> Result<(), PlainError> {
+        let (edit, data) = (cursor.as_mut(), data.into());
+        let mut planner = Planner::new(edit.is_in_order());
+        let planned = view::with(self, edit.view(), |view| planner.assign(view, base, &data));
+        planned.unwrap_or(Err(PlainErrorKind::Schema.because("a store in it has no plain form")))?;
+        Ok(planner.finish().apply(edit, self, stamp, Sweep::Witnessed)?)
+    }
+}

@@ -1,0 +1,131 @@
+//! The planned edits. All decisions are made, so applying them only calls the cursors.
+
+use alloc::vec::Vec;
+
+use super::Shape;
+use crate::{Dot, DotStore, Edit, EditError, Kind, Parent, Path, ReplicaId, Splice, Step, Timestamp, Value};
+
+/// One edit of one place.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Op {
+    /// Counts.
+    Add(i64),
+    /// Switches a flag.
+    Flag(bool),
+    /// Writes or clears a register.
+    Write(Option<Value>),
+    /// Edits a text.
+    Splice(Vec<Splice>),
+    /// Adds an element to a set, or a key to a whole map.
+    Insert(Value),
+    /// Replaces a value of an `LwwMap` or of JSON.
+    Put(Step, Value),
+    /// Removes an element, a key, an item or a node.
+    Remove(Step),
+    /// Makes an item or a node at an index, or at the end if that is nearer. Only in JSON does it have this value at once.
+    Create(Parent, usize, Value),
+    /// Moves an item or a node, to an index as above.
+    Move(Dot, Parent, usize),
+    /// The caller turns a rich text into another one. Both are [numbered](super::Snapshot::Foreign), unless they are empty.
+    Foreign(Option<usize>, Option<usize>),
+}
+
+/// An edit, and its place.
+pub type Write = (Path, Op);
+
+/// Edits in order. The nth item that they create has the id `NEW:n` in them.
+#[derive(Clone, Default, Debug)]
+#[non_exhaustive]
+pub struct Patch {
+    /// The edits.
+    pub writes: Vec<Write>,
+}
+
+/// Which remains of removed containers a write drops from a [`Json`](crate::Json). Their bytes do not say that they are remains.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Sweep {
+    /// None.
+    Never,
+    /// Those whose tag this replica saw go.
+    Witnessed,
+    /// Also all inside other containers. That needs edits to arrive after their causes.
+    Nested,
+}
+
+/// An edit on its way down to its place.
+#[derive(Clone, Copy, Debug)]
+pub struct Writing<'w> {
+    pub(crate) shape: &'w Shape,
+    pub(crate) path: &'w [Step],
+    pub(crate) op: &'w Op,
+    pub(crate) stamp: Timestamp,
+    pub(crate) sweep: Sweep,
+    /// It is at the map of one key in which an item keeps its data.
+    pub(super) is_at_item: bool,
+}
+
+impl<'w> Writing<'w> {
+    /// Begins at a store of this shape.
+    #[must_use]
+    pub fn new(shape: &'w Shape, (path, op): &'w Write, stamp: Timestamp, sweep: Sweep) -> Self {
+        Self { shape, path, op, stamp, sweep, is_at_item: false }
+    }
+
+    /// The rest of the way, if it leads into this field.
+    #[must_use]
+    pub fn in_field(self, name: &str, kind: Kind) -> Option<Self> {
+        self.path.first().filter(|step| matches!(step, Step::Field(field) if field == name))?;
+        self.below().map(|(_, rest)| rest).filter(|rest| rest.shape.kind() == Some(kind))
+    }
+
+    /// The next name or key, and the rest of the way.
+    pub(super) fn below(self) -> Option<(Value, Self)> {
+        if self.is_at_item {
+            return Some((Value::Null, Self { is_at_item: false, ..self }));
+        }
+        let (step, path) = self.path.split_first()?;
+        Some((step.clone().into_value(), Self { shape: self.shape.below(step)?, path, ..self }))
+    }
+
+    pub(super) fn in_item(self) -> Self {
+        Self { shape: self.shape.item(), path: &self.path[1..], is_at_item: true, ..self }
+    }
+}
+
+impl Patch {
+    /// Stands for the writer in the ids of new items.
+    pub const NEW: ReplicaId = ReplicaId::from_u128(u128::MAX - 1);
+
+    /// Makes the edits in the store that they were planned for.
+    ///
+    /// # Errors
+    /// If a running total overflows, or the shape is not that of the store. Earlier edits have been made then.
+    pub fn apply<S: DotStore>(
+        self,
+        edit: &mut Edit<'_, S>,
+        shape: &Shape,
+        stamp: Timestamp,
+        sweep: Sweep,
+    ) -> Result<(), EditError> {
+        let mut created = Vec::<Dot>::new();
+        for mut write in self.writes {
+            let rename = |id: &mut Dot| {
+                if id.replica() == Self::NEW {
+                    *id = created.get(id.counter() as usize - 1).copied().unwrap_or(*id);
+                }
+            };
+            for step in &mut write.0 {
+                if let Step::Item { id, .. } = step {
+                    rename(id);
+                }
+            }
+            if let Op::Create(Parent::Node(id), ..) | Op::Move(_, Parent::Node(id), _) = &mut write.1 {
+                rename(id);
+            }
+            created.extend(S::write_plain(edit, Writing::new(shape, &write, stamp, sweep))?);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,80 @@
+//! The values of JSON. Objects and arrays that stay are planned as maps and lists are.
+
+use super::leaves::{TOO_LARGE, weight_of};
+use super::{OTHER_TYPE, Planned, Planner};
+use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::plain::PlainErrorKind::{BadValue, OtherType, TooDeep, TooLarge};
+use crate::plain::snapshot::ABSENT;
+use crate::plain::{Op, Snapshot, Type, View};
+use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
+use crate::{Kind, Step, Value};
+
+fn container_of(data: &Snapshot) -> Option<Kind> {
+    match data {
+        Snapshot::Map(_) => Some(Kind::OrMap),
+        Snapshot::List(..) => Some(Kind::List),
+        _ => None,
+    }
+}
+
+impl Planner {
+    pub(super) fn json(
+        &mut self,
+        now: View<'_>,
+        step: Step,
+        there: Option<View<'_>>,
+        base: &Snapshot,
+        next: &Snapshot,
+    ) -> Planned {
+        let (kind, stays) = (container_of(next), container_of(base) == container_of(next));
+        match (kind, there.filter(|there| there.kind() == kind)) {
+            _ if base == next => Ok(()),
+            (None, Some(scalar)) if scalar.read() == *next => Ok(()),
+            (Some(_), Some(container)) if stays => self.enter(step, container, base, next),
+            (Some(Kind::OrMap), Some(object)) => self.enter(step, object, &ABSENT, next),
+            (Some(_), Some(array)) => self.enter(step, array, &array.read(), next),
+            // Somebody has removed or replaced the container that this edits.
+            (Some(_), None) if stays => Ok(()),
+            (Some(kind), None) if now.container().is_some_and(|around| around.has_other_type(&step, kind)) => {
+                Err(OtherType.because(OTHER_TYPE))
+            }
+            _ => {
+                let value = self.json_value(now, &step, next)?;
+                self.push(now, Op::Put(step, value))
+            }
+        }
+    }
+
+    /// A new value for a place in an object or array.
+    pub(super) fn json_value(&self, now: View<'_>, step: &Step, data: &Snapshot) -> Planned<Value> {
+        let for_id = usize::from(now.shape.of == Type::WholeJson && container_of(data).is_some());
+        check(
+            data,
+            now.levels + now.container().map_or(0, |around| around.levels) + for_id,
+            self.weight() + weight_of(step),
+        )?;
+        Ok(data.to_value())
+    }
+}
+
+fn check(data: &Snapshot, levels: usize, weight: usize) -> Planned {
+    /// Room for the places of the items on the way.
+    const PLACES_WEIGHT: usize = 8 << 10;
+    let (inside, own) = match data {
+        Snapshot::Scalar(Value::Text(text)) if text.len() > STRING_BYTES_MAX => (2, PIECE_BYTES),
+        Snapshot::Scalar(Value::Text(text)) => (0, text.len()),
+        _ => (usize::from(container_of(data).is_some()), 0),
+    };
+    match data {
+        _ if levels + inside >= DEPTH_MAX => Err(TooDeep.because("nested too deep")),
+        _ if weight + own + PLACES_WEIGHT > VALUE_BYTES_MAX => Err(TooLarge.because(TOO_LARGE)),
+        Snapshot::List(items, _) => (items.iter().enumerate())
+            .try_for_each(|(index, item)| check(item, levels + 2, weight).map_err(|error| error.under(index.into()))),
+        Snapshot::Map(entries) => entries.iter().try_for_each(|(key, data)| {
+            let Value::Text(name) = key else { return Err(BadValue.because("the keys of JSON are strings")) };
+            check(data, levels + 1, weight + name.len()).map_err(|error| error.under(key.clone()))
+        }),
+        Snapshot::Scalar(Value::Bytes(_)) => Err(BadValue.because("expected JSON, not bytes")),
+        _ => Ok(()),
+    }
+}

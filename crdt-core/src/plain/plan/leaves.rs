@@ -1,0 +1,108 @@
+//! The types that hold no others.
+
+use alloc::vec::Vec;
+
+use super::{Planned, Planner, items_of};
+use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
+use crate::nested::Nested as _;
+use crate::plain::PlainErrorKind::{BadValue, OutOfRange, Schema, TooDeep, TooLarge};
+use crate::plain::diff::{merged, splices_between};
+use crate::plain::matching::Members;
+use crate::plain::snapshot::integer;
+use crate::plain::{Op, Snapshot, Stored, View};
+use crate::sort::Sort as _;
+use crate::{Element as _, Kind, Step, Value};
+
+impl Planner {
+    pub(super) fn leaf(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
+        let empty = View { stored: Stored::Empty, ..now }.read();
+        let [base, next] = [base, next].map(|data| if data.is_absent() { &empty } else { data });
+        let op = match (kind, base, next) {
+            _ if base == next => return Ok(()),
+            (Kind::GCounter | Kind::PnCounter | Kind::BoundedCounter | Kind::Counter, ..) => count(kind, base, next)?,
+            (Kind::GSet | Kind::OrSet | Kind::RwSet, ..) => return self.elements(now, kind, base, next),
+            (Kind::Text, Snapshot::Scalar(Value::Text(base)), Snapshot::Scalar(Value::Text(next))) => {
+                let Snapshot::Scalar(Value::Text(text)) = now.read() else { return Ok(()) };
+                Op::Splice(splices_between(&text, &merged(base, &text, next)))
+            }
+            (Kind::Text, ..) => return Err(BadValue.because("expected a string")),
+            (Kind::RichText, ..) if self.knows_absent => {
+                let [base, next] =
+                    [base, next].map(|it| if let Snapshot::Foreign(number, _) = it { Some(*number) } else { None });
+                Op::Foreign(base, next)
+            }
+            _ if now.read() == *next => return Ok(()),
+            (Kind::RichText, ..) => return Err(Schema.because("a rich text cannot be changed by assignment")),
+            (Kind::LwwRegister, _, Snapshot::Absent) => Op::Write(None),
+            (Kind::LwwRegister, _, Snapshot::Scalar(null @ Value::Null)) if !(now.shape.takes_value)(null) => {
+                Op::Write(None)
+            }
+            (Kind::LwwRegister, ..) => Op::Write(Some(self.value(now, next)?)),
+            (Kind::MvRegister, ..) => match items_of(next) {
+                Ok([]) => Op::Write(None),
+                Ok([value]) => Op::Write(Some(self.value(now, value)?)),
+                _ => return Err(BadValue.because("expected [value] or []")),
+            },
+            (_, _, Snapshot::Scalar(Value::Bool(is_set))) => Op::Flag(*is_set),
+            _ => return Err(BadValue.because("expected a boolean")),
+        };
+        self.push(now, op)
+    }
+
+    fn elements(&mut self, now: View<'_>, kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned {
+        let stored = now.read();
+        let (base, stored, next) = (items_of(base)?, items_of(&stored)?, items_of(next)?);
+        let [were, are, wanted] = [base, stored, next].map(Members::new);
+        for gone in stored.iter().filter(|element| were.has(element) && !wanted.has(element)) {
+            if kind == Kind::GSet {
+                return Err(BadValue.because("nothing can be removed from a gSet"));
+            }
+            self.push(now, Op::Remove(Step::Element(gone.to_value())))?;
+        }
+        let mut added = Vec::new();
+        for (index, new) in next.iter().enumerate().filter(|(_, element)| !were.has(element) && !are.has(element)) {
+            added.push(self.value(now, new).map_err(|error| error.under(index.into()))?);
+        }
+        // In one order, so that equal data gives equal seeds.
+        let mut added = added.iter().into_vec();
+        added.order();
+        added.dedup();
+        added.into_iter().try_for_each(|element| self.push(now, Op::Insert(element.clone())))
+    }
+
+    /// Data that a register, a set or a map holds as one value.
+    pub(super) fn value(&self, now: View<'_>, data: &Snapshot) -> Planned<Value> {
+        let value = data.to_value();
+        self.check_size(now, &value)?;
+        if (now.shape.takes_value)(&value) { Ok(value) } else { Err(BadValue.because("the value has another type")) }
+    }
+
+    pub(super) fn check_size(&self, now: View<'_>, value: &Value) -> Planned {
+        match value.weigh(DEPTH_MAX.saturating_sub(now.levels + 1)) {
+            Some(weight) if weight + self.weight() <= VALUE_BYTES_MAX => Ok(()),
+            None if value.weigh(usize::MAX).is_some() => Err(TooDeep.because("nested too deep")),
+            _ => Err(TooLarge.because(TOO_LARGE)),
+        }
+    }
+
+    /// Each value is written with the keys above it.
+    pub(super) fn weight(&self) -> usize {
+        self.path.iter().map(weight_of).sum()
+    }
+}
+
+pub(super) const TOO_LARGE: &str = "with its keys, the value takes more than 512 KiB";
+
+pub(super) fn weight_of(step: &Step) -> usize {
+    if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }
+}
+
+fn count(kind: Kind, base: &Snapshot, next: &Snapshot) -> Planned<Op> {
+    let [base, next] = [base, next].map(|data| if let Snapshot::Scalar(value) = data { integer(value) } else { None });
+    let (base, next) = base.zip(next).ok_or(BadValue.because("expected an integer"))?;
+    match (kind, next.saturating_sub(base).try_into()) {
+        (Kind::BoundedCounter, _) => Err(Schema.because("a boundedCounter does not change by assignment")),
+        (Kind::GCounter, Ok(..0)) => Err(OutOfRange.because("a gCounter only grows")),
+        (_, by) => by.map(Op::Add).map_err(|_| OutOfRange.because("a counter changes by at most 63 bits")),
+    }
+}

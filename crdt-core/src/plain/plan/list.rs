@@ -1,0 +1,113 @@
+//! Lists, and the arrays of JSON.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::{Planned, Planner, items_of};
+use crate::nested::Nested as _;
+use crate::plain::align::{Index, rising};
+use crate::plain::matching::Matching;
+use crate::plain::view::item;
+use crate::plain::{Op, Patch, Snapshot, View};
+use crate::{Dot, Kind, Parent, hash};
+
+impl Planner {
+    pub(super) fn list(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+        let now = View { is_complete: true, ..now };
+        let (old, new, items, id_key) = (items_of(base)?, items_of(next)?, now.items(), now.shape.id_key.as_deref());
+        let has_parts =
+            |item: &Snapshot| !matches!(item, Snapshot::Scalar(_)) || now.shape.item().kind() == Some(Kind::Text);
+        // For each item of the base, its index now. A guess by position is good enough for an edit, but not for a removal.
+        let (certain, present) = match base {
+            Snapshot::List(_, ids) if ids.len() != old.len() => {
+                let stored = items.iter().map(|(_, item)| item.read()).into_vec();
+                let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
+                (matching.sources.clone(), matching.by_position(&has_parts))
+            }
+            Snapshot::List(_, ids) => {
+                let indexes = indexes_of(ids, &items.iter().map(|(id, _)| *id).into_vec());
+                (indexes.clone(), indexes)
+            }
+            _ => Default::default(),
+        };
+        let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
+        let sources = Matching::by_content(old, new, id_key, &left_out).by_position(&has_parts);
+
+        let (mut row, mut is_kept) = (Row::new(items.len()), vec![false; old.len()]);
+        sources.iter().flatten().for_each(|was| is_kept[*was] = true);
+        for was in (0..old.len()).filter(|was| !is_kept[*was] && certain[*was] == present[*was]) {
+            if let Some(is) = present[was].filter(|is| !now.is_foreign(items[*is].0)) {
+                row.take_out(is);
+                self.push(now, Op::Remove(item(items[is].0)))?;
+            }
+        }
+        for (index, stays) in rising(&sources).into_iter().enumerate() {
+            let planned = match sources[index].map(|was| (&old[was], present[was])) {
+                None => self.insert(now, Parent::Root, row.put_in(), &new[index]).map(drop),
+                Some((base, None)) => self.check(now, item(Dot::known(Patch::NEW, 1)), base, &new[index]),
+                Some((base, Some(is))) => {
+                    let (id, there) = items[is];
+                    if stays {
+                        row.pass(is);
+                    } else {
+                        row.take_out(is);
+                        self.push(now, Op::Move(id, Parent::Root, row.put_in()))?;
+                    }
+                    self.below(now, item(id), Some(there), base, &new[index])
+                }
+            };
+            planned.map_err(|error| error.under(index.into()))?;
+        }
+        Ok(())
+    }
+}
+
+/// Where each of some ids stands among others.
+pub(super) fn indexes_of(ids: &[Dot], among: &[Dot]) -> Vec<Option<usize>> {
+    if ids == among {
+        return (0..ids.len()).map(Some).into_vec();
+    }
+    let index = Index::new(among.iter().map(|id| hash::of(0, id)).zip(0..).into_vec());
+    ids.iter().map(|id| index.get(hash::of(0, id)).iter().map(|(_, at)| *at).find(|at| among[*at] == *id)).into_vec()
+}
+
+/// Counts the items of a row while they are arranged, each behind the one before. Items go by their first indexes.
+pub(super) struct Row {
+    /// A Fenwick tree of how many items were put in or taken out at the start, and at each first index.
+    changes: Vec<usize>,
+    /// How many of the first items stand before the next one.
+    passed: usize,
+}
+
+impl Row {
+    pub(super) fn new(len: usize) -> Self {
+        Self { changes: vec![0; len + 2], passed: 0 }
+    }
+
+    /// The next item goes behind this one.
+    pub(super) fn pass(&mut self, item: usize) {
+        self.passed = item + 1;
+    }
+
+    pub(super) fn take_out(&mut self, item: usize) {
+        self.add(item + 2, -1);
+    }
+
+    /// Returns the index of the item.
+    pub(super) fn put_in(&mut self) -> usize {
+        let (mut index, mut at) = (self.passed, self.passed + 1);
+        while at > 0 {
+            index = index.wrapping_add(self.changes[at]);
+            at &= at - 1;
+        }
+        self.add(self.passed + 1, 1);
+        index
+    }
+
+    fn add(&mut self, mut at: usize, items: isize) {
+        while let Some(sum) = self.changes.get_mut(at) {
+            *sum = sum.wrapping_add_signed(items);
+            at += at & at.wrapping_neg();
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The types that a caller expects. They are not stored: two schemas may share a document.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::sort::Sort as _;
+use crate::{Kind, Step, Value};
+
+/// A data type, without those inside it. Several types are stored as one [`Kind`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Type {
+    /// Whatever is stored. It can be read, but not assigned.
+    Any,
+    /// The type that has the name of this kind.
+    Of(Kind),
+    /// A [`WholeList`](crate::WholeList).
+    WholeList,
+    /// A [`WholeMap`](crate::WholeMap).
+    WholeMap,
+    /// A [`Json`](crate::Json).
+    Json,
+    /// A [`WholeJson`](crate::WholeJson).
+    WholeJson,
+}
+
+/// Which keys a map shows.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Keys {
+    /// All.
+    Any,
+    /// Strings.
+    Text,
+    /// Numbers.
+    Number,
+}
+
+/// A data type with all types inside it. That of a Rust type is [`DotStore::plain_shape`](crate::DotStore::plain_shape).
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Shape {
+    /// The outermost type.
+    pub of: Type,
+    /// Which keys a map shows.
+    pub keys: Keys,
+    /// The field by which items are recognised, in a list or in all arrays of JSON.
+    pub id_key: Option<String>,
+    /// Whether only commits change it.
+    pub is_red: bool,
+    pub(super) item: Option<Box<Shape>>,
+    /// By name.
+    pub(super) fields: Vec<(String, Shape)>,
+    /// What the Rust types of its values and keys can hold.
+    pub(super) takes_value: fn(&Value) -> bool,
+    pub(super) takes_key: fn(&Value) -> bool,
+}
+
+pub(super) static ANY: Shape = Shape::new(Type::Any);
+
+impl Shape {
+    /// Makes the shape of a type that holds no others.
+    #[must_use]
+    pub const fn new(of: Type) -> Self {
+        let all = |_: &Value| true;
+        Self {
+            of,
+            keys: Keys::Any,
+            id_key: None,
+            is_red: false,
+            item: None,
+            fields: Vec::new(),
+            takes_value: all,
+            takes_key: all,
+        }
+    }
+
+    /// Makes the shape of a map, a list or a tree.
+    #[must_use]
+    pub fn around(of: Type, item: Self) -> Self {
+        Self { item: Some(Box::new(item)), ..Self::new(of) }
+    }
+
+    /// Makes the shape of a struct or a document, from the stored names of its fields.
+    #[must_use]
+    pub fn record(mut fields: Vec<(String, Self)>) -> Self {
+        fields.order_by(|one, other| one.0.cmp(&other.0));
+        Self { fields, ..Self::new(Type::Of(Kind::Record)) }
+    }
+
+    /// Returns the shape of a field, to set its options.
+    pub fn field_mut(&mut self, name: &str) -> Option<&mut Self> {
+        self.fields.iter_mut().find(|field| field.0 == name).map(|(_, shape)| shape)
+    }
+
+    /// Returns the shape of the items or values, to set its options.
+    pub fn item_mut(&mut self) -> Option<&mut Self> {
+        self.item.as_deref_mut()
+    }
+
+    /// Returns how it is stored.
+    #[must_use]
+    pub fn kind(&self) -> Option<Kind> {
+        match self.of {
+            Type::Any => None,
+            Type::Of(kind) => Some(kind),
+            Type::WholeList => Some(Kind::List),
+            Type::WholeMap | Type::Json | Type::WholeJson => Some(Kind::OrMap),
+        }
+    }
+
+    /// Returns whether it is one of the two types of JSON.
+    #[must_use]
+    pub fn is_json(&self) -> bool {
+        matches!(self.of, Type::Json | Type::WholeJson)
+    }
+
+    /// Returns the shape that a step leads to. All places in JSON have the shape of the whole.
+    #[must_use]
+    pub fn below(&self, step: &Step) -> Option<&Self> {
+        match step {
+            Step::Field(name) if self.of != Type::Any => {
+                self.fields.binary_search_by(|field| field.0.cmp(name)).ok().map(|at| &self.fields[at].1)
+            }
+            _ => Some(self.item()),
+        }
+    }
+
+    pub(crate) fn item(&self) -> &Self {
+        if self.is_json() { self } else { self.item.as_deref().unwrap_or(&ANY) }
+    }
+
+    pub(crate) fn shows_key(&self, key: &Value) -> bool {
+        match key {
+            Value::Text(_) => self.keys != Keys::Number,
+            Value::Int(_) | Value::Float(_) => self.keys != Keys::Text && !self.is_json(),
+            _ => self.keys == Keys::Any && !self.is_json(),
+        }
+    }
+
+    /// How many containers it takes in the bytes.
+    pub(super) fn levels(&self) -> usize {
+        match self.of {
+            Type::WholeMap => 3,
+            Type::WholeList | Type::Of(Kind::List | Kind::Tree) => 2,
+            _ => 1,
+        }
+    }
+}

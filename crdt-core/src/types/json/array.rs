@@ -1,0 +1,122 @@
+//! The order of an array.
+//!
+//! The items of a packed array have fixed names in its list, whether or not an entry keeps them there. So other items can be put
+//! between them, and they can be moved. Under the index of each, the array's map has its later value, or a flag once it is removed.
+
+use alloc::vec::Vec;
+
+use super::shown::{Container, Shown};
+use crate::types::list::Rule;
+use crate::types::record::Slot;
+use crate::types::sequence::Name;
+use crate::{Anchor, DocumentItem, Dot, Kind, ReplicaId, Value};
+
+/// Stands for the writer in the ids of packed items.
+const PACKER: ReplicaId = ReplicaId::from_u128(u128::MAX);
+
+/// The most numbers and arrays in one tag. Replaced numbers stay there, and finding an index looks at each item.
+pub(super) const PACKED_MAX: usize = 1024;
+
+/// The id of the item that a packed array had at an index when it was written.
+#[must_use]
+pub fn packed_id(index: usize) -> Dot {
+    Dot::known(PACKER, index as u64 + 1)
+}
+
+pub(crate) fn packed_index(id: Dot) -> Option<usize> {
+    (id.replica() == PACKER).then(|| id.counter() as usize - 1)
+}
+
+pub(super) fn packed_name(id: Dot) -> Name {
+    Name::new(&Rule::Whole.branch(packed_id(0)), id)
+}
+
+/// At an index of the list, a packed item that stands before that one; or None if a reader skips that one.
+type Exception = (usize, Option<Dot>);
+
+impl<'j> Container<'j> {
+    pub(super) fn packed_item(self, index: usize) -> Option<Shown<'j>> {
+        let (key, packed) = (Value::from(index), self.packed.get(index)?);
+        let slot = Slot::under(self.map, &key);
+        self.value(slot, Some(packed)).filter(|_| slot.get(Kind::EwFlag).is_none())
+    }
+
+    /// An item has no value if somebody removed that before the item itself had reached them.
+    pub(super) fn listed_item(self, id: Dot, item: &'j DocumentItem) -> Option<Shown<'j>> {
+        (Some(id.replica()) != self.seed)
+            .then(|| self.value(Slot::Item(item), None).unwrap_or(Shown::Scalar(&Value::Null)))
+    }
+
+    /// How the array differs from its list, in order.
+    fn exceptions(self) -> Vec<Exception> {
+        let mut all = Vec::<Exception>::new();
+        let mut add = |new: Exception| {
+            all.insert(all.partition_point(|old| (old.0, old.1.is_none()) <= (new.0, new.1.is_none())), new);
+        };
+        for index in 0..self.packed.len() {
+            let id = packed_id(index);
+            match (self.list.and_then(|list| list.position(id)), self.packed_item(index)) {
+                (None, Some(_)) => {
+                    add((self.list.map_or(0, |list| list.resolve(&Anchor::before(&packed_name(id)))), Some(id)))
+                }
+                (Some(at), None) => add((at, None)),
+                _ => {}
+            }
+        }
+        if let Some((list, seed)) = self.list.zip(self.seed) {
+            list.ids().enumerate().filter(|(_, id)| id.replica() == seed).for_each(|(at, _)| add((at, None)));
+        }
+        all
+    }
+
+    pub(crate) fn items(self) -> Vec<(Dot, Shown<'j>)> {
+        let mut items = Vec::new();
+        let mut add = |id: Dot, item: Option<&'j DocumentItem>| {
+            if let Some(shown) =
+                packed_index(id).map_or_else(|| self.listed_item(id, item?), |index| self.packed_item(index))
+            {
+                items.push((id, shown));
+            }
+        };
+        let Some(list) = self.list else {
+            (0..self.packed.len()).for_each(|index| add(packed_id(index), None));
+            return items;
+        };
+        let (mut listed, mut done) = (list.ids().zip(list.data()), 0);
+        for (at, packed) in self.exceptions().into_iter().chain([(list.len(), None)]) {
+            listed.by_ref().take(at - core::mem::replace(&mut done, at)).for_each(|(id, item)| add(id, Some(item)));
+            packed.into_iter().for_each(|id| add(id, None));
+        }
+        items
+    }
+
+    pub(crate) fn len(self) -> usize {
+        let listed = self.list.map_or(0, |list| list.len());
+        self.exceptions().iter().fold(listed, |len, (_, packed)| if packed.is_some() { len + 1 } else { len - 1 })
+    }
+
+    pub(crate) fn id(self, mut index: usize) -> Option<Dot> {
+        for (at, packed) in self.exceptions() {
+            match packed {
+                _ if index < at => break,
+                Some(id) if index == at => return Some(id),
+                Some(_) => index -= 1,
+                None => index = index.checked_add(1)?,
+            }
+        }
+        self.list?.id(index)
+    }
+
+    pub(crate) fn position(self, id: Dot) -> Option<usize> {
+        let (listed, mut shift) = (self.list.and_then(|list| list.position(id)), 0);
+        for (at, packed) in self.exceptions().into_iter().take_while(|(at, _)| listed.is_none_or(|own| *at <= own)) {
+            match packed {
+                Some(packed) if packed == id => return at.checked_add_signed(shift),
+                Some(_) => shift += 1,
+                None if listed == Some(at) => return None,
+                None => shift -= 1,
+            }
+        }
+        listed?.checked_add_signed(shift)
+    }
+}

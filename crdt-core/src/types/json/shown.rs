@@ -1,0 +1,171 @@
+//! How JSON is stored, and what a reader sees of it. This is part of the format.
+//!
+//! Under each key and in each item, a register holds a scalar or a *tag*. A container shows only while its tag wins.
+//!
+//! | tag | stands for | its content lies |
+//! |---|---|---|
+//! | `{}`, `[]` | an object, an array | beside the register: in a map by string, or in a whole list |
+//! | `[1, [2, 3]]` | a *packed* array of these numbers | the same; see `array.rs` |
+//! | `[id, tag]`, where `id` is bytes | what that tag does | under `id` in the map beside the register |
+//! | `[id, n]` | a long string | there too, in a map of n registers by index |
+//!
+//! `Json` uses the first row and the last. `WholeJson` lies under the key [`marker`], and uses all. It leaves the id out only
+//! where the place is as new as the container, so that no other container can have been there.
+
+use alloc::string::String;
+
+use super::array::packed_index;
+use crate::types::record::Slot;
+use crate::{DocumentList, DocumentMap, Dot, Kind, LwwRegister, Node, ReplicaId, Step, Timestamp, Value};
+
+/// A longer string is stored in pieces of about so many bytes.
+pub(crate) const STRING_BYTES_MAX: usize = 480 << 10;
+pub(crate) const PIECE_BYTES: usize = 128 << 10;
+
+/// Another layout would take another key.
+pub(crate) fn marker() -> Value {
+    Value::Bytes(b"json1".into())
+}
+
+/// The id in a tag, and the rest of it.
+pub(super) fn parts(tag: &Value) -> (Option<&Value>, &Value) {
+    match tag {
+        Value::List(parts) if matches!(parts[..], [Value::Bytes(_), _]) => (Some(&parts[0]), &parts[1]),
+        _ => (None, tag),
+    }
+}
+
+/// Whether a value is a tag without id or numbers.
+pub(crate) fn is_bare_tag(value: &Value) -> bool {
+    matches!(value, Value::Record(fields) if fields.is_empty())
+        || matches!(value, Value::List(items) if items.is_empty())
+}
+
+/// Whether a `Json` writes such a value into a register.
+pub(super) fn is_of_json(value: &Value) -> bool {
+    match parts(value) {
+        (Some(_), pieces) => matches!(pieces, Value::Int(_)),
+        (None, Value::List(_) | Value::Record(_) | Value::Bytes(_)) => is_bare_tag(value),
+        (None, _) => true,
+    }
+}
+
+/// Whether a `Json` could have written this, as far as one way down shows.
+pub(crate) fn could_be_json(node: &Node) -> bool {
+    match node {
+        Node::LwwRegister(register) => register.get().is_none_or(is_of_json),
+        Node::OrMap(map) => map.samples(1).all(|(_, node)| could_be_json(node)),
+        Node::List(list) => {
+            node.as_whole().is_none()
+                && list.is_whole() != Some(false)
+                && list.data_at(0).is_none_or(|item| item.samples(1).all(|(_, node)| could_be_json(node)))
+        }
+        _ => false,
+    }
+}
+
+/// A seed is written at time zero, under an id that begins with five zeros and goes on with a hash.
+pub(crate) fn is_of_seed(dot: Dot) -> bool {
+    (1 << 64..1 << 88).contains(&u128::from_be_bytes(dot.replica().to_bytes()))
+}
+
+/// The seed whose container has lost against a user's. Its content does not show in that.
+pub(super) fn overruled_seed(register: &LwwRegister<Value>) -> Option<ReplicaId> {
+    let is_seed = |(dot, (stamp, _)): &&(Dot, (Timestamp, Value))| stamp.ms() == 0 && is_of_seed(*dot);
+    register
+        .writes()
+        .find(is_seed)
+        .filter(|_| register.stamp().is_some_and(|it| it.ms() > 0))
+        .map(|(dot, _)| dot.replica())
+}
+
+/// What a reader sees at one place.
+#[derive(Clone, Copy)]
+pub enum Shown<'j> {
+    Scalar(&'j Value),
+    Long(Container<'j>),
+    Object(Container<'j>),
+    Array(Container<'j>),
+}
+
+#[derive(Clone, Copy, Default)]
+pub struct Container<'j> {
+    pub(crate) map: Option<&'j DocumentMap>,
+    pub(super) list: Option<&'j DocumentList>,
+    pub(super) packed: &'j [Value],
+    pub(super) id: Option<&'j Value>,
+    pub(super) is_whole: bool,
+    /// See [`overruled_seed`].
+    pub(super) seed: Option<ReplicaId>,
+    /// How many containers of the JSON are around its values in the bytes, at most.
+    pub(crate) levels: usize,
+}
+
+impl<'j> Shown<'j> {
+    pub(crate) fn root(map: Option<&'j DocumentMap>, is_whole: bool) -> Self {
+        let map = if is_whole { Slot::under(map, &marker()).map() } else { map };
+        Self::Object(Container { map, is_whole, levels: 1 + usize::from(is_whole), ..Container::default() })
+    }
+
+    pub(crate) fn is_whole(map: Option<&DocumentMap>) -> bool {
+        Slot::under(map, &marker()).map().is_some()
+    }
+
+    /// Without a schema, a tag with its container beside it is taken for JSON.
+    pub(crate) fn guess(slot: Slot<'j, '_>) -> Option<Self> {
+        let shown = Container::default().value(slot, None)?;
+        let (Self::Long(it) | Self::Object(it) | Self::Array(it)) = shown else { return None };
+        (it.map.is_some() || it.list.is_some()).then_some(shown)
+    }
+
+    pub(crate) fn below(self, step: &Step) -> Option<Self> {
+        match (self, step) {
+            (Self::Object(object), Step::Key(key @ Value::Text(_))) => object.value(Slot::under(object.map, key), None),
+            (Self::Array(array), Step::Item { id, .. }) => match packed_index(*id) {
+                Some(index) => array.packed_item(index),
+                None => array.listed_item(*id, array.list?.data_at(array.list?.position(*id)?)?),
+            },
+            _ => None,
+        }
+    }
+}
+
+impl<'j> Container<'j> {
+    /// What shows at a place in this container. `packed` is its value until somebody writes there.
+    pub(super) fn value(self, slot: Slot<'j, '_>, packed: Option<&'j Value>) -> Option<Shown<'j>> {
+        let register = slot.register();
+        let written = register.and_then(LwwRegister::winner).filter(|(dot, _)| Some(dot.replica()) != self.seed);
+        let tag = written.map(|(_, (_, tag))| tag).or(packed).filter(|tag| self.is_whole || is_of_json(tag))?;
+        if !matches!(tag, Value::List(_) | Value::Record(_)) {
+            return Some(Shown::Scalar(tag));
+        }
+        let (id, tag) = parts(tag);
+        let home = id.map_or(slot, |id| Slot::under(slot.map(), id));
+        let (seed, levels) = (register.and_then(overruled_seed), self.levels + 1 + usize::from(id.is_some()));
+        let inner = Self { id, is_whole: self.is_whole, seed, levels, ..Self::default() };
+        Some(match tag {
+            Value::List(packed) => {
+                let map = if packed.is_empty() { None } else { home.map() };
+                Shown::Array(Self { map, list: home.list(), packed, levels: levels + 1, ..inner })
+            }
+            Value::Record(_) => Shown::Object(Self { map: home.map(), ..inner }),
+            _ => Shown::Long(Self { map: home.map(), ..inner }),
+        })
+    }
+
+    /// The pieces of a long string, joined.
+    pub(crate) fn text(self) -> String {
+        let mut text = String::new();
+        for index in 0.. {
+            let Some(Value::Text(piece)) = self.map.and_then(|map| map.lww(Value::Int(index))?.get()) else { break };
+            text.push_str(piece);
+        }
+        text
+    }
+
+    /// Whether another type keeps its data where a new container of this kind would lie.
+    pub(crate) fn has_other_type(self, step: &Step, kind: Kind) -> bool {
+        let Step::Key(key) = step else { return false };
+        !self.is_whole && Slot::under(self.map, key).get(kind).is_some_and(|node| !could_be_json(node))
+    }
+}

@@ -1,0 +1,65 @@
+//! What is left of removed containers: the edits that their removal had not seen.
+
+use alloc::vec::Vec;
+
+use super::shown::{Container, could_be_json, parts};
+use crate::plain::Sweep;
+use crate::types::record::Slot;
+use crate::{Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value};
+
+/// A write looks at so many stored keys of each object on its way, and the next write at others. So remains stay a small part of
+/// an object, and no write costs its size.
+const KEYS_MAX: usize = 16;
+
+/// The dot of a tag, and its time in case that dot is issued again.
+pub(super) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
+    Value::Bytes([&dot.replica().to_bytes()[..], &(stamp.ms() << 48 | dot.counter()).to_be_bytes()].concat())
+}
+
+pub(super) fn dot_of(id: &Value) -> Option<Dot> {
+    let Value::Bytes(id) = id else { return None };
+    let (writer, rest) = id.split_first_chunk()?;
+    Dot::new(ReplicaId::from_bytes(*writer), u64::from_be_bytes(rest.try_into().ok()?) << 16 >> 16)
+}
+
+pub(super) fn add_dots(node: &Node, dots: &mut Vec<DotRun>) {
+    node.visit(&mut |run, _| dots.push(run));
+}
+
+/// Whether a tag stands for what lies beside it: in the list, or under a key of the map.
+pub(super) fn owns(tag: &Value, key: Option<&Value>) -> bool {
+    match (parts(tag), key) {
+        ((Some(id), _), key) => key == Some(id),
+        ((_, Value::Record(_)), Some(Value::Text(_))) | ((_, Value::List(_)), None | Some(Value::Int(_))) => true,
+        _ => false,
+    }
+}
+
+/// Adds some remains under the keys of a container, each with the dot of its tag if that is known. The content of a tag that has
+/// only lost stays: it shows again if the winner is undone.
+pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains: &mut Vec<(Option<Dot>, DotRun)>) {
+    let Some(map) = around.map.filter(|_| sweep != Sweep::Never) else { return };
+    for (key, node) in map.window(turn, KEYS_MAX) {
+        if !matches!((key, node.kind()), (Value::Text(_), Kind::OrMap | Kind::List)) {
+            continue;
+        }
+        let register = Slot::Key(map, key).register();
+        let mut look = |inner: Option<&Value>, content: &Node| {
+            if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
+                return;
+            }
+            // At the top, a container without a tag may belong to another type.
+            let is_nested = sweep == Sweep::Nested && around.levels > 1;
+            if around.is_whole || (is_nested || map.has_lost_tag(key)) && could_be_json(node) {
+                content.visit(&mut |dots, _| remains.push((inner.and_then(dot_of), dots)));
+            }
+        };
+        match node {
+            Node::OrMap(inner) => {
+                let count = if register.is_some() { KEYS_MAX / 4 } else { 4 * KEYS_MAX };
+                inner.window(turn, count).for_each(|(key, content)| look(Some(key), content));
+            }
+            list => look(None, list),
+        }
+    }
+}

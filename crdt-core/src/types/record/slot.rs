@@ -1,0 +1,53 @@
+//! All kinds of data under one name.
+
+use core::any::Any;
+
+use super::{Document, DocumentItem, DocumentList, DocumentMap, Node};
+use crate::{Kind, LwwRegister, Value};
+
+#[derive(Clone, Copy)]
+pub(crate) enum Slot<'a, 'name> {
+    Empty,
+    Field(&'a Document, &'name str),
+    Key(&'a DocumentMap, &'name Value),
+    Item(&'a DocumentItem),
+}
+
+impl<'a, 'name> Slot<'a, 'name> {
+    pub(crate) fn under(map: Option<&'a DocumentMap>, key: &'name Value) -> Self {
+        map.map_or(Self::Empty, |map| Self::Key(map, key))
+    }
+
+    /// The slot of a name in any of the three.
+    pub(super) fn of(nodes: &'a dyn Any, name: &'name Value) -> Self {
+        match (nodes.downcast_ref(), name) {
+            (Some(record), Value::Text(name)) => Self::Field(record, name),
+            _ => nodes.downcast_ref().map_or_else(|| Self::under(nodes.downcast_ref(), name), Self::Item),
+        }
+    }
+
+    pub(crate) fn get(self, kind: Kind) -> Option<&'a Node> {
+        match self {
+            Self::Empty => None,
+            Self::Field(record, name) => record.get(name, kind),
+            Self::Key(map, key) => map.get(key.clone(), kind),
+            Self::Item(item) => item.get((), kind),
+        }
+    }
+
+    pub(crate) fn nodes(self) -> impl Iterator<Item = &'a Node> {
+        Kind::KNOWN.iter().filter_map(move |kind| self.get(*kind))
+    }
+
+    pub(crate) fn register(self) -> Option<&'a LwwRegister<Value>> {
+        self.get(Kind::LwwRegister)?.lww_register()
+    }
+
+    pub(crate) fn map(self) -> Option<&'a DocumentMap> {
+        Some(self.get(Kind::OrMap)?.or_map()?)
+    }
+
+    pub(crate) fn list(self) -> Option<&'a DocumentList> {
+        Some(self.get(Kind::List)?.list()?)
+    }
+}

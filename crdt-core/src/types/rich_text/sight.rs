@@ -1,0 +1,75 @@
+//! What a rich text hides: styles that have lost, and those whose characters, rows or columns are gone. It hides no text.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::style::{Held, Shape, Style};
+use super::window::Window;
+use super::{Axis, Flow, FlowId, RichText};
+use crate::nested::Nested as _;
+use crate::types::sequence::Name;
+use crate::visibility::{Hidden, Sight};
+use crate::{Anchor, Dot, Fields, Value};
+
+impl Flow {
+    fn window_at(&self, names: &[Name]) -> Window<'_> {
+        let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
+        let start = at(names.first());
+        Window::new(self, start..at(names.get(1)).max(start))
+    }
+
+    /// The styles of the blocks at some places, and those of the whole flow.
+    pub(super) fn styles_near(&self, names: &[Name]) -> Vec<&Held> {
+        let (mut styles, window) = (self.own_styles(), self.window_at(names));
+        window.marks.iter().for_each(|mark| styles.push(mark.held));
+        window.attributes.iter().for_each(|(_, held)| styles.push(held));
+        styles.extend(window.loose);
+        styles
+    }
+}
+
+impl RichText {
+    pub(super) fn judge(&self, flow: &Flow, dot: Dot, (style, names): (&mut Arc<Style>, &[Name]), sight: &mut Sight) {
+        let window = flow.window_at(names);
+        let attribute = window.attributes.iter().find(|(_, held)| held.dot == dot);
+        let rivals = match (attribute, window.marks.iter().find(|mark| mark.held.dot == dot)) {
+            _ if !self.has_tracks(flow) => Vec::new(),
+            _ if style.shape == Shape::Flow => flow.own_styles(),
+            (Some((behind, _)), _) => window.attributes_at(*behind).into_vec(),
+            _ if !window.unseen(&|_| false).contains(&dot) => return,
+            (_, own) => {
+                let covers = |mark: &&super::window::Placed<'_>| {
+                    own.is_some_and(|own| !own.range.is_empty() && mark.range.contains(&own.range.start))
+                };
+                window.marks.iter().filter(covers).map(|mark| mark.held).into_vec()
+            }
+        };
+        let winner = rivals.into_iter().filter(|held| held.style.key == style.key).max_by_key(|held| &held.style);
+        let shown = winner.map_or(&Value::Null, |held| &held.style.value);
+        if *shown == style.value {
+            // A null mark with nothing below it.
+            sight.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
+            return;
+        }
+        sight.hidden = Some(if winner.is_some() { Hidden::Overruled } else { Hidden::Removed });
+        (sight.winner, sight.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
+        sight.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
+        if winner.is_some() {
+            let rank = flow.styles_near(names).iter().fold(0, |rank, held| held.style.rank.saturating_add(1).max(rank));
+            *style = Arc::new(Style { key: style.key.clone(), rank, value: style.value.clone(), shape: style.shape });
+        }
+    }
+
+    /// Whether the row and the column of a flow are there.
+    fn has_tracks(&self, flow: &Flow) -> bool {
+        let [table, row, column] = flow.id.parts();
+        let has = |axis, track: &str, own: FlowId| {
+            track.is_empty()
+                || self.flow(&own).is_some_and(|own| own.attributes().get(super::table::HERE).is_some())
+                || self.table(table).tracks(axis).iter().any(|other| other == track)
+        };
+        !flow.text.is_empty()
+            || has(Axis::Rows, row, FlowId::of(table, row, ""))
+                && has(Axis::Columns, column, FlowId::of(table, "", column))
+    }
+}

@@ -1,0 +1,130 @@
+//! Takes out what no reader sees.
+
+use alloc::vec::Vec;
+
+use super::{Detail, Hidden, Located};
+use crate::edit::history::runs_among;
+use crate::indexed::Indexed;
+use crate::plain::Shape;
+use crate::sort::Sort as _;
+use crate::{Causal, Delta, Dot, DotRun, DotSet, DotStore, Edit, Kind, Merge as _, Path, ReplicaId, Step, Writer};
+
+/// The hidden entries of a state.
+pub(crate) struct Unseen<S: DotStore> {
+    /// Each with its [origin](super::Sight::origin).
+    entries: Vec<(Option<Dot>, DotRun)>,
+    /// What stays of those that are hidden in part.
+    rest: Vec<S::Entry>,
+    of_other_types: DotSet,
+    red: DotSet,
+    kept: Vec<Path>,
+}
+
+impl<S: DotStore> Unseen<S> {
+    fn new(held: &Indexed<S>, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Self {
+        let (of_other_types, red) = (DotSet::new(), DotSet::new());
+        let mut all = Self { entries: Vec::new(), rest: Vec::new(), of_other_types, red, kept: Vec::new() };
+        Located::each(held, &held.live.to_dot_set(), shape, &mut |at| {
+            if is_meant(&at.path) {
+                all.add(&at, &held.store);
+            }
+        });
+        all.kept.order();
+        all.kept.dedup();
+        all
+    }
+
+    fn add(&mut self, at: &Located<S>, store: &S) {
+        let (mut asked, mut rest) = at.ask(store, Detail::Entry);
+        if asked.sight.hidden.is_none() && asked.sight.is_in_json {
+            (asked, rest) = at.ask(store, Detail::All);
+        }
+        // Where something was moved is no content, and a node may need it again.
+        let is_move = asked.sight.values.is_some() && at.kind != Kind::RichText;
+        let hidden = asked.sight.hidden.filter(|_| !is_move);
+        // The last step may be the secret.
+        let own = at.path.len() - usize::from(matches!(at.kind, Kind::LwwMap | Kind::GSet | Kind::OrSet | Kind::RwSet));
+        let mut keep = |steps: usize| self.kept.push(at.path[..steps.min(own)].to_vec());
+        if at.fit.is_red && (hidden.is_some() || at.fit.is_other_type) {
+            self.red.insert_dots(at.dots);
+            keep(own);
+        } else if at.fit.is_other_type {
+            self.of_other_types.insert_dots(at.dots);
+        } else if let Some(hidden) = hidden {
+            self.entries.push((asked.sight.origin, at.dots));
+            self.rest.extend((hidden == Hidden::InPart).then_some(rest));
+        } else if let Some(steps) = at.fit.leaves_at.or(asked.sight.is_unclear.then_some(1))
+            && !matches!(at.path.first(), Some(Step::Field(name)) if name == "$authors" || name == crate::Document::VOTERS)
+        {
+            keep(steps);
+        }
+    }
+
+    fn retire(&mut self, edit: &mut Edit<'_, S>) {
+        core::mem::take(&mut self.rest).into_iter().for_each(|entry| edit.put(entry));
+        for (origin, dots) in &self.entries {
+            if origin.is_none_or(|origin| edit.has_seen(origin)) {
+                edit.retire_hidden(*dots);
+            }
+        }
+    }
+}
+
+impl<S: DotStore> Edit<'_, S> {
+    /// Removes all that no reader with this shape sees, at the paths for which `is_meant` returns true: overruled values, deleted
+    /// keys and elements, edits in removed items, and data of another type. This visits all entries.
+    ///
+    /// Returns the fields in which such data may stay: red ones, those that the shape does not know, and those with two types if
+    /// the shape is [`Any`](crate::plain::Type::Any).
+    ///
+    /// A deleted key of an `LwwMap`, or element of an `RwSet`, no longer wins against concurrent writes that arrive later.
+    ///
+    /// # Panics
+    /// If this is not the cursor that the edit passed to its closure.
+    pub fn erase_hidden(&mut self, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
+        let mut unseen = Unseen::new(self.held(), shape, is_meant);
+        unseen.retire(self);
+        runs_among(self.held(), &unseen.of_other_types).into_iter().for_each(|dots| self.retire_hidden(dots));
+        unseen.kept
+    }
+
+    /// Removes what others wrote into whole items, nodes and JSON while those were being removed. No reader sees that, but it stays
+    /// in the state until a later edit nearby. This visits all entries.
+    pub fn sweep_hidden(&mut self) {
+        self.sweep(add_remains);
+    }
+}
+
+fn add_remains<S: DotStore>(store: &S, remains: &mut Vec<(Dot, DotRun)>) {
+    let shape = S::plain_shape();
+    store.visit(&mut |dots, place| {
+        let sight =
+            Located::<S>::new(dots, store.entry(dots.first(), &place), &shape).ask(store, Detail::Around).0.sight;
+        remains.extend((sight.hidden == Some(Hidden::Removed)).then(|| (sight.origin.unwrap_or(dots.first()), dots)));
+    });
+}
+
+impl<S: DotStore> Causal<S> {
+    /// Whether [`Edit::sweep_hidden`] would remove something. This visits all entries.
+    #[must_use]
+    pub fn has_hidden(&self) -> bool {
+        let mut hidden = Vec::new();
+        add_remains(&self.held.store, &mut hidden);
+        hidden.iter().any(|(item, _)| self.seen.contains(*item))
+    }
+
+    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes. It can be merged back.
+    #[must_use]
+    pub fn without_hidden(&self, shape: &Shape) -> Self {
+        let (mut unseen, mut copy) = (Unseen::new(&self.held, shape, &|_| true), Self::with_seed(self.hash_seed()));
+        // The copy has not seen these, so merging it back takes nothing from programs with another schema.
+        let own = self.seen.difference(&unseen.of_other_types).difference(&unseen.red);
+        copy.merge(Delta { own: own.clone(), ..self.restrict(&own) });
+        if !unseen.entries.is_empty() {
+            let removed = DotSet::from_iter(unseen.entries.iter().map(|(_, dots)| *dots));
+            let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
+            copy.edit_root(&mut Writer::new(writer), &mut |root| unseen.retire(root));
+        }
+        copy
+    }
+}

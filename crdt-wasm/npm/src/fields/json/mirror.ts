@@ -1,0 +1,210 @@
+// What a field of JSON showed when it was read last. Reading it again looks only at the places that were written, and what differs
+// there is told as changes. So snapshots and changes cannot disagree, however JSON is stored.
+import { Writer } from "../../base/bytes.js";
+import type { Path } from "../../base/field.js";
+import { byCodePoint, writeValue } from "../../base/values.js";
+import { answerOf, seam } from "../../seam/wasm.js";
+import type { Base } from "../base.js";
+import type { Change } from "../change.js";
+import { bytesOfId } from "../ids.js";
+import { idsOfSnapshots } from "../order.js";
+import { rising } from "../plain/compare.js";
+import { define, packedId, type RawStep, readData, readIndex, Step } from "../plain/read.js";
+import type { Json, JsonObject } from "./field.js";
+
+/** The written places below one, by key or id. `true` stands for all of it. */
+type Written = true | Map<string, Written>;
+
+/** What is under a key or an id now, and its index in an array. */
+type Update = readonly [name: string, index: number, value: Json | undefined];
+
+/** Where changes go, and the path of the place. */
+type Told = readonly [changes: Change[], path: Path] | undefined;
+
+const NO_KEYS: Json = Object.freeze({});
+const NO_ITEMS: Json = Object.freeze([]);
+/** For so few ids, the engine's own search is faster than an index. */
+const SEARCHED_MAX = 8;
+/** When more places were written, all is read again. */
+const WRITTEN_MAX = 4_096;
+/** Reading so many bytes costs about as much as reading an item of a list. */
+const BYTES_PER_ITEM = 16;
+
+const tagOf = (value: Json | undefined) => (typeof value !== "object" || value === null ? value : Array.isArray(value) ? NO_ITEMS : NO_KEYS);
+const isContainer = (tag: Json | undefined) => tag === NO_KEYS || tag === NO_ITEMS;
+const under = (told: Told, name: string): Told => told && [told[0], [...told[1], name]];
+
+function partsOf(value: Json | undefined): Update[] {
+  if (!Array.isArray(value)) return Object.entries(value as JsonObject).map(([key, part]) => [key, 0, part]);
+  return idsOfSnapshots.get(value)?.map((id, index) => [id, index, value[index]]) ?? [];
+}
+
+function isEqual(one: Json | undefined, other: Json | undefined): boolean {
+  if (!isContainer(tagOf(one)) || tagOf(one) !== tagOf(other)) return one === other;
+  const [ones, others] = [partsOf(one), partsOf(other)];
+  return ones.length === others.length && ones.every(([name, , part], at) => name === others[at]?.[0] && isEqual(part, others[at]?.[2]));
+}
+
+/** One value. A container gets cells for its parts once one of them is written. */
+class Cell {
+  #value: Json | undefined;
+  #parts: Map<string, Cell> | undefined;
+  /** The ids of an array in order, or the keys of an object. */
+  #names: string[] = [];
+  isStale = false;
+
+  constructor(value?: Json) {
+    this.#value = value;
+  }
+
+  get tag(): Json | undefined {
+    return tagOf(this.#value);
+  }
+
+  get parts(): Map<string, Cell> {
+    if (this.#parts) return this.#parts;
+    this.#parts = new Map(partsOf(this.#value).map(([name, , part]) => [name, new Cell(part)]));
+    this.#names = this.tag === NO_ITEMS ? [...this.#parts.keys()] : [];
+    return this.#parts;
+  }
+
+  snapshot(): Json | undefined {
+    if (!this.isStale) return this.#value;
+    this.isStale = false;
+    const { parts } = this;
+    if (this.tag === NO_ITEMS) {
+      const items = Object.freeze(this.#names.map((id) => parts.get(id)?.snapshot() as Json));
+      idsOfSnapshots.set(items, this.#names.slice());
+      return (this.#value = items);
+    }
+    const record = {};
+    if (this.#names.length === 0) this.#names = [...parts.keys()].sort(byCodePoint);
+    for (const key of this.#names) define(record, key, parts.get(key)?.snapshot());
+    return (this.#value = Object.freeze(record));
+  }
+
+  /** Parts that are equal stay the same objects. @returns whether anything differs. */
+  replace(value: Json | undefined, told: Told): boolean {
+    const [before, after] = [this.tag, tagOf(value)];
+    if (before === after) {
+      if (!isContainer(after) || (!this.#parts && isEqual(this.#value, value))) return false;
+      const [updates, gone] = [partsOf(value), new Set(this.parts.keys())];
+      for (const [name] of updates) gone.delete(name);
+      return this.update([...updates, ...Array.from(gone, (name): Update => [name, -1, undefined])], told);
+    }
+    if (told) {
+      this.replace(before, told);
+      told[0].push({ path: told[1], kind: "register", before, after, conflict: false });
+      new Cell(after).replace(value, told);
+    }
+    [this.#value, this.#parts, this.isStale] = [value, undefined, false];
+    return true;
+  }
+
+  /** The other parts are as they were, and keep their order. */
+  update(updates: readonly Update[], told: Told): boolean {
+    const { parts } = this;
+    const added = updates.filter(([name, , value]) => value !== undefined && !parts.has(name)).map(([name]) => name);
+    const removed = updates.filter(([name, , value]) => value === undefined && parts.has(name)).map(([name]) => name);
+    const order = this.tag === NO_ITEMS ? this.#arrange(updates) : undefined;
+    let differs = added.length + removed.length + (order?.moved.length ?? 0) > 0;
+    if (differs && order) told?.[0].push({ path: told[1], kind: "list", added, removed, ...order });
+    for (const [name, , value] of updates) {
+      const part = parts.get(name) ?? new Cell();
+      differs = part.replace(value, under(told, name)) || differs;
+      if (value === undefined) parts.delete(name);
+      else parts.set(name, part);
+    }
+    if (!order && added.length + removed.length > 0) {
+      this.#names = [];
+      told?.[0].push({ path: told[1], kind: "map", added, removed });
+    }
+    this.isStale ||= differs;
+    return differs;
+  }
+
+  #arrange(updates: readonly Update[]): Required<Pick<Extract<Change, { kind: "list" }>, "moved" | "steps">> {
+    const [ids, { parts }] = [this.#names, this];
+    const indexes = updates.length > SEARCHED_MAX ? new Map(ids.map((id, index) => [id, index])) : undefined;
+    const were = updates.filter(([id]) => parts.has(id)).map(([id, to]) => ({ action: "remove" as const, index: indexes?.get(id) ?? (ids[to] === id ? to : ids.indexOf(id)), id }));
+    const are = updates.filter(([, , value]) => value !== undefined).map(([id, index]) => ({ action: "insert" as const, index, id }));
+    for (const all of [were, are]) all.sort((one, other) => one.index - other.index);
+    // An item has not moved if as many of the other items stand before it, and if it keeps its order to the rest.
+    const ranks = new Map(were.map(({ id }, rank) => [id, rank]));
+    const sources = are.map(({ id, index }, rank) => {
+      const was = ranks.get(id) ?? -1;
+      return were[was]?.index === index - rank + was ? was : -1;
+    });
+    const staying = new Set(Array.from(rising(sources), (rank) => are[rank]?.id));
+    const steps = [...were.reverse(), ...are].filter(({ id }) => !staying.has(id));
+    for (const { action, index, id } of steps) {
+      if (action === "remove") ids.splice(index, 1);
+      else ids.splice(index, 0, id);
+    }
+    return { moved: are.filter(({ id }) => ranks.has(id) && !staying.has(id)).map(({ id }) => id), steps };
+  }
+}
+
+export class JsonMirror {
+  readonly #root = new Cell(NO_KEYS);
+  #written: Written = true;
+  #count = 0;
+
+  get isEmpty(): boolean {
+    return this.#root.parts.size === 0;
+  }
+
+  /** Something was written at a stored path, or below it. The empty path stands for all. */
+  note(stored: readonly RawStep[]): void {
+    // Bytes name containers, and numbers the items of packed arrays.
+    const names = stored.flatMap(({ tag, value }) => (typeof value === "number" ? `i${packedId(value)}` : typeof value !== "string" ? [] : (tag === Step.Item ? "i" : "k") + value));
+    if (names.length === 0) this.#written = true;
+    let at = this.#written;
+    for (const [depth, name] of names.entries()) {
+      if (at === true) break;
+      if (!at.has(name) && ++this.#count > WRITTEN_MAX) this.#written = true;
+      const below = depth === names.length - 1 || (at.get(name) ?? new Map());
+      at.set(name, below);
+      at = below;
+    }
+  }
+
+  /** Reads the written places again. All writes to the field must have been noted. */
+  follow(field: Base<unknown>, changes?: Change[]): this {
+    const [written, told]: [Written, Told] = [this.#written, changes && [changes, field.path]];
+    [this.#written, this.#count] = [new Map(), 0];
+    if (written === true) this.#root.replace(read(field, [])[2], told);
+    else follow(field, this.#root, written, [], told);
+    return this;
+  }
+
+  snapshot(): JsonObject {
+    return this.#root.snapshot() as JsonObject;
+  }
+}
+
+function follow(field: Base<unknown>, cell: Cell, written: Map<string, Written>, way: readonly string[], told: Told): boolean {
+  const [updates, prefix] = [[] as Update[], cell.tag === NO_ITEMS ? "i" : "k"];
+  let differs = false;
+  for (const [step, below] of written) {
+    if (step[0] !== prefix) continue;
+    const part = cell.parts.get(step.slice(1));
+    if (below === true || !part || !isContainer(part.tag)) updates.push(read(field, [...way, step]));
+    else differs = follow(field, part, below, [...way, step], under(told, step.slice(1))) || differs;
+  }
+  cell.isStale ||= differs;
+  return (updates.length > 0 && cell.update(updates, told)) || differs;
+}
+
+function read(field: Base<unknown>, way: readonly string[]): Update {
+  const to = new Writer(Infinity);
+  to.byte(way.length);
+  for (const step of way) {
+    to.byte(step[0] === "i" ? Step.Item : Step.Key);
+    if (step[0] === "i") to.raw(bytesOfId(step.slice(1)));
+    else writeValue(step.slice(1), to, []);
+  }
+  const from = field.reach((handle) => answerOf(seam.read_plain(field.core.doc, handle, to.done())));
+  field.core.wasRead(from.left / BYTES_PER_ITEM);
+  return [way.at(-1)?.slice(1) ?? "", readIndex(from), readData(from) as Json | undefined];
+}

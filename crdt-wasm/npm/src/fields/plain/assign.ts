@@ -1,0 +1,141 @@
+// crdt-core turns plain data into edits. They are made here through the fields, which keep snapshots and histories up to date.
+import { Reader } from "../../base/bytes.js";
+import { readValue, type Value } from "../../base/values.js";
+import { answerOf, refused, seam } from "../../seam/wasm.js";
+import type { Base } from "../base.js";
+import type { Counter } from "../counter.js";
+import type { Flag } from "../flag.js";
+import { counterOf, readId } from "../ids.js";
+import type { JsonRoot } from "../json/field.js";
+import type { ListField } from "../list.js";
+import type { LwwMap } from "../lwwmap.js";
+import type { TreeField } from "../movable/field.js";
+import { TOPS } from "../movable/outline.js";
+import type { LwwRegister } from "../register.js";
+import { planRichText } from "../rich/assign.js";
+import type { RichTextField } from "../rich/field.js";
+import type { AssignOptions } from "../schema.js";
+import type { ValueSet } from "../set.js";
+import { readSplices } from "../splice.js";
+import { isPlainObject, Spot } from "../spot.js";
+import type { StructField } from "../struct.js";
+import type { TextField } from "../text.js";
+import type { Key } from "../tree.js";
+import type { WholeMap } from "../wholemap.js";
+import { pruned } from "./prune.js";
+import { named, type RawStep, readData, readIndex, readPath, readStep, Step } from "./read.js";
+import { DataWriter } from "./write.js";
+
+export const enum Wish {
+  Assign,
+  NewItem,
+  SetIn,
+}
+
+const enum Op {
+  Add,
+  Flag,
+  Write,
+  Splice,
+  Insert,
+  Put,
+  Remove,
+  Create,
+  Move,
+  Foreign,
+}
+
+/** The nth item that a plan creates has the id `NEW:n` in it. */
+const NEW = `${"f".repeat(31)}e`;
+
+/** Makes the planned edits. @returns whether the last one removed a value of JSON. */
+type Plan = (field: Base<unknown>) => boolean;
+
+export function assign(field: Base<unknown>, data: unknown, options: AssignOptions<unknown>): void {
+  field.core.step(() => {
+    const [at, why] = [Spot.of(field), field.whyGone()];
+    if (why) throw at.refusal(why, "OUT_OF_RANGE");
+    if (data === undefined && at.type.kind !== "lwwRegister") throw at.refusal("undefined is no data");
+    // A base that is passed bare would be ignored, and the data would take back what others did.
+    if (!isPlainObject(options) || Object.keys(options).some((name) => name !== "base")) throw at.refusal("the second argument must be { base }");
+    // An empty register has the snapshot `undefined`. For other fields, that means no base.
+    const base = "base" in options && at.type.kind === "lwwRegister" ? options.base : (options.base ?? field.current());
+    if (base === data) return;
+    const [was, is] = pruned(at, base, data);
+    plan(field, at, Wish.Assign, new DataWriter(field.core.moves).write(at, was), new DataWriter().write(at, is))(field.settled());
+  });
+}
+
+/** Plans the content of a new item of a list or map. */
+export function planItem(container: Base<unknown>, name: Key, data: unknown): Plan | undefined {
+  if (data === undefined) return undefined;
+  const at = Spot.of(container).below(name);
+  return plan(container, at, Wish.NewItem, new DataWriter().write(at, undefined), new DataWriter().write(at, data));
+}
+
+/** @throws if the data is refused. Nothing is written then. */
+export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWriter, next: DataWriter): Plan {
+  const from = asked.reach((handle) => answerOf(seam.plan(asked.core.doc, handle, wish, base.to.done(), next.to.done())));
+  const code = from.byte();
+  if (code !== 0) {
+    const [why, [path]] = [from.blockText(), named(at.type, readValue(from) as Value[])];
+    throw at.shownAs(() => [...at.shownPath, ...path]).refusal(why, refused(code).code);
+  }
+  const created: string[] = [];
+  const idOf = (id: string) => (id.startsWith(NEW) ? (created[counterOf(id) - 1] ?? id) : id);
+  const below = (field: Base<unknown>, { tag, value }: RawStep) =>
+    tag === Step.Field ? ((field as StructField).byKey(value as string) as Base<unknown>) : field.child(tag === Step.Item ? idOf(value as string) : (value as Key));
+  const writes: (readonly [RawStep[], Uint8Array | ((field: RichTextField) => void)])[] = [];
+  while (!from.done) {
+    const [path, bytes] = [readPath(from), from.block()];
+    if (bytes[0] !== 0 || bytes[1] !== Op.Foreign) {
+      writes.push([path, bytes]);
+      continue;
+    }
+    const numbers = new Reader(bytes, 2);
+    const [was, is] = [base.rich[readIndex(numbers)], next.rich[readIndex(numbers)]];
+    const write = planRichText((is ?? was)?.[0] ?? at, [was?.[1], wish === Wish.Assign ? path.reduce(below, asked).current() : undefined, is?.[1]]);
+    if (write) writes.push([path, write]);
+  }
+  return (root) => {
+    let hasRemoved = false;
+    for (const [path, write] of writes) {
+      const field = path.reduce(below, root);
+      if (typeof write === "function") write(field as RichTextField);
+      else if (field.type.json) hasRemoved = (field as JsonRoot).write(write);
+      else edit(field, new Reader(write, 1), idOf, created);
+    }
+    return hasRemoved;
+  };
+}
+
+function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, created: string[]): unknown {
+  const [list, tree] = [field as ListField<unknown, unknown>, field.type.kind === "tree" ? (field as TreeField<unknown, unknown>) : undefined];
+  const op = from.byte();
+  switch (op) {
+    case Op.Add:
+      return (field as Counter).by(from.float());
+    case Op.Flag:
+      return (field as Flag).set(from.byte() === 1);
+    case Op.Write: {
+      const [register, value] = [field as LwwRegister<Value>, readData(from) as Value | undefined];
+      return value === undefined ? register.clear() : register.set(value);
+    }
+    case Op.Splice:
+      return (field as TextField).apply(readSplices(new Reader(from.block())));
+    case Op.Insert:
+      return field.type.whole ? (field as WholeMap<unknown, unknown, Key>).set(readValue(from) as Key) : (field as ValueSet<Value>).add(readValue(from));
+    case Op.Put:
+      return (field as LwwMap<Value>).set(readStep(from).value as string, readData(from) as Value);
+    case Op.Remove: {
+      const { tag, value } = readStep(from);
+      return tag === Step.Item ? list.remove(value as string) : (field as ValueSet<Value>).delete(value);
+    }
+    default: {
+      const [moved, parent, index] = [op === Op.Move && readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];
+      const orLast = index < 0 ? undefined : index;
+      if (moved) return tree ? tree.move(moved, parent, orLast) : list.move(moved, index);
+      return created.push((tree ? tree.create(parent, undefined, orLast) : list.insert(index)).id);
+    }
+  }
+}

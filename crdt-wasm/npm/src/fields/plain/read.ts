@@ -1,0 +1,139 @@
+// Plain data and paths, as crdt-core gives them.
+import type { Reader } from "../../base/bytes.js";
+import { byCodePoint, readValue, type Value } from "../../base/values.js";
+import { answerOf, seam } from "../../seam/wasm.js";
+import type { Base } from "../base.js";
+import { readId } from "../ids.js";
+import { idsOfSnapshots } from "../order.js";
+import type { AnyType, Kind, Schema } from "../schema.js";
+
+/** These follow the tags of values. */
+export const enum Form {
+  Absent = 10,
+  List,
+  Map,
+  Same,
+  Foreign,
+  Text,
+  Packed,
+}
+
+export const enum Step {
+  Field,
+  Key,
+  Element,
+  Item,
+}
+
+export interface RawStep {
+  readonly tag: Step;
+  readonly value: Value;
+}
+
+export function readStep(from: Reader): RawStep {
+  const tag = from.byte();
+  return { tag, value: tag === Step.Field ? from.blockText() : tag === Step.Item ? readId(from) : readValue(from) };
+}
+
+export function readPath(from: Reader): RawStep[] {
+  const path: RawStep[] = [];
+  for (let left = from.byte(); left > 0; left--) path.push(readStep(from));
+  return path;
+}
+
+/** An index, or −1 for none. */
+export const readIndex = (from: Reader): number => from.u32() | 0;
+
+export const packedId = (index: number): string => `${"f".repeat(32)}:${index + 1}`;
+
+/** All packed arrays of one length share their ids. */
+export const packedIds: (readonly string[] | undefined)[] = [];
+const allPackedIds: string[] = [];
+
+function idsOfPacked(length: number): readonly string[] {
+  while (allPackedIds.length < length) allPackedIds.push(packedId(allPackedIds.length));
+  return (packedIds[length] ??= allPackedIds.slice(0, length));
+}
+
+/** An assignment to `__proto__` would set the prototype. */
+export function define(record: Record<string, unknown>, key: string, value: unknown): void {
+  if (key === "__proto__") Object.defineProperty(record, key, { value, enumerable: true });
+  else record[key] = value;
+}
+
+/** Frozen data. The type gives the fields of structs their names. */
+export function readData(from: Reader, type?: AnyType): unknown {
+  const form = from.byte();
+  switch (form) {
+    case Form.Absent:
+      return undefined;
+    case Form.Text:
+      return from.blockText();
+    case Form.List:
+    case Form.Packed: {
+      const items: unknown[] = [];
+      items.length = from.u32();
+      for (let at = 0; at < items.length; at++) items[at] = readData(from, type?.kind === "tree" ? type : type?.item);
+      idsOfSnapshots.set(items, form === Form.Packed ? idsOfPacked(items.length) : Array.from({ length: from.u32() }, () => readId(from)));
+      // A rich text comes as its characters, and a hash.
+      return type?.kind === "richText" ? items[0] : Object.freeze(items);
+    }
+    case Form.Map: {
+      if (type?.fields) return readStruct(from, type.fields);
+      const record = {};
+      for (let left = from.u32(); left > 0; left--) {
+        const key = String(readValue(from));
+        define(record, key, readData(from, type?.kind === "tree" && key !== "data" ? type : type?.item));
+      }
+      return Object.freeze(record);
+    }
+    default:
+      return readValue(from, 0, form);
+  }
+}
+
+/** For each struct, the types by stored name, and the names with their places among those. */
+const layouts = new WeakMap<Schema, readonly [types: AnyType[], names: (readonly [string, number])[]]>();
+
+function readStruct(from: Reader, fields: Schema): object {
+  let layout = layouts.get(fields);
+  if (!layout) {
+    const stored = Object.keys(fields).sort((one, other) => byCodePoint(fields[one]?.key ?? one, fields[other]?.key ?? other));
+    layouts.set(fields, (layout = [stored.map((name) => fields[name] as AnyType), Object.keys(fields).map((name) => [name, stored.indexOf(name)])]));
+  }
+  from.u32();
+  const values = layout[0].map((type) => {
+    from.byte();
+    from.skip(from.varint());
+    return readData(from, type);
+  });
+  const struct = {};
+  for (const [name, at] of layout[1]) define(struct, name, values[at]);
+  return Object.freeze(struct);
+}
+
+/** A stored path with the names of a schema, and the type at its end. */
+export function named(root: AnyType, stored: readonly Value[]): [path: Value[], type: AnyType | undefined] {
+  let type: AnyType | undefined = root;
+  const path = stored.map((step) => {
+    const field = Object.entries(type?.fields ?? {}).find(([name, { key = name }]) => key === step);
+    type = field?.[1] ?? type?.item;
+    return field?.[0] ?? step;
+  });
+  return [path, type];
+}
+
+/** Containers are not here: they remember more than their snapshots. */
+const FLAT: readonly Kind[] = ["counter", "ewFlag", "lwwRegister", "text"];
+
+/** A value that fails its check needs its place, for the notice. */
+const isFlat = ({ kind, fields, check }: AnyType): boolean => (fields ? Object.values(fields).every(isFlat) : FLAT.includes(kind) && !check);
+
+/** Reads all items of a list or tree with one call, and makes no objects for their places. Nothing if their type needs those. */
+export function readItems(container: Base<unknown>): unknown[] | undefined {
+  const type = container.type.item as AnyType;
+  if (!isFlat(type)) return undefined;
+  const [from, items] = [container.reach((handle) => answerOf(seam.read_items(container.core.doc, handle))), [] as unknown[]];
+  while (!from.done) items.push(readData(from, type));
+  return items;
+}

@@ -1,0 +1,190 @@
+// Schemas and plain data, as crdt-core takes them. What only JavaScript can get wrong is refused here.
+import { type Bytes, isBytes, utf8, Writer } from "../../base/bytes.js";
+import { CrdtError } from "../../base/errors.js";
+import { placed } from "../../base/path.js";
+import { checkText, encodeValue, type Value, writeValue } from "../../base/values.js";
+import { type Move, movedId } from "../../seam/moves.js";
+import { bytesOfId } from "../ids.js";
+import { Outlines, outlinesOf } from "../movable/data.js";
+import { idsOfSnapshots } from "../order.js";
+import { checkedBlocks, checkedText } from "../rich/assign.js";
+import { type AnyType, KINDS, type Schema } from "../schema.js";
+import { foundOf, isPlainObject, PLACES_MAX, type Spot } from "../spot.js";
+import type { Key } from "../tree.js";
+import { Form, packedIds } from "./read.js";
+
+const BYTES_MAX = 256 << 20;
+/** A longer string may not fit a value. */
+const SHORT = 100_000;
+
+/** Stands for an item that the base and the data share, by its index in the base. */
+export class Same {
+  constructor(readonly index: number) {}
+}
+
+export function shapeOf(root: AnyType): Bytes {
+  const to = new Writer(BYTES_MAX);
+  const write = ({ kind, whole, json, keys, red, idKey, item, fields }: AnyType): void => {
+    to.byte(json ? (json === "whole" ? 0x83 : 0x82) : whole ? (kind === "map" ? 0x81 : 0x80) : KINDS[kind]);
+    to.byte(Number(keys === "number"));
+    to.byte(Number(red ?? false));
+    to.raw(encodeValue(idKey === undefined ? null : (item?.fields?.[idKey]?.key ?? idKey)));
+    const inner = Object.entries(fields ?? (item ? { item } : {}));
+    to.u32(inner.length);
+    for (const [name, type] of inner) {
+      to.block(utf8(type.key ?? name));
+      write(type);
+    }
+  };
+  write(root);
+  return to.done();
+}
+
+export class DataWriter {
+  readonly to = new Writer(BYTES_MAX);
+  /** The rich texts in the data, by their numbers. */
+  readonly rich: (readonly [Spot, unknown])[] = [];
+
+  /** @param moves are given for a base. It has ids, and may hold what could not be written here. */
+  constructor(readonly moves?: readonly Move[]) {}
+
+  write(at: Spot, data: unknown): this {
+    if (data === undefined) this.to.byte(Form.Absent);
+    else if (at.isTooDeep) throw at.refusal(TOO_DEEP);
+    else if (!at.type.json) this.#typed(at, data);
+    else this.json(at, data instanceof Map ? Object.fromEntries(data) : isPlainObject(data) ? data : at.entries(data));
+    return this;
+  }
+
+  #typed(at: Spot, data: unknown): void {
+    switch (at.type.kind) {
+      case "ewFlag":
+      case "dwFlag":
+        if (typeof data !== "boolean") throw at.expected("a boolean", data);
+        return this.any(data);
+      case "lwwRegister":
+        return this.#value(at, data);
+      case "mvRegister":
+        return this.#list(at.array(data), (value) => this.#value(at, value));
+      case "gSet":
+      case "orSet":
+      case "rwSet":
+        return this.#list(at.array(data), (element, index) => this.#value(at.below(index), element));
+      case "text":
+        return this.any(this.moves && typeof data === "string" ? data : checkedText(at, data));
+      case "richText":
+        this.to.byte(Form.Foreign);
+        this.to.u32(this.rich.push([at, data]) - 1);
+        return this.any(this.moves ? data : checkedBlocks(at, data, 0));
+      case "list":
+        at.array(data);
+        return this.#list(data as unknown[], (item, index) => this.write(at.below(index), item));
+      case "tree":
+        return this.#tree(data instanceof Outlines ? data : outlinesOf(at, data));
+      case "struct":
+        return this.#struct(at, at.type.fields as Schema, at.entries(data));
+      case "map":
+      case "growMap":
+      case "lwwMap":
+        return this.#map([...at.entries(data)].filter(isThere), (key, value) => this.#entry(at, key, value));
+      default:
+        if (typeof data !== "bigint" && !Number.isSafeInteger(data)) throw at.expected("an integer", data);
+        return this.#value(at, data);
+    }
+  }
+
+  #value(at: Spot, data: unknown, what: "value" | "key" = "value"): void {
+    this.to.raw(this.moves ? at.encoded(data, what) : at.checked(data, what));
+  }
+
+  #entry(map: Spot, key: Key, data: unknown): void {
+    const [at, keys] = [map.below(key), map.type.keys === "number" ? "number" : "string"];
+    if (typeof key !== keys) throw at.expected(`a ${keys} as the key`, key);
+    this.#value(at, key, "key");
+    if (map.type.kind === "lwwMap") this.#value(at, data);
+    else this.write(at, data);
+  }
+
+  #struct(at: Spot, fields: Schema, data: Map<Key, unknown>): void {
+    const meant = [...data].filter(([name, value]) => {
+      if (Object.hasOwn(fields, name)) return value !== undefined || fields[name]?.kind === "lwwRegister";
+      if (value !== undefined && !this.moves) throw at.below(name).refusal("the schema has no such field");
+      return false;
+    });
+    this.#map(meant, (name, value) => {
+      this.any(fields[name]?.key ?? name);
+      this.write(at.below(name, fields[name]), value);
+    });
+  }
+
+  #tree({ tops }: Outlines): void {
+    this.#map(tops, (top, rows) => {
+      this.any(top);
+      this.#list(rows, ({ at, ...row }) =>
+        this.#map(Object.entries(row), (name, part) => {
+          this.any(name);
+          if (name === "data") this.write(at, part);
+          else this.any(part);
+        }),
+      );
+    });
+  }
+
+  #map<K, V>(entries: readonly (readonly [K, V])[], write: (key: K, value: V) => void): void {
+    this.to.byte(Form.Map);
+    this.to.u32(entries.length);
+    for (const [key, value] of entries) write(key, value);
+  }
+
+  #list<T>(items: readonly T[], write: (item: T, index: number) => void): void {
+    const { to, moves } = this;
+    const ids = moves && idsOfSnapshots.get(items);
+    const isPacked = ids !== undefined && ids === packedIds[items.length];
+    to.byte(isPacked ? Form.Packed : Form.List);
+    to.u32(items.length);
+    for (let index = 0; index < items.length; index++) {
+      const item = items[index] as T;
+      if (item instanceof Same) {
+        to.byte(Form.Same);
+        to.u32(item.index);
+      } else write(item, index);
+    }
+    if (isPacked) return;
+    to.u32(ids?.length ?? 0);
+    if (ids) for (const id of ids) to.raw(bytesOfId(moves.reduce(movedId, id)));
+  }
+
+  /** A value of JSON, for a place so many steps below this one. */
+  json(at: Spot, data: unknown, steps: readonly Key[] = []): void {
+    const way = [...steps];
+    try {
+      this.any(data, way, this.moves ? undefined : PLACES_MAX - at.path.length);
+    } catch (error) {
+      throw placed(error, [...at.shownPath, ...way]);
+    }
+  }
+
+  /** After an error, `way` leads to the refused part. With `stepsMax`, the data must be JSON. */
+  any(data: unknown, way: Key[] = [], stepsMax?: number): void {
+    if (way.length > (stepsMax ?? 3 * PLACES_MAX)) throw new CrdtError("BAD_VALUE", TOO_DEEP);
+    if (typeof data === "string" && data.length > SHORT) {
+      this.to.byte(Form.Text);
+      this.to.block(utf8(checkText(data)));
+    } else if (typeof data === "number" || typeof data === "string" || typeof data === "boolean" || data === null) writeValue(data, this.to, way);
+    else if (Array.isArray(data)) this.#list(data, (item, index) => this.#below(index, item, way, stepsMax));
+    else if (isPlainObject(data)) this.#map(Object.entries(data).filter(isThere), (key, value) => this.#below(key, value, way, stepsMax));
+    else if (stepsMax === undefined && (data === undefined || typeof data === "bigint" || isBytes(data))) writeValue((data ?? null) as Value, this.to, way);
+    else throw new CrdtError("BAD_VALUE", `expected JSON, not ${foundOf(data)}`);
+  }
+
+  #below(step: Key, data: unknown, way: Key[], stepsMax: number | undefined): void {
+    way.push(step);
+    if (typeof step === "string") this.to.raw(encodeValue(step, "key"));
+    this.any(data, way, stepsMax);
+    way.pop();
+  }
+}
+
+const TOO_DEEP = "nested too deep, or contains itself";
+
+const isThere = ([, value]: readonly [unknown, unknown]) => value !== undefined;

@@ -1,0 +1,208 @@
+//! Shapes, plain data and planned edits as bytes; see "Plain data" in `SEAM.md`.
+
+use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids};
+use crdt_sync::crdt_core::plain::{Keys, Op, Shape, Snapshot, Type, packed_id};
+use crdt_sync::crdt_core::{Dot, Kind, Parent, Path, Step, Value};
+
+use crate::change::write_step;
+use crate::code::Code;
+use crate::convert::{self, In, Out};
+use crate::tree::write_parent;
+
+// These follow the tags of values.
+const ABSENT: u8 = 10;
+const LIST: u8 = 11;
+const MAP: u8 = 12;
+const SAME: u8 = 13;
+const FOREIGN: u8 = 14;
+const TEXT: u8 = 15;
+/// A list with the first ids of a packed array.
+const PACKED: u8 = 16;
+
+/// Trees and rich texts take more levels as plain data than in a document.
+const LEVELS_MAX: usize = 2 * DEPTH_MAX;
+
+impl In<'_> {
+    fn text(&mut self) -> Result<String, Code> {
+        Ok(str::from_utf8(self.bytes()?).map_err(|_| Code::BadValue)?.into())
+    }
+
+    fn value(&mut self) -> Result<Value, Code> {
+        let no_ids = Ids::default();
+        let mut from = Decoder::new(self.left(), &no_ids);
+        let value = from.value()?;
+        self.raw(self.left().len() - from.remaining())?;
+        Ok(value)
+    }
+
+    fn dot(&mut self) -> Result<Dot, Code> {
+        convert::dot(self.raw(24)?)
+    }
+
+    pub(crate) fn shape(&mut self, levels: usize) -> Result<Shape, Code> {
+        let [code, keys, is_red] = convert::array(self.raw(3)?)?;
+        let others = [Type::WholeList, Type::WholeMap, Type::Json, Type::WholeJson];
+        let known = Kind::KNOWN.iter().find(|kind| **kind as u8 == code).map(|kind| Type::Of(*kind));
+        let of = known
+            .or(others.get(usize::from(code ^ 0x80)).copied())
+            .filter(|_| levels < LEVELS_MAX)
+            .ok_or(Code::Schema)?;
+        let (id_key, mut inner) = (self.value()?, Vec::new());
+        for _ in 0..self.u32()? {
+            inner.push((self.text()?, self.shape(levels + 1)?));
+        }
+        let mut shape = match of {
+            Type::Of(Kind::Record) => Shape::record(inner),
+            _ => inner.pop().map_or(Shape::new(of), |(_, item)| Shape::around(of, item)),
+        };
+        (shape.keys, shape.is_red) = (if keys == 0 { Keys::Text } else { Keys::Number }, is_red != 0);
+        shape.id_key = if let Value::Text(key) = id_key { Some(key) } else { None };
+        Ok(shape)
+    }
+
+    pub(crate) fn data(&mut self, levels: usize) -> Result<Snapshot, Code> {
+        if self.left().first().is_none_or(|tag| *tag < ABSENT) {
+            return Ok(self.value()?.into());
+        }
+        Ok(match self.u8()? {
+            _ if levels > LEVELS_MAX => return Err(Code::BadValue),
+            ABSENT => Snapshot::Absent,
+            TEXT => Snapshot::Scalar(self.text()?.into()),
+            SAME => Snapshot::Same(self.u32()?),
+            FOREIGN => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
+            MAP => {
+                let mut entries = Vec::new();
+                for _ in 0..self.u32()? {
+                    entries.push((self.value()?, self.data(levels + 1)?));
+                }
+                Snapshot::map(entries)
+            }
+            tag @ (LIST | PACKED) => {
+                let (mut items, mut ids) = (Vec::new(), Vec::new());
+                for _ in 0..self.u32()? {
+                    items.push(self.data(levels + 1)?);
+                }
+                for index in 0..if tag == LIST { self.u32()? } else { items.len() } {
+                    ids.push(if tag == LIST { self.dot()? } else { packed_id(index) });
+                }
+                Snapshot::List(items, ids)
+            }
+            _ => return Err(Code::BadBytes),
+        })
+    }
+
+    /// A step in JSON.
+    fn step(&mut self) -> Result<Step, Code> {
+        Ok(if self.u8()? == 3 { Step::Item { id: self.dot()?, index: None } } else { Step::Key(self.value()?) })
+    }
+
+    pub(crate) fn path(&mut self) -> Result<Path, Code> {
+        let mut path = Path::new();
+        for _ in 0..self.u8()? {
+            path.push(self.step()?);
+        }
+        Ok(path)
+    }
+
+    /// An edit of JSON, as [`Out::op`] wrote it. Its parent is always the root.
+    pub(crate) fn op(&mut self) -> Result<Op, Code> {
+        let index = |from: &mut Self| from.u8().and_then(|_| from.u32());
+        Ok(match self.u8()? {
+            5 => Op::Put(self.step()?, self.data(0)?.to_value()),
+            6 => Op::Remove(self.step()?),
+            7 => Op::Create(Parent::Root, index(self)?, self.data(0)?.to_value()),
+            8 => Op::Move(self.dot()?, Parent::Root, index(self)?),
+            _ => return Err(Code::BadBytes),
+        })
+    }
+}
+
+impl Out {
+    pub(crate) fn data(&mut self, data: &Snapshot) {
+        match data {
+            Snapshot::Scalar(Value::Text(text)) => {
+                self.u8(TEXT);
+                self.bytes(text.as_bytes());
+            }
+            Snapshot::Scalar(value) => self.value(value),
+            Snapshot::List(items, ids) => {
+                let is_packed = !ids.is_empty() && ids.iter().copied().eq((0..ids.len()).map(packed_id));
+                self.u8(if is_packed { PACKED } else { LIST });
+                self.u32(items.len());
+                items.iter().for_each(|item| self.data(item));
+                if !is_packed {
+                    self.u32(ids.len());
+                    ids.iter().for_each(|id| self.dot(*id));
+                }
+            }
+            Snapshot::Map(entries) => {
+                self.u8(MAP);
+                self.u32(entries.len());
+                for (key, data) in entries {
+                    self.value(key);
+                    self.data(data);
+                }
+            }
+            _ => self.u8(ABSENT),
+        }
+    }
+
+    pub(crate) fn path(&mut self, path: &[Step]) {
+        self.u8(path.len() as u8);
+        path.iter().for_each(|step| write_step(step, self));
+    }
+
+    /// An index, or 2³² − 1 for none.
+    pub(crate) fn index(&mut self, index: Option<usize>) {
+        self.u32(index.unwrap_or(usize::MAX));
+    }
+
+    pub(crate) fn op(&mut self, op: &Op) -> Result<(), Code> {
+        match op {
+            Op::Add(by) => {
+                self.u8(0);
+                self.f64(convert::integer(*by as f64)? as f64);
+            }
+            Op::Flag(is_set) => self.raw(&[1, (*is_set).into()]),
+            Op::Write(value) => {
+                self.u8(2);
+                self.data(&value.as_ref().map(Snapshot::from).unwrap_or_default());
+            }
+            Op::Splice(splices) => {
+                self.u8(3);
+                self.splices(splices);
+            }
+            Op::Insert(value) => {
+                self.u8(4);
+                self.value(value);
+            }
+            Op::Put(step, value) => {
+                self.u8(5);
+                write_step(step, self);
+                self.data(&value.into());
+            }
+            Op::Remove(step) => {
+                self.u8(6);
+                write_step(step, self);
+            }
+            Op::Create(parent, index, value) => {
+                self.u8(7);
+                write_parent(Some(*parent), self);
+                self.u32(*index);
+                self.data(&value.into());
+            }
+            Op::Move(id, parent, index) => {
+                self.u8(8);
+                self.dot(*id);
+                write_parent(Some(*parent), self);
+                self.u32(*index);
+            }
+            Op::Foreign(base, next) => {
+                self.u8(9);
+                [base, next].into_iter().for_each(|number| self.index(*number));
+            }
+            _ => return Err(Code::Schema),
+        }
+        Ok(())
+    }
+}

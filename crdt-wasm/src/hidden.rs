@@ -1,0 +1,106 @@
+//! The functions of the seam for what no reader sees: conflicts, erasure and copies. And for migrations, which leave such data.
+
+use crdt_sync::crdt_core::{Conflict, ConflictWatch, Document, Dot, Edit, Migration, Value};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::code::Code;
+use crate::convert::Out;
+use crate::replica::Doc;
+use crate::seam::{bytes, with};
+
+/// The conflicts that the document holds. With `watch` 1, later ones are told as events; 2 ends that.
+#[wasm_bindgen]
+pub fn conflicts(doc: u32, watch: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let conflicts = match watch {
+                0 => ConflictWatch::new(doc.shape.clone()).look(doc.replica.state()),
+                _ => doc.replica.watch_conflicts((watch == 1).then(|| doc.shape.clone())),
+            };
+            doc.write_conflicts(&conflicts, out);
+            Ok(())
+        })
+    })
+}
+
+/// Writes the edit of a conflict again, or drops it. Answers the changes.
+#[wasm_bindgen]
+pub fn settle_conflict(doc: u32, edit: &[u8], again: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let (shape, stamp) = (doc.shape.clone(), doc.replica.stamp(doc.now));
+            let mut settle = |root: &mut Edit<'_, Document>| {
+                if again == 0 { root.dismiss(&shape, edit) } else { root.write_again(&shape, edit, stamp) }
+            };
+            doc.edit_root(true, &mut settle).map(|changes| crate::change::write(&changes, &doc.handles, out))
+        })
+    })
+}
+
+/// Removes the hidden data at a place. Answers the changes, and the paths where some may stay.
+#[wasm_bindgen]
+pub fn erase_hidden(doc: u32, handle: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let (shape, place, mut kept) = (doc.shape.clone(), doc.handles.path(handle)?, Vec::new());
+            let changes = doc.edit_root(false, &mut |root| {
+                root.sweep_hidden();
+                kept = root.erase_hidden(&shape, &|path| path.starts_with(&place));
+                Ok(())
+            })?;
+            crate::change::write(&changes, &doc.handles, out);
+            kept.iter().for_each(|path| out.path(path));
+            Ok(())
+        })
+    })
+}
+
+/// The state without hidden data.
+#[wasm_bindgen]
+pub fn encode_shown(doc: u32) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| Ok(doc.replica.state().without_hidden(&doc.shape).encode())).map(|state| out.raw(&state))
+    })
+}
+
+/// With a draft, the writer of a migration. Without, nothing if it has not run, and else the state that settles it.
+#[wasm_bindgen]
+pub fn migration(doc: u32, name: &[u8], draft: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with(doc, |doc| {
+            let migration = Migration::named(str::from_utf8(name).map_err(|_| Code::BadValue)?);
+            let seen = doc.replica.state().seen();
+            if !draft.is_empty() {
+                out.id(migration.writer(draft));
+            } else if migration.has_run(seen) {
+                out.raw(&migration.settle::<Document>(seen).encode());
+            }
+            Ok(())
+        })
+    })
+}
+
+/// How many writers the document knows.
+#[wasm_bindgen]
+pub fn writers(doc: u32) -> f64 {
+    crate::seam::number(with(doc, |doc| Ok(doc.replica.state().seen().replica_count() as f64)))
+}
+
+impl Doc {
+    pub(crate) fn write_conflicts(&self, conflicts: &[Conflict], out: &mut Out) {
+        let authors = self.authors();
+        out.u32(conflicts.len());
+        for conflict in conflicts {
+            out.u8(conflict.kind as u8);
+            out.path(&conflict.path);
+            [&conflict.written, &conflict.shown].into_iter().for_each(|data| out.data(data));
+            out.id(conflict.dot.replica());
+            out.u8(self.acks.iter().any(|(id, _)| id == conflict.dot.replica()).into());
+            let author = |dot: Option<Dot>| authors.of(dot?);
+            [Some(conflict.dot), conflict.winner]
+                .into_iter()
+                .for_each(|dot| out.value(author(dot).unwrap_or(&Value::Null)));
+            out.bytes(&conflict.edit);
+        }
+    }
+}

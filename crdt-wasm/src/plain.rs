@@ -1,0 +1,201 @@
+//! The functions of the seam for plain data. crdt-core decides all; these only translate.
+
+use crdt_sync::crdt_core::plain::{
+    self, PlainError, PlainErrorKind, Planner, Shape, Snapshot, Stored, Sweep, View, Writing,
+};
+use crdt_sync::crdt_core::small::Nested as _;
+use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
+use wasm_bindgen::prelude::wasm_bindgen;
+
+use crate::code::Code;
+use crate::convert::{In, Out};
+use crate::edit::Op;
+use crate::replica::Doc;
+use crate::seam::{bytes, changed, done, with_draft};
+
+/// What [`plan`] is asked.
+const ASSIGN: u32 = 0;
+const NEW_ITEM: u32 = 1;
+const SET_IN: u32 = 2;
+
+/// Tells a document its schema.
+#[wasm_bindgen]
+pub fn set_shape(doc: u32, shape: &[u8]) -> f64 {
+    done(with_draft(doc, |doc| In::new(shape).shape(0).map(|shape| doc.shape = shape)))
+}
+
+/// What shows at a path below a place, and its index if it is an item.
+#[wasm_bindgen]
+pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
+    with_view(doc, handle, &mut |_, view, out| {
+        let (mut view, mut index) = (Some(view), None);
+        for step in In::new(path).path()? {
+            index = if let Step::Item { id, .. } = step { view.map(|list| (list, id)) } else { None };
+            view = view.and_then(|view| view.below(&step));
+        }
+        out.index(index.and_then(|(list, id)| list.position(id)));
+        out.data(&view.map(View::read).unwrap_or_default());
+        Ok(())
+    })
+}
+
+/// The data of each item of a list, or node of a tree.
+#[wasm_bindgen]
+pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
+    with_view(doc, handle, &mut |_, view, out| {
+        view.items().into_iter().for_each(|(_, item)| out.data(&item.read()));
+        Ok(())
+    })
+}
+
+/// The edits that lead to some data, or why there are none.
+#[wasm_bindgen]
+pub fn plan(doc: u32, handle: u32, wish: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
+    with_view(doc, handle, &mut |doc, now, out| {
+        let base = if base.is_empty() { None } else { Some(In::new(base).data(0)?) };
+        let (mut planner, next) = (Planner::new(doc.trial.is_some()), In::new(next).data(0)?);
+        planner.knows_absent = true;
+        let now = if wish == NEW_ITEM { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
+        let planned = match (wish, &base) {
+            (ASSIGN | NEW_ITEM, _) => planner.assign(now, base.as_ref(), &next),
+            (SET_IN, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
+            _ => return Err(Code::BadBytes),
+        };
+        if let Err(error) = planned {
+            out.u8(code_of(error.kind) as u8);
+            out.bytes(error.why.as_bytes());
+            out.value(&Value::List(error.path));
+            return Ok(());
+        }
+        out.u8(0);
+        for (path, op) in planner.finish().writes {
+            // JavaScript has no objects for the places in JSON. It hands these edits back.
+            let shapes = path.iter().scan(now.shape, |shape, step| Some(core::mem::replace(shape, shape.below(step)?)));
+            let (to_field, in_json) = path.split_at(shapes.take_while(|shape| !shape.is_json()).count());
+            out.path(to_field);
+            let len = out.later();
+            out.path(in_json);
+            out.op(&op)?;
+            out.set_len(len);
+        }
+        Ok(())
+    })
+}
+
+/// Sets or removes the value at some keys and indexes of JSON.
+fn set_in(planner: &mut Planner, now: View<'_>, names: &[Snapshot], next: &Snapshot) -> Result<(), PlainError> {
+    let missing = PlainErrorKind::Missing.because("there is no such place");
+    let Some((name, rest)) = names.split_first().map(|(name, rest)| (name.to_value(), rest)) else {
+        return Err(missing);
+    };
+    let (step, removes) = (now.step(&name), *next == Snapshot::Absent);
+    match (step.as_ref().and_then(|step| now.below(step)), step, rest) {
+        (Some(inner), Some(step), [_, ..]) => {
+            planner.path.push(step);
+            set_in(planner, inner, rest, next)
+        }
+        // A key that is not there may still hold late edits.
+        (_, Some(step), []) if removes => planner.push(now, plain::Op::Remove(step)),
+        (_, Some(step), []) => planner.set(now, step, next),
+        _ if removes => Ok(()),
+        (.., []) if now.kind() == Some(Kind::List) && name == now.count().into() => {
+            planner.insert(now, Parent::Root, now.count(), next).map(drop)
+        }
+        _ => Err(missing),
+    }
+}
+
+fn code_of(kind: PlainErrorKind) -> Code {
+    match kind {
+        PlainErrorKind::OutOfRange | PlainErrorKind::Missing => Code::OutOfRange,
+        PlainErrorKind::TooLarge => Code::TooLarge,
+        PlainErrorKind::Schema | PlainErrorKind::OtherType => Code::Schema,
+        _ => Code::BadValue,
+    }
+}
+
+/// Makes a planned edit of JSON. Answers whether the value that it names was there, and the path to that.
+#[wasm_bindgen]
+pub fn write_json(doc: u32, handle: u32, write: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        with_draft(doc, |doc| {
+            let (mut from, root) = (In::new(write), doc.view(handle)?);
+            let (write, shape) = ((from.path()?, from.op()?), Shape::new(root.shape.of));
+            let is_there = |last| write.0.iter().chain([last]).try_fold(root, |at, step| at.below(step)).is_some();
+            out.u8(matches!(&write.1, plain::Op::Remove(step) if is_there(step)).into());
+            let (writing, step) =
+                (Writing::new(&shape, &write, doc.replica.stamp(doc.now), Sweep::Nested), Default::default());
+            doc.edit(handle, &Op::Json(writing, &step))?;
+            let path = write.0.into_iter().chain(step.take()).into_vec();
+            out.path(&path);
+            doc.note_place(handle, path)
+        })
+    })
+}
+
+/// Removes a key of a map, or without one all keys. Data of other types stays.
+#[wasm_bindgen]
+pub fn remove_keys(doc: u32, handle: u32, key: &[u8]) -> f64 {
+    changed(with_draft(doc, |doc| {
+        let map = doc.view(handle)?;
+        let steps = if key.is_empty() { map.steps() } else { vec![Step::Key(crate::convert::value(key)?)] };
+        let shown =
+            steps.into_iter().filter_map(|step| Some((map.below(&step)?.shape.kind()?, step.into_value()))).into_vec();
+        shown
+            .iter()
+            .try_fold(false, |changed, (kind, key)| Ok(doc.edit(handle, &Op::RemoveKind(key, *kind))? | changed))
+    }))
+}
+
+/// The fields of a struct that also hold data of another type, as far as so many samples show.
+#[wasm_bindgen]
+pub fn other_types(doc: u32, handle: u32, samples: u32) -> Vec<u8> {
+    with_view(doc, handle, &mut |_, view, out| {
+        for (name, kind) in view.fields_of_other_types(samples as usize) {
+            out.u8(kind as u8);
+            out.bytes(name.as_bytes());
+        }
+        Ok(())
+    })
+}
+
+/// For two texts, the splices between them. For two lists, where each item of the second was in the first. For one list of
+/// numbers, which are in a longest rising row.
+#[wasm_bindgen]
+pub fn compare(data: &[u8]) -> Vec<u8> {
+    bytes(|out| {
+        let mut from = In::new(data);
+        match (from.data(0)?, from.data(0)?) {
+            (Snapshot::Scalar(Value::Text(old)), Snapshot::Scalar(Value::Text(new))) => {
+                out.splices(&plain::splices_between(&old, &new))
+            }
+            (Snapshot::List(old, _), Snapshot::List(new, _)) => {
+                plain::sources(&old, &new).into_iter().for_each(|was| out.index(was))
+            }
+            (Snapshot::List(numbers, _), _) => {
+                let number = |it: &Snapshot| {
+                    if let Snapshot::Scalar(Value::Int(int)) = it { (*int).try_into().ok() } else { None }
+                };
+                plain::rising(&numbers.iter().map(number).into_vec())
+                    .into_iter()
+                    .for_each(|stays| out.u8(stays.into()));
+            }
+            _ => return Err(Code::BadValue),
+        }
+        Ok(())
+    })
+}
+
+type Answer<'f> = dyn FnMut(&Doc, View<'_>, &mut Out) -> Result<(), Code> + 'f;
+
+fn with_view(doc: u32, handle: u32, answer: &mut Answer<'_>) -> Vec<u8> {
+    bytes(|out| with_draft(doc, |doc| answer(doc, doc.view(handle)?, out)))
+}
+
+impl Doc {
+    fn view(&self, handle: u32) -> Result<View<'_>, Code> {
+        let root = View::new(&self.shape, Stored::Record(self.data()));
+        let path = self.handles.path(handle)?;
+        path.iter().try_fold(root, |at, step| at.below(step).or_else(|| at.empty_below(step))).ok_or(Code::Schema)
+    }
+}
