@@ -26,7 +26,8 @@ pub(super) fn grow_map(size: u64) -> Call {
 
 pub(super) fn whole_map(size: u64) -> Call {
     let (mut map, mut writer) = (Causal::<WholeMap<u64, Counter>>::new(), Writer::new(id(0)));
-    let _ = map.edit(&mut writer, |map| (0..size).for_each(|key| drop(map.insert(key))));
+    // After one large delta is freed, glibc sorts its blocks in the next calls, which would be counted.
+    (0..size).for_each(|key| _ = map.edit(&mut writer, |map| drop(map.insert(key))));
     Box::new(move |n| {
         assert!(map.get(&n).is_some() && map.contains_key(&n) && map.len() as u64 == size && !map.is_empty());
         let _ = map.edit(&mut writer, |map| {
