@@ -5,7 +5,7 @@ use std::{format, vec};
 
 use super::{All, Cursor, Person, people};
 use crate::types::sequence::tests::Chance;
-use crate::{Causal, Delta, Edit, List, Merge, Removable, Text, Timestamp};
+use crate::{Causal, Delta, Dot, DotSet, Edit, List, Merge, Removable, Text, Timestamp};
 
 fn type_in(text: &mut Edit<'_, Text>, chance: &mut Chance) {
     let start = chance.below(text.len() + 1);
@@ -60,7 +60,7 @@ fn read(all: &All) -> String {
 /// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
 pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
-    let mut deltas = Vec::<Delta<All>>::new();
+    let (mut deltas, mut copies) = (Vec::<Delta<All>>::new(), DotSet::new());
     for _ in 0..40 {
         let person = &mut people[chance.below(3)];
         for delta in deltas.iter().rev().take(8).filter(|_| chance.below(2) == 0) {
@@ -68,7 +68,9 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
         }
         let delta = if chance.below(3) == 0 {
             let delta = person.invert(chance.below(3) == 0);
-            assert!(delta.retired().iter().all(|dot| dot.replica() == person.writer.id()), "seed {seed}");
+            let is_own_or_copy = |dot: Dot| dot.replica() == person.writer.id() || copies.contains(dot);
+            assert!(delta.retired().iter().all(is_own_or_copy), "seed {seed}");
+            copies.union_with(delta.own());
             delta
         } else {
             person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance))
