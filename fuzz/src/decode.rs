@@ -80,6 +80,7 @@ pub const TARGETS: &[Target] = &[
     used::<crdt_core::Json>("state-json"),
     delta::<crdt_core::Json>("delta-json"),
     Target { name: "versions", check: check_archive, seeds: archives },
+    used::<crdt_core::WholeJson>("state-whole-json"),
 ];
 
 /// The first byte chooses the type; the rest is decoded as it.

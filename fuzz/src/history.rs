@@ -22,6 +22,7 @@ pub fn check(script: &[u8]) {
     World::<Text>::play(script, FIRST_ID).check_all_ends();
     World::<crdt_core::RichText>::play(script, FIRST_ID).check_all_ends();
     World::<crdt_core::Json>::play(script, FIRST_ID).check_all_ends();
+    World::<crdt_core::WholeJson>::play(script, FIRST_ID).check_all_ends();
     World::<List<Text>>::play(script, FIRST_ID).check_all_ends();
     World::<crdt_core::Tree<Text>>::play(script, FIRST_ID).check_all_ends();
     World::<WholeMap<bool, WholeList<Text>>>::play(script, FIRST_ID).check_all_ends();

@@ -3,7 +3,7 @@
 //! Each file holds one encoding, in hexadecimal. What it holds must decode, encode to itself, and be what a fixed
 //! history gives today. `digests.txt` holds the two digests of the states. wasm32 reads the same files.
 //!
-//! Which place a writer chooses in a text or list is no part of the format. Where a history gives other places today, its
+//! Which places a writer chooses in a text or list, and which edits for plain data, is no part of the format. Where a history gives others today, its
 //! bytes are in `tests/golden/places/`. The file in `v1/` stays, and must still decode and encode to itself.
 //!
 //! **To add** a case, write it here and run
@@ -237,6 +237,7 @@ fn build() -> Vec<Case> {
     cases.sample::<OrMap<u8, List<Text>>>("or-map-of-lists");
     cases.sample::<crdt_core::Tree<Text>>("tree");
     cases.sample::<crdt_core::Json>("json");
+    cases.sample::<crdt_core::WholeJson>("whole-json");
     cases.store::<Text>("text-that-was-restored", |text, number| {
         let mut history = crdt_core::History::new(1);
         text.push(&format!("é{number}"));

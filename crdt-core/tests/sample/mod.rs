@@ -239,6 +239,23 @@ impl Sample for crdt_core::Json {
     }
 }
 
+impl Sample for crdt_core::WholeJson {
+    fn edit(at: &mut Edit<'_, Self>, number: u8) {
+        let pointer = ["/a", "/a/0", "/a/0/0", "/b", "/b/1"][usize::from(number % 5)];
+        let pair = Value::List(vec![number.into(), Value::Float(crdt_core::Float::new(0.25).unwrap())]);
+        let object = Value::Record(crdt_core::Fields::new([("0", String::few(number).into())]).unwrap());
+        // Refused if its object or array is not there, which changes nothing.
+        match number / 5 % 8 {
+            0 => _ = at.remove(pointer),
+            1 | 2 => _ = at.set(stamp(number), pointer, Value::List(vec![pair.clone(), pair])),
+            3 => _ = at.set(stamp(number), pointer, Value::List(vec![object, Value::Null, pair])),
+            4 => _ = at.insert(stamp(number), pointer, object),
+            5 => _ = at.insert(stamp(number), pointer, pair),
+            _ => _ = at.set(stamp(number), pointer, number),
+        }
+    }
+}
+
 impl Sample for Text {
     fn edit(at: &mut Edit<'_, Self>, number: u8) {
         let (len, inner) = (at.len(), usize::from(number / 4));
