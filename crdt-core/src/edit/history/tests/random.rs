@@ -5,7 +5,7 @@ use std::{format, vec};
 
 use super::{All, Cursor, Person, people};
 use crate::types::sequence::tests::Chance;
-use crate::{Causal, Delta, Dot, DotSet, Edit, List, Merge, Removable, Text, Timestamp};
+use crate::{Causal, Delta, Dot, DotSet, DotStore, Edit, Kind, List, Merge, Removable, Text, Timestamp, Undoing};
 
 fn type_in(text: &mut Edit<'_, Text>, chance: &mut Chance) {
     let start = chance.below(text.len() + 1);
@@ -57,6 +57,14 @@ fn read(all: &All) -> String {
     format!("{all:?} {:?}", all.board().ids().collect::<Vec<_>>())
 }
 
+/// Whether an entry stands in for the insertion of an item. An edit writes one when it empties an item that somebody has removed.
+fn keeps_item(entry: &<All as DotStore>::Entry) -> bool {
+    let (mut kinds, mut copy, mut asked) = (Vec::new(), entry.clone(), Undoing::new(super::super::Task::Look));
+    All::kinds_of(entry, &mut kinds);
+    All::undo(&mut copy, None, None, &mut asked);
+    kinds.last() == Some(&Kind::List) && copy == *entry && asked.rivals.is_none()
+}
+
 /// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
 pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
@@ -73,7 +81,11 @@ pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
             copies.union_with(delta.own());
             delta
         } else {
-            person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance))
+            let delta = person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance));
+            copies.extend(
+                delta.own().iter().filter(|dot| person.state.held.entry(*dot).is_some_and(|it| keeps_item(&it))),
+            );
+            delta
         };
         deltas.push(Delta::decode(&delta.encode()).unwrap());
     }
