@@ -70,7 +70,7 @@ export function conform(method, path, { status, headers }, body) {
   const described = follow(operation.responses[status] ?? operation.responses.default);
   assert.ok(described, `${method} ${path} has no ${status} in the OpenAPI file`);
   const schema = follow(described.content?.[headers.get("content-type")].schema);
-  if (schema) assert.deepEqual(Object.keys(body).sort(), schema.required.toSorted());
+  if (schema) assert.deepEqual(Object.keys(body).filter((key) => schema.required.includes(key) || !schema.properties[key]).sort(), schema.required.toSorted());
 }
 
 export function sign(documents, access = "write", more = {}) {
