@@ -25,8 +25,6 @@ impl Doc {
         let result = self.replica.handle_message(PeerId(u64::from(link)), frame, self.now);
         self.retry_waiting();
         self.settle();
-        #[cfg(target_arch = "wasm32")]
-        crate::memory::grow_ahead();
         Ok(result?)
     }
 

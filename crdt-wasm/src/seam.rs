@@ -24,7 +24,14 @@ thread_local! {
 
 /// For calls that may be part of a draft: they do not need the replica to have its state.
 pub(crate) fn with_draft<R>(doc: u32, f: impl FnOnce(&mut Doc) -> Result<R, Code>) -> Result<R, Code> {
-    DOCS.with_borrow_mut(|docs| f(docs.get_mut(doc).ok_or(Code::Disposed)?))
+    DOCS.with_borrow_mut(|docs| f(enter(docs, doc).ok_or(Code::Disposed)?))
+}
+
+#[inline(never)]
+fn enter(docs: &mut Table<Box<Doc>>, doc: u32) -> Option<&mut Doc> {
+    #[cfg(target_arch = "wasm32")]
+    crate::memory::grow_ahead();
+    Some(docs.get_mut(doc)?)
 }
 
 /// For all other calls.
