@@ -47,6 +47,12 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
         return bundled("tree", rest);
     }
     if let [first, rest @ ..] = arguments
+        && first == "json"
+    {
+        let files = rest.iter().flat_map(std::path::absolute).map(|file| file.display().to_string());
+        return bundled("json", &Vec::from_iter(files));
+    }
+    if let [first, rest @ ..] = arguments
         && first == "journeys"
     {
         return journeys(rest);
