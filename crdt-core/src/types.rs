@@ -23,7 +23,8 @@
 //! | [`WholeList`](crate::WholeList) | the same | removing an item wins over editing it | yes |
 //! | [`WholeMap`](crate::WholeMap) | any type with "yes" here, under keys | removing a key wins over editing its value; one of two new values wins | yes |
 //! | [`Tree`](crate::Tree) | any type with "yes" here, in nodes that can be moved | each node is in one place, and there is no cycle; removing a node wins over editing it | yes |
-//! | [`Json`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
+//! | [`WholeJson`] | a JSON object of any shape | objects merge by key, and arrays by item; removing wins over editing | yes |
+//! | [`Json`] | the same | the same, but two new objects or arrays at one place merge | yes |
 //! | [`Red`] | any type, written in one order | the type's own rules; there are no concurrent edits | no |
 //! | [`fields!`](crate::fields) | a struct of these types | each field follows its own type | if every field's type is |
 //! | [`Document`](crate::Document) | any of these types under text keys | each field follows its own type | no |

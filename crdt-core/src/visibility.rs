@@ -94,7 +94,7 @@ impl<S: DotStore> Located<S> {
 /// Adds the entries of a store that may have gone out of view as some entries came or went.
 fn add_near<S: DotStore>(store: &S, (from, dots): (&Indexed<S>, &DotSet), is_gone: bool, near: &mut DotSet) {
     for dots in runs_among(from, dots) {
-        let mut asked = Undoing::new(Task::Near { dot: dots.first(), is_gone });
+        let mut asked = Undoing::new(Task::Near { dots, is_gone });
         S::undo(&mut first_entry(from, dots), Some(store), None, &mut asked);
         near.union_with(&asked.dependents);
         near.union_with(&asked.rivals.unwrap_or_default());

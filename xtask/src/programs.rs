@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use crate::run::{self, Failure};
 
-/// With the example, cargo takes the same features as for the tests. So all share one build.
-const PROGRAMS: [&str; 3] = ["--bin=market", "--bin=crdt-relay", "--example=transcript"];
+/// With the examples, cargo takes the same features as for the tests. So all share one build.
+const PROGRAMS: [&str; 4] = ["--bin=market", "--bin=crdt-relay", "--example=transcript", "--example=assign"];
 
 /// Where these programs come from.
 #[derive(Clone, Copy, PartialEq)]

@@ -68,7 +68,8 @@ impl<S: DotStore> Causal<S> {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<Key, Touched<S>>::new();
         let gone = OnceCell::new();
-        let retired = || *gone.get_or_init(|| self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>());
+        let retired =
+            || *gone.get_or_init(|| self.retired_by(delta).iter().map(|dots| dots.len() as usize).sum::<usize>());
         let mut note = |turn: Turn, entry: &S::Entry, path: Path| {
             let touch = |item| {
                 let (_, before) = self.look(entry, item);
@@ -144,7 +145,8 @@ impl<S: DotStore> Causal<S> {
                 if kind == Kind::Tree && !revealed.is_empty() && revealed.contains_key(&key_of::<S>(entry)) {
                     return;
                 }
-                let mut asked = Undoing::new(Task::Reveal { going: if goes { retired() + delta.entry_count() } else { 0 } });
+                let mut asked =
+                    Undoing::new(Task::Reveal { going: if goes { retired() + delta.entry_count() } else { 0 } });
                 S::undo(&mut entry.clone(), Some(&self.held.store), None, &mut asked);
                 dependents.union_with(&asked.dependents);
                 if kind == Kind::Tree && asked.dependents.len() > 1 {

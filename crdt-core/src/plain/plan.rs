@@ -215,7 +215,7 @@ impl Planner {
                 }
                 self.push(now, Op::Put(step, self.value(now, next)?))
             }
-            (Some(base), None) if is_whole || now.shape.is_json() => self.check(now, step, base, next),
+            (Some(base), None) if is_whole => self.check(now, step, base, next),
             (None, None) if is_whole => {
                 self.push(now, Op::Insert(key.clone()))?;
                 self.below(now, step, None, &ABSENT, next)

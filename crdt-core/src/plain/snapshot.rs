@@ -73,6 +73,16 @@ impl Snapshot {
         }
     }
 
+    /// Whether the items of equal data also have equal ids.
+    pub(crate) fn has_ids_of(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::List(items, ids), Self::List(others, theirs)) => {
+                ids == theirs && items.iter().zip(others).all(|(item, other)| item.has_ids_of(other))
+            }
+            _ => self.entries().iter().zip(other.entries()).all(|(one, other)| one.1.has_ids_of(&other.1)),
+        }
+    }
+
     /// Whether any map in it has this key.
     pub(crate) fn has_key(&self, name: &str) -> bool {
         match self {
@@ -148,7 +158,9 @@ pub(super) fn integer(value: &Value) -> Option<i128> {
 pub(super) fn name_of(key: &Value) -> Option<String> {
     match key {
         Value::Text(name) => Some(name.clone()),
-        Value::Int(int) => Some(alloc::format!("{}{}", if *int < 0 { "-" } else { "" }, u64::try_from(int.unsigned_abs()).ok()?)),
+        Value::Int(int) => {
+            Some(alloc::format!("{}{}", if *int < 0 { "-" } else { "" }, u64::try_from(int.unsigned_abs()).ok()?))
+        }
         _ => None,
     }
 }

@@ -34,7 +34,7 @@ pub struct Conflict {
     pub kind: ConflictKind,
     /// The place. If several edits in one item are hidden, it is the innermost place around them.
     pub path: Path,
-    /// What was written. Of a text, these are only the hidden characters. A move reads as `{ index }` or `{ parent, index }`, and a
+    /// What was written. Of a text or a set, this is only the hidden part. A move reads as `{ index }` or `{ parent, index }`, and a
     /// style as `{ key: value }`.
     pub written: Snapshot,
     /// What shows instead, in the same form.
@@ -167,7 +167,8 @@ impl ConflictWatch {
         let conflict = |group: &[Lost]| {
             let Lost { root, dots, path, .. } = &group[0];
             let shared = |other: &Lost| path.iter().zip(&other.path).take_while(|(one, other)| one == other).count();
-            let path = path[..group.iter().map(shared).min()?].to_vec();
+            let mut path = path[..group.iter().map(shared).min()?].to_vec();
+            path.pop_if(|step| matches!(step, Step::Element(_)));
             let at = Located::<S>::new(*dots, first_entry(&state.held, *dots), &self.shape);
             let sight = at.ask(&state.held.store, Detail::All).0.sight;
             let kind = match (sight.hidden?, &sight.values) {
@@ -205,14 +206,10 @@ impl ConflictWatch {
         part.edit_root(&mut Writer::new(ReplicaId::from_u128(0)), &mut |root| {
             _ = root.bring_into_view(&self.shape, &dots)
         });
-        let (place, is_element) = if let [set @ .., Step::Element(_)] = path { (set, true) } else { (path, false) };
         let read = view::with(&self.shape, Some(&part.held.store), |root| {
-            place.iter().try_fold(root, |at, step| at.below(step)).map(|at| at.read())
+            path.iter().try_fold(root, |at, step| at.below(step)).map(|at| at.read())
         });
-        match read.flatten() {
-            Some(Snapshot::List(elements, _)) if is_element => Snapshot::Scalar((!elements.is_empty()).into()),
-            read => read.unwrap_or_default(),
-        }
+        read.flatten().unwrap_or_default()
     }
 }
 

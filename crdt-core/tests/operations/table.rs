@@ -51,7 +51,7 @@ pub(super) enum Work {
 
 /// Constructors, and what the macros for structs use.
 pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
-    ["new", "kind", "add_columns", "read_field"].contains(&name)
+    ["new", "kind", "add_columns", "read_field", "packed_id", "place_of"].contains(&name)
         || ["record/access", "record/columns", "record/fields"].iter().any(|other| module == Path::new(other))
 }
 
@@ -278,6 +278,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "is_empty": f.is_empty(),
             Typed "typed": typed::or_map,
             Typed "set/insert of JSON": typed::json,
+            Typed "write_json of whole JSON": typed::whole_json,
             Edit "entry": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
             ReadAll "iter": f.iter().count(),
@@ -305,6 +306,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "is_empty": f.is_empty(),
             Edit "register": f.register(n.to_string()).write(n),
             Edit "remove": assert_eq!(f.remove(n.to_string()), 1),
+            Edit "remove_kind": assert_eq!(f.remove_kind(n.to_string(), Kind::MvRegister), 1),
             ReadAll "iter": f.iter().count(),
         }
         GMap, grow_map, ["map/grow_map"] {
@@ -387,6 +389,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "at": f.at(any(n, f.len())).register(()).write(n),
             Edit "move_to": f.move_to(any(n, f.len()), any(NEW + n, f.len())),
             Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
+            Read "is_whole": f.is_whole(),
             Typed "typed": typed::list,
             ReadAll "ids": f.ids().count(),
             ReadAll "data": f.data().count(),

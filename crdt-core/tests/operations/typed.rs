@@ -1,7 +1,7 @@
 //! The containers of a typed struct, which are not those of a document. Each function fills one, and returns a call of
 //! all its small operations.
 
-use crdt_core::{Causal, Counter, GMap, Json, List, OrMap, Timestamp, Value, WholeMap, Writer};
+use crdt_core::{Causal, Counter, GMap, Json, List, OrMap, Timestamp, Value, WholeJson, WholeMap, Writer};
 
 use super::field::id;
 use super::table::Call;
@@ -59,5 +59,16 @@ pub(super) fn json(size: u64) -> Call {
         let at = format!("/all/{}", size / 2 + n);
         assert!(json.get(&at).is_some());
         let _ = json.edit(&mut writer, |json| (json.set(now, &at, n), json.insert(now, &at, n), json.remove(&at)));
+    })
+}
+
+pub(super) fn whole_json(size: u64) -> Call {
+    let (mut json, mut writer, now) = (Causal::<WholeJson>::new(), Writer::new(id(0)), Timestamp::new(1, 0));
+    let pair = |n: u64| Value::List(vec![n.into(), n.into()]);
+    (0..size).for_each(|n| _ = json.edit(&mut writer, |json| json.set(now, &format!("/{n}"), pair(n))));
+    Box::new(move |n| {
+        let at = format!("/{n}/1");
+        assert!(json.get(&at).is_some());
+        let _ = json.edit(&mut writer, |json| (json.set(now, &at, "a"), json.insert(now, &at, n), json.remove(&at)));
     })
 }

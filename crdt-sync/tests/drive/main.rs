@@ -33,6 +33,7 @@ mod endpoint;
 mod engine;
 #[cfg(all(feature = "feed", feature = "redb"))]
 mod feed;
+mod hidden;
 mod kill;
 mod leases;
 mod levels;

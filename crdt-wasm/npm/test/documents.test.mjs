@@ -12,7 +12,7 @@ import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
 import { sleep, until } from "./wait.mjs";
 
-const schema = { body: t.text() };
+const schema = { body: t.text(), notes: t.wholeList(t.text()) };
 const soon = { within: 20_000 };
 
 /** A hub to permanent replicas. `state` says for each document whether it is `open`, `offline` or `refused`. */
@@ -24,6 +24,7 @@ function serve(context, state = () => "offline") {
   const server = {
     server: true,
     state,
+    docOf,
     links: { now: 0, most: 0, ever: 0 },
     bodyOf: async (id) => (await docOf(id)).snapshot().body,
     start(id, host) {
@@ -89,6 +90,23 @@ test("edits and imports in closed documents are sent after a restart, a few at a
   await until(() => after.status.snapshot().server === "synced");
   for (const id of ids) assert.equal(await server.bodyOf(id), `in ${id}`);
   assert.deepEqual([after.status.snapshot().unsent, server.links.now, server.links.most <= 4], [[], 0, true]);
+});
+
+test("a document that synced while it was closed reports its conflicts when it is opened", async (context) => {
+  const [server, told] = [serve(context), []];
+  const [documents, office] = [await start(context, { server }), await server.docOf("a")];
+  office.root.notes.push("Tea");
+  const offline = await documents.open({ schema, documentId: "a", initial: await office.encode() });
+  offline.doc.root.notes.at(0).insert(3, ", green");
+  await offline.close();
+  office.root.notes.remove(0);
+  server.state = () => "open";
+  await documents.whenSynced(soon);
+  office.root.notes.push("This sweeps");
+
+  (await documents.open({ schema, documentId: "a" })).doc.onConflict(({ written }) => told.push(written));
+  await until(() => told.length > 0);
+  assert.deepEqual([told, office.conflicts()], [[", green"], []]);
 });
 
 test("edits are found that the catalog had not heard of before a crash", async (context) => {

@@ -42,13 +42,14 @@ impl<S: DotStore> Causal<S> {
     /// # Panics
     /// As [`restore_into`](Self::restore_into).
     pub fn restore_as(&self, root: &mut Edit<'_, S>, shape: &Shape, stays: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let (sides, mut equal, mut skipped) = ([&self.held, root.held()], Vec::new(), Vec::new());
+        let (sides, mut common, mut skipped) = ([&self.held, root.held()], [Vec::new(), Vec::new()], Vec::new());
         view::with(shape, Some(&sides[0].store), |old| {
-            view::with(shape, root.view(), |now| add_equal(old, now, &mut Path::new(), &mut equal))
+            view::with(shape, root.view(), |now| add_common(old, now, &mut Path::new(), &mut common))
         });
-        equal.order();
-        let is_equal =
-            |path: &[Step]| (0..=path.len()).any(|len| equal.binary_search_by(|it| it[..].cmp(&path[..len])).is_ok());
+        common.iter_mut().for_each(|paths| paths.order());
+        let has = |paths: &[Path], path: &[Step]| paths.binary_search_by(|it| it[..].cmp(path)).is_ok();
+        let [changed, equal] = common;
+        let is_equal = |path: &[Step]| (0..=path.len()).any(|len| has(&equal, &path[..len]));
         // For each side: the entries that only it has, and those of which the other side has a copy.
         let [mut only, mut copied]: [[DotSet; 2]; 2] = Default::default();
         for side in [0, 1] {
@@ -75,14 +76,15 @@ impl<S: DotStore> Causal<S> {
                     return skipped.push(path);
                 }
                 let is_shared = here.sight.hidden.is_none() && there.sight.hidden.is_none();
-                let root = Located::<S>::new(
-                    at.dots,
-                    if there.sight.hidden.is_some() { root } else { own_root },
-                    shape,
-                );
+                let root =
+                    Located::<S>::new(at.dots, if there.sight.hidden.is_some() { root } else { own_root }, shape);
                 // Where an item stands belongs to its list.
                 let place = &root.path[..root.path.len() - usize::from(matches!(root.kind, Kind::List | Kind::Tree))];
-                if is_equal(place) || is_shared && there.items_gone == 0 && at.fit.leaves_at.is_some() {
+                // What the shape does not show comes and goes only with an item that it shows.
+                let has_home = |steps: usize| {
+                    is_shared && there.items_gone == 0 || has(&changed, &at.path[..steps.saturating_sub(1)])
+                };
+                if is_equal(place) || at.fit.leaves_at.is_some_and(has_home) {
                     return;
                 }
                 only[side].union_with(&dots);
@@ -121,15 +123,20 @@ impl<S: DotStore> Edit<'_, S> {
     }
 }
 
-/// Adds the outermost places that read the same in both.
-fn add_equal(old: View<'_>, now: View<'_>, path: &mut Path, equal: &mut Vec<Path>) {
-    if Some(old.read()).is_some_and(|data| data == now.read() && !data.has_key(TOO_LARGE)) {
-        return equal.push(path.clone());
+/// Adds the places that both have: those that differ, and the outermost ones that read the same.
+fn add_common(old: View<'_>, now: View<'_>, path: &mut Path, common: &mut [Vec<Path>; 2]) {
+    let [was, is] = [old, now].map(View::read);
+    // Other restored data may name items by their ids.
+    let is_equal =
+        was == is && !was.has_key(TOO_LARGE) && (path.is_empty() || old.shape.is_json() || was.has_ids_of(&is));
+    common[usize::from(is_equal)].push(path.clone());
+    if is_equal {
+        return;
     }
     for step in old.steps() {
         if let Some((old, now)) = old.below(&step).zip(now.below(&step)) {
             path.push(step);
-            add_equal(old, now, path, equal);
+            add_common(old, now, path, common);
             path.pop();
         }
     }

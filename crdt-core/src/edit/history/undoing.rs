@@ -71,7 +71,7 @@ pub(crate) enum Task {
     /// Say whether a reader sees the entry of this dot.
     Sight(Dot, Detail),
     /// Name the entries that may have gone out of view as this one came or went, as dependents or rivals.
-    Near { dot: Dot, is_gone: bool },
+    Near { dots: DotRun, is_gone: bool },
     /// Name the copies and originals of these dots as dependents. Or name rivals, of which the equal ones count.
     Copies(DotRun),
     /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits,

@@ -91,7 +91,7 @@ impl Planner {
     }
 }
 
-pub(super) const TOO_LARGE: &str = "with its keys, the value takes more than 512 KiB";
+pub(super) const TOO_LARGE: &str = "too large: with its keys, the value takes more than 512 KiB";
 
 pub(super) fn weight_of(step: &Step) -> usize {
     if let Step::Key(Value::Text(key)) = step { key.len() } else { 0 }

@@ -66,7 +66,7 @@ pub(crate) fn could_be_json(node: &Node) -> bool {
 
 /// A seed is written at time zero, under an id that begins with five zeros and goes on with a hash.
 pub(crate) fn is_of_seed(dot: Dot) -> bool {
-    (1 << 64..1 << 88).contains(&u128::from_be_bytes(dot.replica().to_bytes()))
+    (1 << 72..1 << 88).contains(&u128::from_be_bytes(dot.replica().to_bytes()))
 }
 
 /// The seed whose container has lost against a user's. Its content does not show in that.

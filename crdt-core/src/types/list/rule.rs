@@ -103,7 +103,8 @@ impl<M: Removable> Items<M> {
     pub(super) fn add_dependents(&self, item: &Name, undoing: &mut Undoing) {
         let mut add = |dots, _| _ = undoing.dependents.insert_dots(dots);
         let keepers = self.find(item).map(|slot| self.items.at(slot).1);
-        let keepers = keepers.map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
+        let keepers = keepers
+            .map_or(0, |item| usize::from(item.is_inserted) + item.kept.as_ref().map_or(0, |kept| kept.enables()));
         match (undoing.task, Rule::of(&item.branch)) {
             (Task::Reveal { going }, _) if keepers > going => {}
             (Task::Reveal { .. } | Task::Near { .. }, Rule::Value) => self.visit(&mut add),

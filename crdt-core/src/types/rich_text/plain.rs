@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use super::style::TABLE;
 use super::table::{HERE, SPAN};
 use super::{Axis, Flow, RichText};
-use crate::{Element, Fields, Value, hash};
 use crate::nested::Nested as _;
+use crate::{Element, Fields, Value, hash};
 
 /// A table inside so many others is shown like one without an embed.
 const NESTING_MAX: usize = 8;

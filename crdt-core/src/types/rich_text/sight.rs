@@ -14,8 +14,8 @@ use crate::{Anchor, Dot, Fields, Value};
 impl Flow {
     fn window_at(&self, names: &[Name]) -> Window<'_> {
         let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
-        let start = at(names.first());
-        Window::new(self, start..at(names.get(1)).max(start))
+        let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
+        Window::new(self, one.min(other)..one.max(other))
     }
 
     /// The styles of the blocks at some places, and those of the whole flow.

@@ -204,8 +204,8 @@ impl DotStore for RichText {
             match (&mut entry.part, undoing.task, undoing.judged()) {
                 (Part::Style(style, names), _, Some(dot)) => all.judge(flow, dot, (style, names), &mut undoing.sight),
                 (Part::Style(_, names), Task::Near { .. } | Task::Copies(_), _) => undoing.rivals = Some(near(names)),
-                (Part::Text(text), Task::Near { dot, is_gone: true }, _) => {
-                    undoing.rivals = Some(near(&[text.place(dot)]))
+                (Part::Text(text), Task::Near { dots, is_gone: true }, _) => {
+                    undoing.rivals = Some(near(&[dots.first(), dots.last()].map(|dot| text.place(dot))));
                 }
                 _ => {}
             }

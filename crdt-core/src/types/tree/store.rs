@@ -81,7 +81,8 @@ impl<M: Removable> Forest<M> {
     fn answer(&self, id: Dot, edge: &Edge, undoing: &mut Undoing) {
         let (graph, is_birth) = (&self.graph, edge.is_birth());
         let (node, edges) = (graph.nodes.slot(&id), |node: u32| graph.edges_of(node).map(|edge| graph.dot(edge)));
-        let has_birth = |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
+        let has_birth =
+            |nth| node.and_then(|node| graph.edges_of(node).nth(nth)).is_some_and(|it| graph.edge(it).is_birth());
         match undoing.task {
             Task::Reveal { going } if has_birth(going) => {}
             Task::Remove | Task::Reveal { .. } if is_birth => {

@@ -25,7 +25,7 @@ export interface Conflict {
   readonly kind: "overruled" | "removed" | "moved" | "movedAgain" | "styled";
   /** If several edits in one item are hidden, this is the innermost place around them. */
   readonly path: Path;
-  /** As in a snapshot. Of a text or rich text, these are only the hidden characters. */
+  /** As in a snapshot. Of a text, a rich text or a set, this is only the hidden part. */
   readonly written: unknown;
   /** What shows instead, if anything. */
   readonly shown: unknown;

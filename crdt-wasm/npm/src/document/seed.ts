@@ -10,7 +10,7 @@ import { answerOf, ok, seam } from "../seam/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 
 /** `encode` puts one byte and the scope of the document before the state. */
-const HEAD_BYTES = 17;
+const [NAMED, HEAD_BYTES] = [0xd0, 17];
 /** The id of a seed begins with so many zeros. Where the greater id wins, as under a key of a whole map, a user does. */
 const LOW_BYTES = 5;
 /** A document remembers each writer for ever, so a larger map is one part. Maps inside a map divide this number among them. */
@@ -112,6 +112,7 @@ export async function copyOf<S extends Schema>(doc: Doc<S>, options?: { hidden?:
   return withoutName(await doc.inside.exportStored("copyOf", seam.encode));
 }
 
-function withoutName(encoded: Bytes): Bytes {
-  return encoded.slice(HEAD_BYTES);
+/** @internal */
+export function withoutName(encoded: Uint8Array): Bytes {
+  return encoded.slice(encoded[0] === NAMED ? HEAD_BYTES : 0);
 }

@@ -18,6 +18,7 @@ export class StructField extends Base<Plain> {
   readonly #face: object;
   /** How many fields were here when it was looked through last. */
   #size = 0;
+  #largest = 0;
   #hasContainers: boolean | undefined;
   /** The fields in which it has found another type. */
   #mixed: Set<string> | undefined;
@@ -58,14 +59,14 @@ export class StructField extends Base<Plain> {
     return field && this.part(field[0]);
   }
 
-  /** Looks for data of another type in the fields of the schema. Unless fields came or went, it looks only at the newest keys. */
+  /** Looks for data of another type in the fields of the schema. Unless there are more fields than ever, it looks only at the newest keys. */
   survey(): void {
     const { core } = this;
     this.reach((handle) => {
       const size = ok(seam.size(core.doc, handle));
       if (size === this.#size && !(this.#hasContainers ??= Object.values(this.type.fields as Schema).some(({ item, json }) => item ?? json))) return;
-      const from = answerOf(seam.other_types(core.doc, handle, size === this.#size ? 1 : SAMPLES));
-      this.#size = size;
+      const from = answerOf(seam.other_types(core.doc, handle, size > this.#largest ? SAMPLES : 1));
+      [this.#size, this.#largest] = [size, Math.max(size, this.#largest)];
       while (!from.done) {
         const [kind, key] = [from.byte(), from.blockText()];
         if (!this.#mixed?.has(key)) core.otherKind(this.byKey(key) as Base<unknown>, kind);

@@ -2,7 +2,7 @@ import { type Bytes, isBytes } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Field, Path } from "../base/field.js";
 import { createDoc, type Doc, type MemoryDoc } from "../document/doc.js";
-import { copyOf } from "../document/seed.js";
+import { copyOf, withoutName } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
@@ -153,7 +153,7 @@ export class Versions<S extends Schema> {
   }
 
   async #stateOf(version: number | Uint8Array): Promise<Uint8Array> {
-    return isBytes(version) ? version : this.encode(version as number);
+    return isBytes(version) ? withoutName(version) : this.encode(version as number);
   }
 }
 

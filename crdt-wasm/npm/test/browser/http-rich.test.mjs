@@ -23,5 +23,5 @@ test("the relay shows a rich text as a client does, unless that is far too large
   assert.deepEqual(await after(() => cell.insert(0, "late")), body.snapshot());
 
   assert.deepEqual(await after(() => body.insert(0, "a\n".repeat(2_000), { note: "x".repeat(50_000) })), { $tooLarge: true });
-  assert.match((await relay.patch("rich", { body: "richText" }, [{ op: "set", path: ["body"], value: [] }])).detail, /only test or remove/);
+  assert.match((await relay.patch("rich", { body: "richText" }, [{ op: "set", path: ["body"], value: [] }])).detail, /rich text cannot be changed/);
 });

@@ -8,6 +8,8 @@ import { after, afterEach, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { startRelay, startVoters } from "../browser/relay.mjs";
+import { meet } from "../help.mjs";
+import { forSeeds } from "../plain/data.mjs";
 import { loadCheckout } from "../releases/checkout.mjs";
 import { UNCHECKED } from "../releases/fixtures.mjs";
 import { dataOf, documentId, editAll, schemaOf } from "../releases/sample.mjs";
@@ -62,6 +64,18 @@ test(`a relay of ${RELEASE} is upgraded, then its client, and the edits that wer
   await same(reader, upgraded);
   assert.deepEqual(dataOf(reader), data);
 });
+
+test(`${RELEASE} edits JSON along, and passes whole JSON on`, { skip: !old.t.json && "it has no JSON" }, () =>
+  forSeeds(10, (make) => {
+    const [older, newer] = [old.createDoc({ schema: { x: old.t.json() }, documentId }), today.createDoc({ schema: { x: today.t.json(), y: today.t.wholeJson() }, documentId })];
+    docs.push(older, newer);
+    for (let round = 0; round < 6; round += 1) {
+      for (const doc of [older, newer]) doc.root.x.assign(make.vary("json", doc.snapshot().x));
+      newer.root.y.assign(make.vary("wholeJson", newer.snapshot().y));
+      meet(older, newer);
+      assert.deepEqual([older.snapshot().x, older.encode()], [newer.snapshot().x, newer.encode()]);
+    }
+  }));
 
 const linked = { skip: RELEASE === UNCHECKED && "its frames are refused" };
 

@@ -96,7 +96,12 @@ fn check_type(now: View<'_>, step: &Step) -> Done {
         it.shape.of == Type::Of(Kind::List) && matches!(it.stored, Stored::List(list) if list.is_whole() == Some(true))
     };
     let other = now.survey(step, SAMPLES).mismatch().or(now.below(step).filter(is_whole).map(|_| Kind::List));
-    other.map_or(Ok(()), |kind| Err(conflict(format_args!("the document has another type here, stored as {kind:?}"))))
+    let name = match other {
+        None => return Ok(()),
+        Some(Kind::OrMap) => "another map, a wholeMap or JSON".to_owned(),
+        Some(kind) => format!("{kind:?}"),
+    };
+    Err(conflict(format_args!("the document has another type here, {name}")))
 }
 
 /// JSON has no spelling for such keys, so a map that is set would lose them.

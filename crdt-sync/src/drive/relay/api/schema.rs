@@ -12,7 +12,7 @@ pub(super) type Fields = BTreeMap<String, Type>;
 
 #[derive(Clone, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::drive::relay) enum Type {
+pub(super) enum Type {
     GCounter,
     PnCounter,
     BoundedCounter,

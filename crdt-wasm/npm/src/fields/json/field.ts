@@ -32,7 +32,7 @@ export interface JsonField<T extends object = JsonObject> extends Field<T> {
   toJSON(): unknown;
 }
 
-/** @internal The places in it have no objects. */
+/** The places in it have no objects. */
 export class JsonRoot extends Base<JsonObject> {
   #mirror: JsonMirror | undefined;
 
@@ -58,7 +58,7 @@ export class JsonRoot extends Base<JsonObject> {
     });
   }
 
-  /** Makes a planned edit. @returns whether it removed a value. */
+  /** @internal Makes a planned edit. @returns whether it removed a value. */
   write(planned: Uint8Array): boolean {
     let hasRemoved = false;
     this.edit((doc, handle) => {
@@ -70,15 +70,18 @@ export class JsonRoot extends Base<JsonObject> {
     return hasRemoved;
   }
 
+  /** @internal */
   noteAt(path: readonly RawStep[]): void {
     this.#mirror?.note(path);
   }
 
+  /** @internal */
   override drop(): void {
     super.drop();
     this.noteAt([]);
   }
 
+  /** @internal */
   override make(): JsonObject {
     if (!this.core.isTold) this.noteAt([]);
     return (this.#mirror ??= new JsonMirror()).follow(this).snapshot();

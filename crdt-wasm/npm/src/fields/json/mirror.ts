@@ -11,6 +11,7 @@ import { idsOfSnapshots } from "../order.js";
 import { rising } from "../plain/compare.js";
 import { define, packedId, type RawStep, readData, readIndex, Step } from "../plain/read.js";
 import type { Json, JsonObject } from "./field.js";
+import { Order } from "./order.js";
 
 /** The written places below one, by key or id. `true` stands for all of it. */
 type Written = true | Map<string, Written>;
@@ -23,8 +24,6 @@ type Told = readonly [changes: Change[], path: Path] | undefined;
 
 const NO_KEYS: Json = Object.freeze({});
 const NO_ITEMS: Json = Object.freeze([]);
-/** For so few ids, the engine's own search is faster than an index. */
-const SEARCHED_MAX = 8;
 /** When more places were written, all is read again. */
 const WRITTEN_MAX = 4_096;
 /** Reading so many bytes costs about as much as reading an item of a list. */
@@ -49,8 +48,8 @@ function isEqual(one: Json | undefined, other: Json | undefined): boolean {
 class Cell {
   #value: Json | undefined;
   #parts: Map<string, Cell> | undefined;
-  /** The ids of an array in order, or the keys of an object. */
-  #names: string[] = [];
+  #order: Order | undefined;
+  #keys: string[] | undefined;
   isStale = false;
 
   constructor(value?: Json) {
@@ -64,7 +63,8 @@ class Cell {
   get parts(): Map<string, Cell> {
     if (this.#parts) return this.#parts;
     this.#parts = new Map(partsOf(this.#value).map(([name, , part]) => [name, new Cell(part)]));
-    this.#names = this.tag === NO_ITEMS ? [...this.#parts.keys()] : [];
+    [this.#order, this.#keys] = [this.tag === NO_ITEMS ? new Order() : undefined, undefined];
+    [...this.#parts.keys()].forEach((id, index) => this.#order?.insert(index, id));
     return this.#parts;
   }
 
@@ -72,14 +72,14 @@ class Cell {
     if (!this.isStale) return this.#value;
     this.isStale = false;
     const { parts } = this;
-    if (this.tag === NO_ITEMS) {
-      const items = Object.freeze(this.#names.map((id) => parts.get(id)?.snapshot() as Json));
-      idsOfSnapshots.set(items, this.#names.slice());
+    const ids = this.#order?.all();
+    if (ids) {
+      const items = Object.freeze(ids.map((id) => parts.get(id)?.snapshot() as Json));
+      idsOfSnapshots.set(items, ids);
       return (this.#value = items);
     }
     const record = {};
-    if (this.#names.length === 0) this.#names = [...parts.keys()].sort(byCodePoint);
-    for (const key of this.#names) define(record, key, parts.get(key)?.snapshot());
+    for (const key of (this.#keys ??= [...parts.keys()].sort(byCodePoint))) define(record, key, parts.get(key)?.snapshot());
     return (this.#value = Object.freeze(record));
   }
 
@@ -106,7 +106,7 @@ class Cell {
     const { parts } = this;
     const added = updates.filter(([name, , value]) => value !== undefined && !parts.has(name)).map(([name]) => name);
     const removed = updates.filter(([name, , value]) => value === undefined && parts.has(name)).map(([name]) => name);
-    const order = this.tag === NO_ITEMS ? this.#arrange(updates) : undefined;
+    const order = this.#order && this.#arrange(this.#order, updates);
     let differs = added.length + removed.length + (order?.moved.length ?? 0) > 0;
     if (differs && order) told?.[0].push({ path: told[1], kind: "list", added, removed, ...order });
     for (const [name, , value] of updates) {
@@ -116,17 +116,15 @@ class Cell {
       else parts.set(name, part);
     }
     if (!order && added.length + removed.length > 0) {
-      this.#names = [];
+      this.#keys = undefined;
       told?.[0].push({ path: told[1], kind: "map", added, removed });
     }
     this.isStale ||= differs;
     return differs;
   }
 
-  #arrange(updates: readonly Update[]): Required<Pick<Extract<Change, { kind: "list" }>, "moved" | "steps">> {
-    const [ids, { parts }] = [this.#names, this];
-    const indexes = updates.length > SEARCHED_MAX ? new Map(ids.map((id, index) => [id, index])) : undefined;
-    const were = updates.filter(([id]) => parts.has(id)).map(([id, to]) => ({ action: "remove" as const, index: indexes?.get(id) ?? (ids[to] === id ? to : ids.indexOf(id)), id }));
+  #arrange(ids: Order, updates: readonly Update[]): Required<Pick<Extract<Change, { kind: "list" }>, "moved" | "steps">> {
+    const were = updates.filter(([id]) => this.parts.has(id)).map(([id]) => ({ action: "remove" as const, index: ids.indexOf(id), id }));
     const are = updates.filter(([, , value]) => value !== undefined).map(([id, index]) => ({ action: "insert" as const, index, id }));
     for (const all of [were, are]) all.sort((one, other) => one.index - other.index);
     // An item has not moved if as many of the other items stand before it, and if it keeps its order to the rest.
@@ -138,8 +136,8 @@ class Cell {
     const staying = new Set(Array.from(rising(sources), (rank) => are[rank]?.id));
     const steps = [...were.reverse(), ...are].filter(({ id }) => !staying.has(id));
     for (const { action, index, id } of steps) {
-      if (action === "remove") ids.splice(index, 1);
-      else ids.splice(index, 0, id);
+      if (action === "remove") ids.remove(id);
+      else ids.insert(index, id);
     }
     return { moved: are.filter(({ id }) => ranks.has(id) && !staying.has(id)).map(({ id }) => id), steps };
   }

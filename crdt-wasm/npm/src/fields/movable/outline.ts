@@ -39,7 +39,8 @@ interface Row<S> {
 
 /** When more nodes have changed, reading the tree again is cheaper than following them. */
 const CHANGED_MAX = 256;
-const NONE = Object.freeze([]);
+/** No two nodes share an array, or they would in a `structuredClone` that a caller goes on to change. */
+const none = () => Object.freeze([]);
 
 /** @internal What a tree held when it was read last. Reading it again looks only at the changed nodes and their ancestors. */
 export class Outline<S> {
@@ -89,7 +90,7 @@ export class Outline<S> {
     });
     for (const row of [...this.#rows.values()].reverse()) {
       row.node = before.get(row.id)?.node;
-      const [old, nodes] = [row.node?.children ?? NONE, row.below.map(({ node }) => node)];
+      const [old, nodes] = [row.node?.children ?? none(), row.below.map(({ node }) => node)];
       renew(row, old.length === nodes.length && nodes.every((node, at) => node === old[at]) ? undefined : nodes);
     }
   }
@@ -121,7 +122,7 @@ export class Outline<S> {
   }
 }
 
-const nodesOf = <S>(row: Row<S>) => (row.nodes ??= [...(row.node?.children ?? NONE)]);
+const nodesOf = <S>(row: Row<S>) => (row.nodes ??= [...(row.node?.children ?? none())]);
 
 /** Takes a child out, or puts this one in. */
 function splice<S>(parent: Row<S>, index: number, ...child: [Row<S>] | []): void {
@@ -133,7 +134,7 @@ function splice<S>(parent: Row<S>, index: number, ...child: [Row<S>] | []): void
 function renew<S>(row: Row<S>, nodes: Row<S>["nodes"]): boolean {
   const { id, data, node } = row;
   if (node && node.data === data && !nodes) return false;
-  row.node = Object.freeze({ id, data, children: nodes ? Object.freeze(nodes as TreeNode<S>[]) : (node?.children ?? NONE) });
+  row.node = Object.freeze({ id, data, children: nodes ? Object.freeze(nodes as TreeNode<S>[]) : (node?.children ?? none()) });
   return true;
 }
 

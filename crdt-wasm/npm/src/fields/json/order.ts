@@ -1,0 +1,41 @@
+const CHUNK_MAX = 128;
+
+/** The ids of an array in order. They lie in chunks, so that an edit moves few of them. */
+export class Order {
+  readonly #chunks: string[][] = [[]];
+  readonly #homes = new Map<string, string[]>();
+
+  all(): string[] {
+    return ([] as string[]).concat(...this.#chunks);
+  }
+
+  indexOf(id: string): number {
+    const home = this.#homes.get(id) as string[];
+    let index = home.indexOf(id);
+    for (const chunk of this.#chunks) {
+      if (chunk === home) break;
+      index += chunk.length;
+    }
+    return index;
+  }
+
+  insert(index: number, id: string): void {
+    // From the end, as most arrays grow there.
+    let [nth, start, chunk] = [this.#chunks.length, this.#homes.size, [] as string[]];
+    do start -= (chunk = this.#chunks[--nth] as string[]).length;
+    while (start > index);
+    chunk.splice(index - start, 0, id);
+    this.#homes.set(id, chunk);
+    if (chunk.length <= CHUNK_MAX) return;
+    const rest = chunk.splice(CHUNK_MAX / 2);
+    this.#chunks.splice(nth + 1, 0, rest);
+    for (const moved of rest) this.#homes.set(moved, rest);
+  }
+
+  remove(id: string): void {
+    const home = this.#homes.get(id) as string[];
+    home.splice(home.indexOf(id), 1);
+    this.#homes.delete(id);
+    if (home.length === 0 && this.#chunks.length > 1) this.#chunks.splice(this.#chunks.indexOf(home), 1);
+  }
+}

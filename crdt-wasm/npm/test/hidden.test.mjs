@@ -1,0 +1,162 @@
+// What no reader sees: it is reported as a conflict, and neither `erase` nor `copyOf` leaves it.
+import assert from "node:assert/strict";
+import { afterEach, test } from "node:test";
+
+import { copyOf, createDoc, openDoc, t } from "crdt-wasm";
+import { memoryStore } from "crdt-wasm/store";
+import { openVersions, signIn } from "crdt-wasm/versions";
+
+import { meet, sleep, until } from "./help.mjs";
+import { forSeeds, tokensOf, typeOf } from "./plain/data.mjs";
+
+const docs = [];
+afterEach(() => docs.splice(0).forEach((doc) => doc.dispose()));
+const open = (schema, initial) => docs[docs.push(createDoc({ schema, documentId: "d", initial })) - 1];
+const without = (tokens, ...others) => tokens.filter((token) => !others.some((other) => other.includes(token)));
+
+function watched(doc) {
+  const told = [];
+  doc.onConflict((conflict) => told.push(conflict));
+  return told;
+}
+
+/** Makes an edit, and notes which values it wrote and which ones it took out of its author's view. */
+function edit(make, shape, doc, { written, replaced }) {
+  const [before, data] = [tokensOf(doc), make.vary(shape, doc.snapshot())];
+  doc.assign(data);
+  written.push(...without(tokensOf(data), before));
+  replaced.push(...without(before, tokensOf(data)));
+}
+
+test("each edit is shown, or was replaced by somebody who had seen it, or is reported", () =>
+  forSeeds(150, (make) => {
+    const [{ shape, schema }, log] = [make.root(), { written: [], replaced: [] }];
+    const users = [0, 1, 2].map(() => open(schema));
+    const told = users.map(watched);
+    for (let step = 0; step < 30; step += 1) {
+      if (make.below(3)) edit(make, shape, make.of(users), log);
+      else make.of(users).merge(make.of(users).encode());
+    }
+    for (const other of users) meet(users[0], other);
+    assert.deepEqual(without(log.written, tokensOf(users[0]), log.replaced, tokensOf(told.flat().map(({ written }) => written))), []);
+  }));
+
+test("back from a day offline, a user hears of each hidden edit, and one call brings it back", () =>
+  forSeeds(200, (make) => {
+    const [{ shape, schema }, log] = [make.root(), { written: [], replaced: [] }];
+    const office = open(schema);
+    office.assign(make.data(shape));
+    const away = open(schema, office.encode());
+    const [told, start] = [watched(away), tokensOf(away)];
+    for (const doc of [away, office]) for (let nth = 0; nth < 3; nth += 1) edit(make, shape, doc, log);
+    const mine = without(tokensOf(away), start);
+    meet(away, office);
+    const hidden = told.filter(({ local, written }) => local && tokensOf(written).length > 0);
+    assert.deepEqual(without(tokensOf(hidden.map(({ written }) => written)), start).sort(), without(mine, tokensOf(away)).sort());
+    assert.deepEqual(tokensOf(open(schema, away.encode()).conflicts().map(({ written }) => written)).sort(), tokensOf(told.map(({ written }) => written)).sort());
+    for (const conflict of hidden) {
+      away.writeAgain(structuredClone(conflict));
+      assert.deepEqual(without(tokensOf(conflict.written), tokensOf(away)), []);
+    }
+    meet(away, office);
+    assert.deepEqual(away.snapshot(), office.snapshot());
+  }));
+
+test("a report names the place, both values and both authors, also after a restart", async () => {
+  const [schema, store] = [{ day: t.lwwRegister(), cards: t.wholeList(t.struct({ title: t.text(), note: t.text() })) }, memoryStore()];
+  const [ada, bob] = [await openDoc({ schema, documentId: "d", store }), open(schema)];
+  signIn(ada, "ada");
+  signIn(bob, "bob");
+  const { id } = bob.root.cards.push({ title: "Tea" });
+  ada.merge(bob.encode());
+  ada.root.day.set("Monday");
+  ada.root.cards.get(id).note.update("green");
+  await sleep(5);
+  bob.assign({ day: "Friday", cards: [] });
+  ada.merge(bob.encode());
+  await ada.dispose();
+
+  const again = await openDoc({ schema, documentId: "d", store });
+  const told = watched(again);
+  again.root.cards.push({ title: "This sweeps" });
+  await until(() => told.length === 2);
+  assert.deepEqual(told.map(({ edit: _edit, replica: _replica, ...rest }) => rest), [
+    { kind: "removed", path: ["cards", id, "note"], written: "green", shown: undefined, local: true, author: "ada", by: undefined },
+    { kind: "overruled", path: ["day"], written: "Monday", shown: "Friday", local: true, author: "ada", by: "bob" },
+  ]);
+  again.writeAgain(told[0]);
+  again.dismiss(told[1]);
+  assert.deepEqual([again.root.cards.get(id).note.toString(), again.root.day.value, again.conflicts()], ["green", "Friday", []]);
+  assert.throws(() => again.writeAgain({ ...told[0], edit: told[0].edit.slice(1) }), { code: "OUT_OF_RANGE" });
+  await again.dispose();
+});
+
+const nodes = (x) => x.assign({ root: [..."abc"].map((data) => ({ data, children: [] })) });
+const moveInto = (from, to) => (x) => x.move(x.children("root")[from], x.children("root")[to]);
+for (const [name, type, prepare, ...edits] of [
+  ["a move in a list", t.wholeList(t.text()), (x) => x.assign([..."abc"]), (x) => x.move(0, 1), (x) => x.move(0, 2)],
+  ["a move in a tree", t.tree(t.text()), nodes, moveInto(0, 1), moveInto(0, 2)],
+  ["a mark", t.richText(), (x) => x.insert(0, "tea"), (x) => x.mark(0, 3, "color", "red"), (x) => x.mark(0, 3, "color", "blue")],
+  ["a block's attribute", t.richText(), (x) => x.insert(0, "tea"), (x) => x.setBlock(0, { level: 1 }), (x) => x.setBlock(0, { level: 2 })],
+  ["an element of an rwSet", t.rwSet(), () => {}, (x) => x.add("a"), (x) => x.delete("a")],
+  ["a dwFlag", t.dwFlag(), () => {}, (x) => x.enable(), (x) => x.disable()],
+  ["a value of an lwwMap", t.lwwMap(), () => {}, (x) => x.set("a", 1), (x) => x.set("a", 2)],
+]) {
+  test(`${name} that was overruled is reported to its author, who writes it again`, () => {
+    const first = open({ x: type });
+    prepare(first.root.x);
+    const users = edits.map(() => open({ x: type }, first.encode()));
+    const [told, meant] = [users.map(watched), users.map((doc, nth) => (edits[nth](doc.root.x), JSON.stringify(doc)))];
+    meet(...users);
+    const loser = 1 - meant.indexOf(JSON.stringify(users[0]));
+    assert.deepEqual(told.map((all) => all.map(({ local }) => local)), [[loser === 0], [loser === 1]]);
+    users[loser].writeAgain(told[loser][0]);
+    meet(...users);
+    assert.equal(JSON.stringify(users[1 - loser]), meant[loser]);
+  });
+}
+
+test("after erase, and in a copy, no bytes have what the document does not show", () =>
+  forSeeds(100, async (make) => {
+    const [top, earlier] = [make.of(["rwSet", "lwwMap", "lwwRegister", "orSet"]), make.of(["text", "gSet", "wholeJson", { wholeList: "text" }])];
+    const shape = { struct: { ...make.root().shape.struct, y: top } };
+    const [schema, store, log] = [{ x: typeOf(shape.struct.x), y: typeOf(top), rich: t.richText() }, memoryStore(), { written: [], replaced: [] }];
+    const older = open({ y: typeOf(earlier) });
+    older.assign({ y: make.data(earlier) });
+    const users = [await openDoc({ schema, documentId: "d", store }), open(schema, older.encode())];
+    const [[here, there], versions] = [users, await openVersions(users[0], { store })];
+    for (let round = 0; round < 4; round += 1) {
+      for (const doc of users) {
+        const { rich, x, y } = doc.root;
+        doc.assign(make.vary(shape, { x: x.snapshot(), y: y.snapshot() }, { count: 4 }));
+        rich.insert(0, "ab");
+        rich.mark(make.below(2), rich.length, "comment", make.token());
+        rich.setBlock(0, { note: make.token() });
+        log.written.push(...tokensOf(doc));
+        if (make.below(3) === 0) rich.delete(0, rich.length);
+      }
+      await versions.save();
+      there.merge(await here.encode());
+      here.merge(there.encode());
+    }
+    // A key of a `map` or an item of a `list` goes with the last thing in it, even if that is hidden.
+    const read = /"(list|map)"/.test(JSON.stringify(shape)) ? tokensOf : JSON.stringify;
+    const [data, secrets] = [read(here), without([...log.written, ...tokensOf(older)], tokensOf(here))];
+    const found = (bytes) => secrets.filter((secret) => Buffer.from(bytes).includes(secret));
+    const copy = await copyOf(here);
+    assert.deepEqual([found(copy), read(open(schema, copy))], [[], data]);
+    assert.deepEqual(await versions.erase(here), { kept: [] });
+    const all = [here.encode(), ...(await versions.list()).map(({ id }) => versions.encode(id))];
+    there.merge(await here.encode());
+    assert.deepEqual([(await Promise.all([...all, there.encode()])).flatMap(found), read(here), read(there)], [[], data, data]);
+    await here.dispose();
+  }));
+
+test("erase names the fields that it cannot judge", async () => {
+  const newer = open({ cards: t.wholeMap(t.struct({ note: t.text() })) });
+  newer.assign({ cards: { a: { note: "stays" } } });
+  const older = open({ cards: t.wholeMap(t.struct({ title: t.text() })) }, newer.encode());
+  assert.deepEqual(await (await openVersions(older, { store: memoryStore() })).erase(older), { kept: [["cards", "a", "note"]] });
+  meet(older, newer);
+  assert.equal(newer.snapshot().cards.a.note, "stays");
+});

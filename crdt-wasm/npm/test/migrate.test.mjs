@@ -1,0 +1,77 @@
+// A schema changes, while older clients go on.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { createDoc, migrate, readAs, t } from "crdt-wasm";
+
+import { meet, sleep } from "./help.mjs";
+import { typeOf } from "./plain/data.mjs";
+
+function open(schema, from) {
+  const [doc, notices] = [createDoc({ schema, documentId: "d" }), []];
+  doc.onNotice(({ kind }) => notices.push(kind));
+  if (from) doc.merge(from.encode());
+  return Object.assign(doc, { notices });
+}
+
+const node = (data) => ({ root: [{ data, children: [] }] });
+const TYPES = [
+  ...["gCounter", "pnCounter", "counter"].map((shape) => [shape, 1, 2]),
+  ...["ewFlag", "dwFlag"].map((shape) => [shape, true, true]),
+  ...["lwwRegister", "text"].map((shape) => [shape, "old", "new"]),
+  ...["mvRegister", "gSet", "orSet", "rwSet", { wholeList: "text" }].map((shape) => [shape, ["old"], ["new"]]),
+  ...["lwwMap", { map: "text" }, { wholeMap: "text" }, { growMap: "text" }].map((shape) => [shape, { a: "old", b: "old" }, { a: "new" }]),
+  ...["json", "wholeJson"].map((shape) => [shape, { a: { b: ["old"] }, b: 1 }, { a: ["new"] }]),
+  [{ map: "counter" }, { a: 1, b: 1 }, { a: 2 }],
+  [{ struct: { a: "text" } }, { a: "old" }, { a: "new" }],
+  [{ tree: "text" }, node("old"), node("new")],
+];
+
+test("for all pairs of types, a retyped field keeps the old data and says so", async () => {
+  const faults = [];
+  for (const [from, data] of TYPES) {
+    for (const [to, , next] of TYPES.filter(([shape]) => shape !== from)) {
+      const old = open({ x: typeOf(from) });
+      old.assign({ x: data });
+      const retyped = open({ x: typeOf(to) }, old);
+      try {
+        retyped.assign({ x: next });
+      } catch (error) {
+        assert.match(error.message, /data of another type/);
+      }
+      await sleep(0);
+      if (!retyped.notices.includes("otherKind")) faults.push(["silent", from, to]);
+      if (JSON.stringify(readAs(retyped, { x: typeOf(from) })) !== JSON.stringify(old)) faults.push(["changed", from, to]);
+      for (const doc of [old, retyped]) doc.dispose();
+    }
+  }
+  assert.equal(faults.map((fault) => JSON.stringify(fault)).join("\n"), "");
+});
+
+const from = { title: t.lwwRegister(), tags: t.orSet() };
+const schema = { title: t.text(), tags: t.wholeList(t.text()), count: t.counter() };
+const run = (doc) => migrate(doc, { name: "as text", from, to: (old) => ({ ...old, count: old.tags.length }) });
+
+test("a migration that two offline devices run counts once, with the edits of both", () => {
+  const old = open(from);
+  old.assign({ title: "Plan", tags: ["a", "b"] });
+  const [phone, laptop] = [open(schema, old), open(schema, old)];
+  assert.deepEqual([phone, laptop, phone].map(run), [true, true, false]);
+  phone.root.title.insert(4, "s");
+  laptop.root.tags.remove(0);
+  old.root.title.set("Late");
+  meet(phone, old);
+  meet(phone, laptop);
+  assert.equal(run(laptop), false);
+  assert.deepEqual([laptop.snapshot(), readAs(laptop, from).title], [{ title: "Plans", tags: ["b"], count: 2 }, "Late"]);
+});
+
+test("of two results from different old data, one stays", async () => {
+  const old = open(from);
+  const [phone, laptop] = ["Plan", "Plan for May"].map((title) => (old.assign({ title, tags: ["a"] }), open(schema, old)));
+  [phone, laptop].forEach(run);
+  meet(phone, laptop);
+  await sleep(0);
+  for (const doc of [phone, laptop]) assert.deepEqual([doc.snapshot(), doc.notices.includes("migrated")], [{ title: "Plan for May", tags: ["a"], count: 1 }, true]);
+  assert.deepEqual(phone.encode(), laptop.encode());
+});
