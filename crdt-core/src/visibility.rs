@@ -29,7 +29,7 @@ pub(crate) enum Hidden {
     Overruled,
     /// It is a move of a node. A later one is in force, and nothing tells whether that had seen it.
     Outranked,
-    /// It only says that something was removed.
+    /// It only says that something was removed, or is what a removal has left.
     Tombstone,
     /// It is a packed array with numbers that were replaced since.
     InPart,

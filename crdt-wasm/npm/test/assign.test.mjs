@@ -145,7 +145,7 @@ test("refused data names its path and changes nothing", () => {
   const more = { visits: t.gCounter(), seen: t.gSet(), ever: t.growMap(t.counter()), seats: t.boundedCounter(), owner: t.red(t.text()), age: t.lwwRegister({ check: Number.isInteger }) };
   const [doc] = pair({ visits: 1, seen: [1], ever: { a: 1 }, cards: cards("a"), notes: { 1: "x" } }, { ...schema, ...more });
   const circle = {};
-  circle.a = circle.b = circle;
+  circle.b = circle.a = circle;
   const before = doc.encode();
   for (const [given, path, code = "BAD_VALUE"] of [
     [{ nothing: 1 }, "nothing"],

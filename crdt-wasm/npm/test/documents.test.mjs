@@ -95,8 +95,9 @@ test("edits and imports in closed documents are sent after a restart, a few at a
 test("a document that synced while it was closed reports its conflicts when it is opened", async (context) => {
   const [server, told] = [serve(context), []];
   const [documents, office] = [await start(context, { server }), await server.docOf("a")];
-  office.root.notes.push("Tea");
-  const offline = await documents.open({ schema, documentId: "a", initial: await office.encode() });
+  const initial = createSeed(schema, { notes: ["Tea"] });
+  office.merge(initial);
+  const offline = await documents.open({ schema, documentId: "a", initial });
   offline.doc.root.notes.at(0).insert(3, ", green");
   await offline.close();
   office.root.notes.remove(0);

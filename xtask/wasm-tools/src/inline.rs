@@ -145,6 +145,7 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
     };
     match bytes.split_at(head) {
         (_, [0]) => whole,
+        (_, [4]) if column == Column::Offsets => whole,
         // Few long constants occur, and they occur often. A form has at most eight bytes.
         (_, operand) if column != Column::Long && operand.len() > 4 && bytes.len() <= 8 => whole,
         // The unpacker counts in 32 bits.

@@ -51,7 +51,12 @@ impl RichText {
             sight.hidden = (*shown == Value::Null && style.shape > Shape::Element).then_some(Hidden::Tombstone);
             return;
         }
-        sight.hidden = Some(if winner.is_some() { Hidden::Overruled } else { Hidden::Removed });
+        sight.hidden = Some(match winner {
+            // Its own writer has replaced it, so it is no conflict.
+            Some(held) if held.dot.replica() == dot.replica() => Hidden::Tombstone,
+            Some(_) => Hidden::Overruled,
+            None => Hidden::Removed,
+        });
         (sight.winner, sight.origin) = (winner.map(|held| held.dot), names.first().map(Name::id));
         sight.values = Some([&style.value, shown].map(|value| Fields::of(&[(&style.key, value)])));
         if winner.is_some() {
