@@ -9,7 +9,7 @@ use super::snapshot::integer;
 use crate::nested::Nested as _;
 use crate::{Value, hash};
 
-/// So few numbers are a point, a colour or a matrix: each position has its own meaning.
+/// In JSON, so few numbers are a point, a colour or a matrix: each position has its own meaning.
 const TUPLE_MAX: usize = 16;
 
 /// For each item of `after`, its index in `before`, if their content says so.
@@ -55,12 +55,13 @@ impl<'a> Matching<'a> {
             }
         }
         matching.pair_equal(&matching.open(&|item| Some(print(item))));
+        matching.pair_equal(&matching.open(&|item| id_of(item, "id").map(print)));
         matching.pair_similar(left_out);
         matching
     }
 
     /// Also pairs items that have only their place in common.
-    pub(super) fn by_position(mut self, has_parts: &dyn Fn(&Snapshot) -> bool) -> Vec<Option<usize>> {
+    pub(super) fn by_position(mut self, has_parts: &dyn Fn(&Snapshot) -> bool, has_tuples: bool) -> Vec<Option<usize>> {
         for [gone, come] in self.gaps() {
             let mut left = &gone[..];
             for is in &come {
@@ -68,12 +69,16 @@ impl<'a> Matching<'a> {
                     |was: &usize| has_parts(&self.before[*was]) && resembles(&self.before[*was], &self.after[*is]);
                 if let Some(nth) = left.iter().take(TUPLE_MAX).position(|was| gone.len() == come.len() || is_edit(was))
                 {
-                    self.pair(left[nth], *is);
+                    if is_replaced(&self.before[left[nth]], &self.after[*is]) {
+                        self.has_ids = true;
+                    } else {
+                        self.pair(left[nth], *is);
+                    }
                     left = &left[nth + 1..];
                 }
             }
         }
-        if self.is_edited_in_place() { (0..self.after.len()).map(Some).into_vec() } else { self.sources }
+        if self.is_edited_in_place(has_tuples) { (0..self.after.len()).map(Some).into_vec() } else { self.sources }
     }
 
     fn pair(&mut self, was: usize, is: usize) {
@@ -136,10 +141,13 @@ impl<'a> Matching<'a> {
         for (_, is) in come {
             let mut leaves = Vec::new();
             add_leaves(&self.after[is], (0, is), &mut leaves);
-            let only =
-                |(leaf, _): &Token| if let [(_, was)] = owners.get(*leaf) { Some((*was as u64, is)) } else { None };
+            let has_strings = leaves.iter().any(|(leaf, _)| votes_of(*leaf) > 1);
+            let only = |(leaf, _): &Token| {
+                if let [(_, was)] = owners.get(*leaf) { Some((*was as u64, votes_of(*leaf))) } else { None }
+            };
             for votes in Index::new(leaves.iter().filter_map(only).into_vec()).groups() {
-                candidates.push((votes.len(), votes[0].0 as usize, is));
+                let count = votes.iter().map(|(_, count)| count).sum();
+                candidates.extend((count > 1 || !has_strings).then_some((count, votes[0].0 as usize, is)));
             }
         }
         let rank = |(nth, (votes, was, is)): (usize, &(usize, usize, usize))| {
@@ -172,7 +180,7 @@ impl<'a> Matching<'a> {
 
     /// Whether values changed at their positions, and some only happen to equal their old neighbours. Taking that for removals and
     /// insertions would let two such edits change the length.
-    fn is_edited_in_place(&self) -> bool {
+    fn is_edited_in_place(&self, has_tuples: bool) -> bool {
         let len = self.after.len();
         let displaced = (0..len).filter(|is| self.sources[*is] != Some(*is)).into_vec();
         let all = |is_so: &dyn Fn(&Snapshot) -> bool| {
@@ -192,7 +200,7 @@ impl<'a> Matching<'a> {
             .all(|was| prints.get(print(&self.before[was])).len() > 1);
         let saved = (2 * rising(&self.sources).iter().filter(|stays| !**stays).count()).cmp(&displaced.len());
         match (self.sources.contains(&None), all(&is_numeric)) {
-            (true, true) => len <= TUPLE_MAX || saved.is_ge(),
+            (true, true) => has_tuples && len <= TUPLE_MAX || saved.is_ge(),
             (false, true) => len == 2 || saved.is_ge() && prints.groups().count() < len,
             (true, false) => {
                 saved.is_ge() && is_common || saved.is_gt() && all(&|it| matches!(it, Snapshot::Scalar(_)))
@@ -208,6 +216,11 @@ fn id_of<'s>(item: &'s Snapshot, key: &str) -> Option<&'s Snapshot> {
 
 fn have_other_ids(old: &Snapshot, new: &Snapshot) -> bool {
     id_of(old, "id").zip(id_of(new, "id")).is_some_and(|(old, new)| old != new)
+}
+
+/// An item with another `id` is another item, unless that is all that was changed.
+fn is_replaced(old: &Snapshot, new: &Snapshot) -> bool {
+    have_other_ids(old, new) && new.entries().iter().filter(|(key, data)| old.under(key) != Some(data)).count() > 1
 }
 
 /// Whether it has neither strings nor objects.
@@ -238,7 +251,7 @@ fn mix(one: u64, other: u64) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&(u128::from(one) << 64 | u128::from(other)).to_le_bytes())
 }
 
-/// Adds a hash of each telling value with its path, for one item.
+/// Adds a hash of each telling value with its path, for one item. That of a string is odd.
 fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
     match data {
         Snapshot::Map(entries) => {
@@ -248,9 +261,14 @@ fn add_leaves(data: &Snapshot, (path, item): Token, leaves: &mut Vec<Token>) {
             items.iter().zip(0..).for_each(|(data, nth)| add_leaves(data, (mix(path, nth), item), leaves))
         }
         Snapshot::Foreign(_, blocks) => add_leaves(blocks, (path, item), leaves),
-        leaf if is_telling(leaf) => leaves.push((mix(path, print(leaf)), item)),
+        leaf if is_telling(leaf) => leaves.push((mix(path, print(leaf)) << 1 | u64::from(!is_numeric(leaf)), item)),
         _ => {}
     }
+}
+
+/// Numbers pass from one item to another, as ranks and prices do. Strings seldom do.
+fn votes_of(leaf: u64) -> usize {
+    if leaf % 2 == 1 { 4 } else { 1 }
 }
 
 fn is_telling(leaf: &Snapshot) -> bool {

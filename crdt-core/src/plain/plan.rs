@@ -127,9 +127,9 @@ impl Planner {
             return self.json(now, step, there, base, next);
         }
         // An empty item reads as null where its type is not known, and so does an empty register.
-        if !self.knows_absent
-            && matches!((there, next), (Some(View { stored: Stored::Empty, .. }), Snapshot::Scalar(Value::Null)))
-        {
+        let is_empty =
+            |it: View<'_>| matches!(it.stored, Stored::Empty) || it.shape.is_json() && base.entries().is_empty();
+        if !self.knows_absent && matches!(next, Snapshot::Scalar(Value::Null)) && there.is_some_and(is_empty) {
             return Ok(());
         }
         let inner = there.or_else(|| now.empty_below(&step)).ok_or(BadValue.because("the schema has no such field"))?;

@@ -58,7 +58,7 @@ test("changes of two leaves both stay, and of one leaf, one of them", () =>
 test("arrays keep their lengths, however many leaves two users change", () =>
   forSeeds(200, (make) => {
     const { a, b, data, leaves } = start(make, true);
-    for (const doc of [a, b]) doc.assign(leaves.filter(() => make.below(2)).reduce((all, { path }) => withLeaf(all, path, 10 + make.below(1e6)), data));
+    for (const doc of [a, b]) doc.assign(leaves.filter(({ key }) => key !== "id" && make.below(2)).reduce((all, { path }) => withLeaf(all, path, 10 + make.below(1e6)), data));
     meet(a, b);
     const outline = (file) => JSON.stringify(file, (_, it) => (Object(it) === it ? it : 0));
     assert.equal(outline(a.snapshot()), outline(data));
@@ -198,6 +198,32 @@ for (const kind of JSONS) {
     assert.ok(images.includes(a.snapshot().x.image) && a.snapshot().x.image === b.snapshot().x.image);
   });
 }
+
+for (const [what, before, after, paid] of [
+  ["ranks that are given anew", [{ name: "gas", rank: 1 }, { name: "rent", rank: 2 }, { name: "water", rank: 3 }], [{ name: "rent", rank: 1 }, { name: "water", rank: 2 }], ["rent"]],
+  ["an equal price", [{ name: "gas" }, { name: "rent", eur: 40 }], [{ name: "phone", eur: 40 }, { name: "gas" }], []],
+  ["another id at its place", [{ id: 1, name: "gas" }, { id: 2, name: "rent" }], [{ id: 1, name: "gas" }, { id: 3, name: "phone" }], []],
+]) {
+  test(`a tick does not pass to another item because of ${what}`, () => {
+    const [a, b] = [0, 1].map(() => open({ x: t.wholeJson() }));
+    a.root.x.setIn(["bills"], before);
+    meet(a, b);
+    a.root.x.setIn(["bills"], after);
+    b.root.x.setIn(["bills", 1, "paid"], true);
+    meet(a, b);
+    assert.deepEqual(a.snapshot().x.bills.filter((bill) => bill.paid).map(({ name }) => name), paid);
+  });
+}
+
+test("the numbers of a list keep their identity when they shift", () => {
+  const [a, b] = [0, 1].map(() => open({ x: t.wholeList(t.lwwRegister()) }));
+  a.assign({ x: [101, 102, 103] });
+  meet(a, b);
+  a.assign({ x: [102, 103, 104] });
+  b.root.x.remove(1);
+  meet(a, b);
+  assert.deepEqual(a.snapshot().x, [103, 104]);
+});
 
 test("nodes return from the bin to their places, in any order", () =>
   forSeeds(30, (make) => {

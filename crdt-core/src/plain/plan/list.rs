@@ -22,7 +22,7 @@ impl Planner {
             Snapshot::List(_, ids) if ids.len() != old.len() => {
                 let stored = items.iter().map(|(_, item)| item.read()).into_vec();
                 let matching = Matching::by_content(&stored, old, id_key, &|_| Snapshot::Absent);
-                (matching.sources.clone(), matching.by_position(&has_parts))
+                (matching.sources.clone(), matching.by_position(&has_parts, now.shape.is_json()))
             }
             Snapshot::List(_, ids) => {
                 let indexes = indexes_of(ids, &items.iter().map(|(id, _)| *id).into_vec());
@@ -31,7 +31,7 @@ impl Planner {
             _ => Default::default(),
         };
         let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
-        let sources = Matching::by_content(old, new, id_key, &left_out).by_position(&has_parts);
+        let sources = Matching::by_content(old, new, id_key, &left_out).by_position(&has_parts, now.shape.is_json());
 
         let (mut row, mut is_kept) = (Row::new(items.len()), vec![false; old.len()]);
         sources.iter().flatten().for_each(|was| is_kept[*was] = true);

@@ -67,3 +67,10 @@ test("a patch with a type that is stored much like the right one gets 409, and c
     assert.deepEqual((await relay.get(`d${nth}`)).data, { x: { a: "stays" } });
   }
 });
+
+test("empty JSON in an item is taken as a read without a schema shows it", async (context) => {
+  const relay = await startApi(context);
+  const patch = (op, value) => relay.patch("d", { x: { wholeMap: "wholeJson" } }, [{ op, path: ["x"], value }]);
+  await patch("set", { a: {} });
+  for (const op of ["test", "set"]) assert.equal((await patch(op, (await relay.get("d")).data.x)).detail, undefined);
+});
