@@ -76,21 +76,23 @@ pub(crate) use undoing::{Moves, Task};
 /// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came
 ///   back with its item. All else counts as its original.
 ///
-/// **Cost.** The history holds what its steps removed, in memory only. An undo takes time in the size of its step, amortised.
+/// **Cost.** The history holds what its steps removed and wrote, in memory only. An undo takes time in the size of its step, amortised.
 pub struct History<S: DotStore> {
     /// The steps to undo and those to redo, the next one last.
-    stacks: [VecDeque<Step<S>>; 2],
+    stacks: [VecDeque<Step>; 2],
     /// For each stack, the copies that its steps do not know of yet.
     copies: [Copies; 2],
     /// What all steps removed. It is one store, so that removed passages know where they stand to each other.
     removed: Indexed<S>,
+    /// What they wrote.
+    written: Indexed<S>,
     steps_max: usize,
     /// Whether an edit can join the latest step.
     is_open: bool,
 }
 
 /// Edits that are undone together, the oldest first.
-type Step<S> = Vec<Record<S>>;
+type Step = Vec<Record>;
 
 const UNDO: usize = 0;
 const REDO: usize = 1;
@@ -103,6 +105,7 @@ impl<S: DotStore> History<S> {
             stacks: Default::default(),
             copies: Default::default(),
             removed: Indexed::with_seed(0),
+            written: Indexed::with_seed(0),
             steps_max,
             is_open: false,
         }
@@ -137,7 +140,7 @@ impl<S: DotStore> History<S> {
         let mut recorder = Recorder::new(root.as_mut().scope_mut());
         let result = f(&mut recorder.cursor());
         recorder.end_record();
-        let news = News { step: recorder.step, removed: recorder.removed, undone: None };
+        let news = News { step: recorder.step, removed: recorder.removed, written: recorder.written, undone: None };
         Noted { history: self, news, result }
     }
 
@@ -163,20 +166,26 @@ impl<S: DotStore> History<S> {
         while left > 0 && recorder.step.is_empty() {
             left -= 1;
             for record in self.stacks[stack][left].iter().rev() {
-                recorder.invert(record, &self.removed, &self.copies[stack], &mut copies);
+                recorder.invert(record, [&self.removed, &self.written], &self.copies[stack], &mut copies);
             }
         }
-        let news =
-            News { step: recorder.step, removed: recorder.removed, undone: Some(Undone { stack, left, copies }) };
+        let news = News {
+            step: recorder.step,
+            removed: recorder.removed,
+            written: recorder.written,
+            undone: Some(Undone { stack, left, copies }),
+        };
         Noted { history: self, result: !news.step.is_empty(), news }
     }
 
-    fn take_in(&mut self, News { mut step, removed, undone }: News<S>, joins: bool) {
-        if self.removed.len() == 0 {
-            // It has the seed of the state.
-            self.removed = removed;
-        } else {
-            self.removed.copy_unseen(&removed, &DotSet::new());
+    fn take_in(&mut self, News { mut step, removed, written, undone }: News<S>, joins: bool) {
+        for (all, new) in [(&mut self.removed, removed), (&mut self.written, written)] {
+            if all.len() == 0 {
+                // It has the seed of the state.
+                *all = new;
+            } else {
+                all.copy_unseen(&new, &DotSet::new());
+            }
         }
         self.is_open &= joins && undone.is_none();
         if let Some(Undone { stack, left, copies }) = undone {
@@ -195,7 +204,8 @@ impl<S: DotStore> History<S> {
             }
             self.is_open = true;
             if steps.len() > self.steps_max {
-                steps.pop_front().iter().flatten().for_each(|record| forget(&mut self.removed, &record.removed));
+                let oldest = steps.pop_front();
+                self.forget(oldest);
             }
         }
     }
@@ -215,10 +225,17 @@ impl<S: DotStore> History<S> {
     }
 
     fn truncate(&mut self, stack: usize, len: usize) {
-        for step in self.stacks[stack].range(len..) {
-            step.iter().for_each(|record| forget(&mut self.removed, &record.removed));
+        while self.stacks[stack].len() > len {
+            let step = self.stacks[stack].pop_back();
+            self.forget(step);
         }
-        self.stacks[stack].truncate(len);
+    }
+
+    fn forget(&mut self, step: Option<Step>) {
+        for record in &step.unwrap_or_default() {
+            forget(&mut self.removed, &record.removed);
+            forget(&mut self.written, &record.written);
+        }
     }
 }
 
@@ -237,8 +254,9 @@ pub struct Noted<'h, S: DotStore, R> {
 }
 
 struct News<S: DotStore> {
-    step: Step<S>,
+    step: Step,
     removed: Indexed<S>,
+    written: Indexed<S>,
     undone: Option<Undone>,
 }
 

@@ -6,12 +6,20 @@ use super::origin::copies_of;
 use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of, whole};
 use crate::edit::{Ledger as _, Scope as _};
 use crate::indexed::Indexed;
+use crate::plain::{Shape, Type};
 use crate::types::json::sight::Tag;
+use crate::visibility::Located;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError};
 
 impl<S: DotStore> Recorder<'_, S> {
     /// Undoes an edit, and ends the record of that. The record does not know of the `earlier` copies yet.
-    pub(super) fn invert(&mut self, record: &Record<S>, removed: &Indexed<S>, earlier: &Copies, copies: &mut Copies) {
+    pub(super) fn invert(
+        &mut self,
+        record: &Record,
+        [removed, written]: [&Indexed<S>; 2],
+        earlier: &Copies,
+        copies: &mut Copies,
+    ) {
         let mut outdated = DotSet::new();
         let look = |dots| self.ask(Task::Look, &mut first_entry(removed, dots), None);
         for (dots, left) in &record.homes {
@@ -21,7 +29,7 @@ impl<S: DotStore> Recorder<'_, S> {
             }
         }
         let added = copies.followed(&earlier.followed(&record.added));
-        let (gone, restored) = self.restored_by_others(record, &added);
+        let (gone, restored) = self.restored_by_others(record, written, &added);
         for (dots, left, tags) in &record.guards {
             let (now, left) = (look(*dots), copies.followed(&earlier.followed(left)));
             let is_restored = |rivals: &DotSet| {
@@ -46,13 +54,14 @@ impl<S: DotStore> Recorder<'_, S> {
     }
 
     /// Those of an edit's dots that are gone, and the copies that stand for them.
-    fn restored_by_others(&self, record: &Record<S>, added: &DotSet) -> (DotSet, DotSet) {
+    fn restored_by_others(&self, record: &Record, written: &Indexed<S>, added: &DotSet) -> (DotSet, DotSet) {
         let (held, mut known) = (whole(self.root), added.clone());
         let gone = added.difference(&DotSet::from_iter(runs_among(held, added)));
-        for (dots, entry) in record.written.iter().filter(|_| !gone.is_empty()) {
-            if dots.len() > 1 || !held.has(dots.first()) {
-                known.union_with(&copies_of(held, *dots, entry, &known));
-            }
+        if !gone.is_empty() {
+            let missing = record.written.difference(&added.difference(&gone));
+            Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
+                known.union_with(&copies_of(held, at.dots, &at.entry, &known));
+            });
         }
         (gone, known.difference(added))
     }

@@ -17,7 +17,7 @@ pub(super) fn copies_of<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S:
     let ((equals, asked), mut kinds) = (ask(held, dots, entry), Vec::new());
     S::kinds_of(entry, &mut kinds);
     let most = match kinds.pop() {
-        Some(Kind::Counter) => 1,
+        Some(Kind::Counter) => dots.len() as usize,
         Some(Kind::MvRegister | Kind::OrSet | Kind::RwSet | Kind::EwFlag | Kind::DwFlag) if asked.rivals.is_some() => {
             usize::MAX
         }

@@ -11,11 +11,12 @@ use crate::types::json::sight::Tag;
 use crate::{Dot, DotRun, DotSet, DotStore, EditError, Kind, ReplicaId, Timestamp};
 
 /// What one edit did.
-pub(super) struct Record<S: DotStore> {
+#[derive(Default)]
+pub(super) struct Record {
     /// What it wrote, or the copies that stand for that by now.
     pub(super) added: DotSet,
-    /// What it wrote, to find the copies that others make of it.
-    pub(super) written: Vec<(DotRun, S::Entry)>,
+    /// What it wrote. The history holds these entries, to find the copies that others make of it.
+    pub(super) written: DotSet,
     /// What it removed. The history holds these entries. For a running total it holds the amount that undoes it, under the dot
     /// of that total.
     pub(super) removed: DotSet,
@@ -26,17 +27,10 @@ pub(super) struct Record<S: DotStore> {
     removes_items: bool,
 }
 
-impl<S: DotStore> Default for Record<S> {
-    fn default() -> Self {
-        let (added, removed) = Default::default();
-        Self { added, written: Vec::new(), removed, guards: Vec::new(), homes: Vec::new(), removes_items: false }
-    }
-}
-
-impl<S: DotStore> Record<S> {
+impl Record {
     /// Adds this edit to a step. Edits become one where that keeps their guards and homes true,
     /// so that a typed word comes back in one piece.
-    pub(super) fn join(mut self, step: &mut Step<S>, removed: &mut Indexed<S>) {
+    pub(super) fn join<S: DotStore>(mut self, step: &mut Step, removed: &mut Indexed<S>) {
         let Some(last) =
             step.last_mut().filter(|last| last.guards.is_empty() && self.guards.is_empty() && !self.removes_items)
         else {
@@ -48,7 +42,7 @@ impl<S: DotStore> Record<S> {
         last.added.subtract(&passing);
         last.added.union_with(&self.added);
         last.removed.union_with(&self.removed);
-        last.written.append(&mut self.written);
+        last.written.union_with(&self.written);
         last.homes.append(&mut self.homes);
     }
 }
@@ -109,18 +103,19 @@ pub(super) fn whole<S: DotStore>(root: &dyn Scope<S>) -> &Indexed<S> {
 /// Passes an edit on, and notes it.
 pub(super) struct Recorder<'a, S: DotStore> {
     pub(super) root: &'a mut dyn Scope<S>,
-    record: Record<S>,
+    record: Record,
     /// See [`Undoing::stamp`].
     pub(super) stamp: Option<Timestamp>,
     /// The records that have ended.
-    pub(super) step: Step<S>,
+    pub(super) step: Step,
     pub(super) removed: Indexed<S>,
+    pub(super) written: Indexed<S>,
 }
 
 impl<'a, S: DotStore> Recorder<'a, S> {
     pub(super) fn new(root: &'a mut dyn Scope<S>) -> Self {
-        let removed = Indexed::with_seed(whole(root).live.seed());
-        Self { root, record: Record::default(), stamp: None, step: Step::new(), removed }
+        let [removed, written] = [(); 2].map(|()| Indexed::with_seed(whole(root).live.seed()));
+        Self { root, record: Record::default(), stamp: None, step: Step::new(), removed, written }
     }
 
     pub(super) fn cursor(&mut self) -> S::Cursor<'_> {
@@ -152,6 +147,9 @@ impl<'a, S: DotStore> Recorder<'a, S> {
             }
         }
         if !record.added.is_empty() || !record.removed.is_empty() {
+            let held = whole(self.root);
+            held.live.among(&record.added, |dots, place| self.written.copy_in(dots, &held.store, place));
+            record.written = record.added.clone();
             self.step.push(record);
         }
     }
@@ -191,7 +189,6 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
         match (self.next_dot(len), way_of::<S>(&entry)) {
             (Some(next), Way::ByDot) => {
                 self.record.added.insert_dots(DotRun::known(next, len));
-                self.record.written.push((DotRun::known(next, len), entry.clone()));
             }
             (Some(next), Way::ByAmount) => {
                 let mut amount = entry.clone();
