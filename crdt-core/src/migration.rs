@@ -45,7 +45,7 @@ impl Migration {
     }
 
     /// Returns what to merge into a state: what `fill` writes into an empty one, or else the result of [`settle`](Self::settle).
-    /// `fill` runs twice, and must write the same each time. So give it `Timestamp::default()` as the time.
+    /// `fill` writes only new fields, as its result is added to the old ones. It runs twice, and must write the same each time. So give it `Timestamp::default()` as the time.
     ///
     /// # Errors
     /// That of `fill`.

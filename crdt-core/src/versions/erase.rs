@@ -26,7 +26,7 @@ impl<S: DotStore> Archive<S> {
     /// Like [`erase`](Self::erase), for the entries for whose whole paths `is_meant` returns true.
     pub fn erase_where(&mut self, state: &Causal<S>, is_meant: &dyn Fn(&[Step]) -> bool) -> u64 {
         let shape = S::plain_shape();
-        let (shown, mut count) = (state.without_hidden(&shape), 0);
+        let (shown, mut count) = (state.shown(&shape, false), 0);
         let present = Present::of(&shown);
         for pool in &mut self.pools {
             let (store, clashes) = (&pool.entries.held.store, pool.entries.clashes_with(state));

@@ -14,7 +14,7 @@ pub(crate) struct Unseen<S: DotStore> {
     /// Each with its [origin](super::Sight::origin).
     entries: Vec<(Option<Dot>, DotRun)>,
     /// What stays of those that are hidden in part.
-    rest: Vec<S::Entry>,
+    rest: Vec<(DotRun, S::Entry)>,
     of_other_types: DotSet,
     red: DotSet,
     kept: Vec<Path>,
@@ -50,9 +50,11 @@ impl<S: DotStore> Unseen<S> {
             keep(own);
         } else if at.fit.is_other_type {
             self.of_other_types.insert_dots(at.dots);
-        } else if let Some(hidden) = hidden {
+        } else if hidden == Some(Hidden::InPart) {
+            keep(own);
+            self.rest.push((at.dots, rest));
+        } else if hidden.is_some() {
             self.entries.push((asked.sight.origin, at.dots));
-            self.rest.extend((hidden == Hidden::InPart).then_some(rest));
         } else if let Some(steps) = at.fit.leaves_at.or(asked.sight.is_unclear.then_some(1))
             && !matches!(at.path.first(), Some(Step::Field(name)) if name == "$authors" || name == crate::Document::VOTERS)
         {
@@ -60,8 +62,7 @@ impl<S: DotStore> Unseen<S> {
         }
     }
 
-    fn retire(&mut self, edit: &mut Edit<'_, S>) {
-        core::mem::take(&mut self.rest).into_iter().for_each(|entry| edit.put(entry));
+    fn retire(&self, edit: &mut Edit<'_, S>) {
         for (origin, dots) in &self.entries {
             if origin.is_none_or(|origin| edit.has_seen(origin)) {
                 edit.retire_hidden(*dots);
@@ -75,14 +76,15 @@ impl<S: DotStore> Edit<'_, S> {
     /// keys and elements, edits in removed items, and data of another type. This visits all entries.
     ///
     /// Returns the fields in which such data may stay: red ones, those that the shape does not know, and those with two types if
-    /// the shape is [`Any`](crate::plain::Type::Any).
+    /// the shape is [`Any`](crate::plain::Type::Any). Also the arrays of a [`WholeJson`](crate::WholeJson) that still have the numbers
+    /// with which they were created: writing one anew would bring it back after a concurrent removal.
     ///
     /// A deleted key of an `LwwMap`, or element of an `RwSet`, no longer wins against concurrent writes that arrive later.
     ///
     /// # Panics
     /// If this is not the cursor that the edit passed to its closure.
     pub fn erase_hidden(&mut self, shape: &Shape, is_meant: &dyn Fn(&[Step]) -> bool) -> Vec<Path> {
-        let mut unseen = Unseen::new(self.held(), shape, is_meant);
+        let unseen = Unseen::new(self.held(), shape, is_meant);
         unseen.retire(self);
         runs_among(self.held(), &unseen.of_other_types).into_iter().for_each(|dots| self.retire_hidden(dots));
         unseen.kept
@@ -113,17 +115,27 @@ impl<S: DotStore> Causal<S> {
         hidden.iter().any(|(item, _)| self.seen.contains(*item))
     }
 
-    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes. It can be merged back.
+    /// Makes a copy for other people, without what [`Edit::erase_hidden`] removes, and without the replaced numbers of packed
+    /// arrays. It writes those arrays anew, so take a clone for a fork that you will merge back.
     #[must_use]
     pub fn without_hidden(&self, shape: &Shape) -> Self {
+        self.shown(shape, true)
+    }
+
+    pub(crate) fn shown(&self, shape: &Shape, repacks: bool) -> Self {
         let (mut unseen, mut copy) = (Unseen::new(&self.held, shape, &|_| true), Self::with_seed(self.hash_seed()));
         // The copy has not seen these, so merging it back takes nothing from programs with another schema.
         let own = self.seen.difference(&unseen.of_other_types).difference(&unseen.red);
         copy.merge(Delta { own: own.clone(), ..self.restrict(&own) });
+        let repacked = if repacks { core::mem::take(&mut unseen.rest) } else { Vec::new() };
+        repacked.iter().for_each(|(dots, _)| unseen.entries.push((None, *dots)));
         if !unseen.entries.is_empty() {
             let removed = DotSet::from_iter(unseen.entries.iter().map(|(_, dots)| *dots));
             let writer = ReplicaId::from_u128(copy.content_digest() ^ u128::from(removed.digest()));
-            copy.edit_root(&mut Writer::new(writer), &mut |root| unseen.retire(root));
+            copy.edit_root(&mut Writer::new(writer), &mut |root| {
+                repacked.iter().for_each(|(_, entry)| root.put(entry.clone()));
+                unseen.retire(root);
+            });
         }
         copy
     }

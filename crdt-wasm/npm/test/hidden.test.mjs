@@ -145,12 +145,25 @@ test("after erase, and in a copy, no bytes have what the document does not show"
     const found = (bytes) => secrets.filter((secret) => Buffer.from(bytes).includes(secret));
     const copy = await copyOf(here);
     assert.deepEqual([found(copy), read(open(schema, copy))], [[], data]);
-    assert.deepEqual(await versions.erase(here), { kept: [] });
+    const [last, { kept }] = [await versions.save("last"), await versions.erase(here)];
+    assert.ok(kept.length === 0 || JSON.stringify(shape).includes("wholeJson"));
+    assert.deepEqual(read(open(schema, await versions.encode(last.id))), data);
     const all = [here.encode(), ...(await versions.list()).map(({ id }) => versions.encode(id))];
     there.merge(await here.encode());
     assert.deepEqual([(await Promise.all([...all, there.encode()])).flatMap(found), read(here), read(there)], [[], data, data]);
     await here.dispose();
   }));
+
+test("a replaced number of a packed array is in no copy, and erase names it until the array is set anew", async () => {
+  const [doc, secret] = [open({ x: t.wholeJson() }), Buffer.from(new Float64Array([Math.PI]).buffer)];
+  const has = (bytes) => [secret, secret.toReversed()].some((spelling) => Buffer.from(bytes).includes(spelling));
+  const versions = await openVersions(doc, { store: memoryStore() });
+  for (const x of [Math.PI, 1]) doc.root.x.setIn(["at"], [x, 2]);
+  assert.deepEqual([await versions.erase(doc), has(doc.encode()), has(await copyOf(doc))], [{ kept: [["x", "at"]] }, true, false]);
+  doc.root.x.deleteIn(["at"]);
+  doc.root.x.setIn(["at"], [1, 2]);
+  assert.deepEqual([await versions.erase(doc), has(doc.encode())], [{ kept: [] }, false]);
+});
 
 test("erase names the fields that it cannot judge", async () => {
   const newer = open({ cards: t.wholeMap(t.struct({ note: t.text() })) });

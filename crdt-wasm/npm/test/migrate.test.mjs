@@ -75,3 +75,12 @@ test("of two results from different old data, one stays", async () => {
   for (const doc of [phone, laptop]) assert.deepEqual([doc.snapshot(), doc.notices.includes("migrated")], [{ title: "Plan for May", tags: ["a"], count: 1 }, true]);
   assert.deepEqual(phone.encode(), laptop.encode());
 });
+
+test("a migration that would add to an old field is refused", () => {
+  const [before, after] = [t.lwwRegister(), t.text()].map((title) => ({ board: t.struct({ title, cards: t.wholeList(title) }) }));
+  const old = open(before);
+  old.assign({ board: { title: "Plan", cards: ["Tea"] } });
+  const doc = open(after, old);
+  assert.throws(() => migrate(doc, { name: "m", from: before, to: (all) => all }), { code: "SCHEMA", message: /cards/ });
+  assert.ok(migrate(doc, { name: "m", from: before, to: ({ board: { title } }) => ({ board: { title } }) }));
+});

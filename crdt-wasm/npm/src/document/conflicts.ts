@@ -13,7 +13,7 @@ import { answerOf, seam } from "../seam/wasm.js";
 
 const KINDS = ["overruled", "removed", "moved", "movedAgain", "styled"] as const;
 
-/** What one writer wrote at one place, and nobody sees because of a concurrent edit. It is plain data, so you can store it. */
+/** What one writer wrote at one place, and nobody sees because of a concurrent edit. IndexedDB can store it. */
 export interface Conflict {
   /**
    * * `overruled`: a concurrent write has won.

@@ -36,7 +36,7 @@ export function readAs<const Old extends Schema, S extends Schema>(doc: Doc<S>, 
  * ```
  * If their old data differed, the longest result stays. The others are removed when they meet it, with the notice `migrated`.
  * @returns whether it wrote something.
- * @throws what `assign` throws.
+ * @throws what `assign` throws, and `SCHEMA` if `to` gives data for one of the old fields.
  */
 export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>, { name, from, to }: Migration<Old, S>): boolean {
   if (typeof name !== "string" || name === "") throw new CrdtError("BAD_VALUE", "a migration needs a name");
@@ -54,5 +54,18 @@ export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>,
   settle();
   if (ask().length > 0) return false;
   const data = to(readAs(doc, from));
+  checkNew(from, inside.schema, data);
   return doc.merge(written(inside.schema, undefined, (root) => root.assign(data), ask)).grew;
+}
+
+/** The result is added to the document, so an old field would have its content twice. */
+function checkNew(from: Schema, to: Schema, data: unknown): void {
+  for (const [name, type] of Object.entries(to)) {
+    const value = (data as Record<string, unknown> | undefined)?.[name];
+    for (const [oldName, old] of Object.entries(value === undefined ? {} : from)) {
+      if ((old.key ?? oldName) !== (type.key ?? name) || old.kind !== type.kind) continue;
+      if (old.fields && type.fields) checkNew(old.fields, type.fields, value);
+      else if (old.kind !== "map" || (old.whole === type.whole && old.json === type.json)) throw new CrdtError("SCHEMA", `${name}: a migration fills only new fields: leave it out, or give it a new name`);
+    }
+  }
 }

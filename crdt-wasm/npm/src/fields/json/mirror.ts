@@ -79,7 +79,8 @@ class Cell {
       return (this.#value = items);
     }
     const record = {};
-    for (const key of (this.#keys ??= [...parts.keys()].sort(byCodePoint))) define(record, key, parts.get(key)?.snapshot());
+    this.#keys ??= [...parts.keys()].sort(byCodePoint);
+    for (const key of this.#keys) define(record, key, parts.get(key)?.snapshot());
     return (this.#value = Object.freeze(record));
   }
 
