@@ -4,6 +4,7 @@
 //! JavaScript take 27 ms, as they begin in an interpreter.
 #![no_std]
 
+const ALPHABET: &str = "! %.=(),AaB0#&*+-/123456789:;>?@CDEFGHIJKLMNOPQRSTUVWXYZ[]^_{|}~bcdefghijklmnopqrstuvwxyz";
 const FINAL_DIGITS: usize = 64;
 const LEADING_DIGITS: usize = 25;
 
@@ -45,7 +46,11 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
             } else if column > LONG {
                 let mut rank = if column == SAME_FRAME { frame } else { from.number(column) };
                 if matches!(column, FRAMES | OFFSETS | SUMMANDS) {
-                    rank = if rank < 9 { last + 4 * rank - 16 } else { rank - 9 };
+                    rank = match rank.checked_sub(9) {
+                        None => last + 4 * rank - 16,
+                        Some(far) if far % 2 == 0 => 2 * far,
+                        Some(far) => far / 2,
+                    };
                     last = if rank < 32 { last } else { rank };
                 }
                 if column == FRAMES {
@@ -80,8 +85,7 @@ impl<'t> Columns<'t> {
     /// The text begins with the lengths of all columns but the last.
     fn new(text: &'t [u8]) -> Self {
         let mut columns = Self { text, cursors: [0; COLUMNS], digits: [0; 256] };
-        let alphabet = (b' '..=b'~').filter(|char| !matches!(char, b'"' | b'\'' | b'`' | b'\\' | b'$' | b'<'));
-        alphabet.zip(0..).for_each(|(char, digit)| columns.digits[usize::from(char)] = digit);
+        ALPHABET.bytes().zip(0..).for_each(|(char, digit)| columns.digits[usize::from(char)] = digit);
         (1..COLUMNS).for_each(|column| columns.cursors[column] = columns.number(FORMS));
         (1..COLUMNS).for_each(|column| columns.cursors[column] += columns.cursors[column - 1]);
         columns

@@ -38,6 +38,10 @@ enum Column {
 /// The bytes of an instruction up to its operand, and the column of that operand.
 type Form<'w> = (&'w [u8], Option<Column>);
 
+/// No character needs an escape in any kind of quotes, and none ends a script. Brotli predicts a character by the class of the one
+/// before it, so the commonest numbers get a class each.
+const ALPHABET: &str = "! %.=(),AaB0#&*+-/123456789:;>?@CDEFGHIJKLMNOPQRSTUVWXYZ[]^_{|}~bcdefghijklmnopqrstuvwxyz";
+
 /// The first characters of the alphabet end a number. The others come before its end.
 const FINAL_DIGITS: usize = 64;
 
@@ -154,10 +158,11 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
 }
 
 /// Code goes through the fields of a struct or a frame in a row. So the first nine numbers stand for the words around the last
-/// large offset.
+/// large offset. Of the others, whole words get the smaller numbers.
 fn relative(offset: usize, last: &mut usize) -> usize {
     let near = (offset >= 32).then(|| (offset + 16).wrapping_sub(std::mem::replace(last, offset)));
-    near.filter(|near| near % 4 == 0 && *near <= 32).map_or(offset + 9, |near| near / 4)
+    let far = if offset.is_multiple_of(4) { offset / 2 } else { 2 * offset + 1 };
+    near.filter(|near| near % 4 == 0 && *near <= 32).map_or(9 + far, |near| near / 4)
 }
 
 /// Gives each LEB128 spelling a number of its own, so that signed and padded ones come back as they were.
@@ -190,8 +195,7 @@ impl Columns {
 
 /// Unlike in base64, equal runs of numbers are equal runs of characters wherever they begin.
 fn spell(numbers: &[usize]) -> String {
-    // No character needs an escape in any kind of quotes, and none ends a script.
-    let alphabet: Vec<char> = (' '..='~').filter(|char| !"\"'`\\$<".contains(*char)).collect();
+    let alphabet: Vec<char> = ALPHABET.chars().collect();
     let (finals, leading) = alphabet.split_at(FINAL_DIGITS);
     let mut text = String::new();
     for number in numbers {

@@ -4,12 +4,15 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Two functions are alike by the runs of so many bytes, and of so many opcodes, that both have.
-const PIECE_BYTES: usize = 6;
+const PIECE_BYTES: usize = 4;
 const PIECE_OPCODES: usize = 10;
 
 /// Returns the indexes of `bodies` in that order. Those in `first` come before all others.
 pub(crate) fn by_likeness(bodies: &[(&[u8], Vec<u8>)], first: &[usize]) -> Vec<usize> {
-    let pieces: Vec<BTreeSet<&[u8]>> = bodies.iter().map(|(bytes, opcodes)| bytes.windows(PIECE_BYTES).chain(opcodes.windows(PIECE_OPCODES)).collect()).collect();
+    let pieces: Vec<BTreeSet<&[u8]>> = bodies
+        .iter()
+        .map(|(bytes, opcodes)| bytes.windows(PIECE_BYTES).chain(opcodes.windows(PIECE_OPCODES)).collect())
+        .collect();
     let mut holders = BTreeMap::<&[u8], Vec<usize>>::new();
     for (function, pieces) in pieces.iter().enumerate() {
         pieces.iter().for_each(|piece| holders.entry(piece).or_default().push(function));
