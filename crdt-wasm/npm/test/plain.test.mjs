@@ -178,8 +178,8 @@ for (const kind of JSONS) {
   });
 
   test(`${kind}: a long array follows edits at any place`, () =>
-    forSeeds(1, (make) => {
-      const [doc, all] = [open({ x: t[kind]() }), Array.from({ length: 400 }, (_, nth) => nth)];
+    forSeeds(2, (make, seed) => {
+      const [doc, all] = [open({ x: t[kind]() }), Array.from({ length: seed % 2 ? 400 : 1_100 }, (_, nth) => nth)];
       const mirror = mirrorOf(doc);
       for (let step = 0; step < 20; step += 1) {
         doc.assign({ x: { all } });

@@ -1,13 +1,16 @@
 //! The values of JSON. Objects and arrays that stay are planned as maps and lists are.
 
+use alloc::vec::Vec;
+
 use super::leaves::{TOO_LARGE, weight_of};
 use super::{OTHER_TYPE, Planned, Planner};
 use crate::codec::{DEPTH_MAX, VALUE_BYTES_MAX};
 use crate::plain::PlainErrorKind::{BadValue, OtherType, TooDeep, TooLarge};
 use crate::plain::snapshot::ABSENT;
 use crate::plain::{Op, Snapshot, Type, View};
+use crate::types::json::array::PACKED_MAX;
 use crate::types::json::shown::{PIECE_BYTES, STRING_BYTES_MAX};
-use crate::{Kind, Step, Value};
+use crate::{Kind, Parent, Step, Value};
 
 fn container_of(data: &Snapshot) -> Option<Kind> {
     match data {
@@ -38,10 +41,19 @@ impl Planner {
             (Some(kind), None) if now.container().is_some_and(|around| around.has_other_type(&step, kind)) => {
                 Err(OtherType.because(OTHER_TYPE))
             }
-            _ => {
-                let value = self.json_value(now, &step, next)?;
-                self.push(now, Op::Put(step, value))
-            }
+            _ => match self.json_value(now, &step, next)? {
+                // One by one, so that a page can send and free their deltas on the way.
+                Value::List(items) if items.len() > PACKED_MAX => {
+                    self.push(now, Op::Put(step.clone(), Value::List(Vec::new())))?;
+                    self.path.push(step);
+                    for (index, item) in items.into_iter().enumerate() {
+                        self.push(now, Op::Create(Parent::Root, index, item))?;
+                    }
+                    self.path.pop();
+                    Ok(())
+                }
+                value => self.push(now, Op::Put(step, value)),
+            },
         }
     }
 

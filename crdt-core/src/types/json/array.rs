@@ -15,7 +15,7 @@ use crate::{Anchor, DocumentItem, Dot, Kind, ReplicaId, Value};
 const PACKER: ReplicaId = ReplicaId::from_u128(u128::MAX);
 
 /// The most numbers and arrays in one tag. Replaced numbers stay there, and finding an index looks at each item.
-pub(super) const PACKED_MAX: usize = 1024;
+pub(crate) const PACKED_MAX: usize = 1024;
 
 /// The id of the item that a packed array had at an index when it was written.
 #[must_use]
