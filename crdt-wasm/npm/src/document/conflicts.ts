@@ -46,7 +46,6 @@ const enum Watch {
   End,
 }
 
-/** @internal */
 export class Conflicts {
   readonly listeners = new Listeners<[Conflict]>();
 
