@@ -155,7 +155,11 @@ impl Postgres {
         }
         match self.try_own(document)? {
             Ok(tenure) => Ok(Owner::Here(tenure)),
-            Err(owner) => self.lease.member(owner)?.map(Owner::There).ok_or(StorageFault::InUse),
+            Err(owner) => match self.lease.member(owner)? {
+                Some(member) => Ok(Owner::There(member)),
+                // Its lease may have ended between the two questions.
+                None => self.own(document).map(Owner::Here),
+            },
         }
     }
 
