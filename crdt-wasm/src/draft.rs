@@ -16,6 +16,14 @@ pub(crate) struct Trial {
 }
 
 impl Doc {
+    /// The id under which edits are made now.
+    pub(crate) fn writer(&self) -> ReplicaId {
+        match &self.trial {
+            Some(Trial { draft: Some(draft), .. }) => draft.writer().id(),
+            _ => self.replica.id(),
+        }
+    }
+
     /// What is read: within a draft, its edits too.
     pub(crate) fn data(&self) -> &Document {
         match &self.trial {

@@ -87,6 +87,7 @@ pub(crate) fn write_parent(parent: Option<Parent>, out: &mut Out) {
 
 pub(crate) fn edit(tree: &mut Edit<'_, DocumentTree>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
+        Op::Tree(TreeOp::Create(Parent::Strays, _)) => _ = tree.create_stray()?,
         Op::Tree(TreeOp::Create(parent, index)) => _ = tree.create(parent, index)?,
         Op::Tree(TreeOp::Move(node, parent, index)) => tree.move_to(node, parent, index)?,
         Op::Tree(TreeOp::Trash(node)) => tree.trash(node)?,
@@ -130,6 +131,10 @@ impl Doc {
     /// The node that an edit has just created.
     pub(crate) fn created(&self, handle: u32, op: &Op<'_>) -> Result<Option<Dot>, Code> {
         let Op::Tree(TreeOp::Create(parent, index)) = *op else { return Ok(None) };
-        Ok(self.tree(handle)?.and_then(|tree| tree.child(parent, index)))
+        Ok(self.tree(handle)?.and_then(|tree| match parent {
+            // No index chooses its place.
+            Parent::Strays => tree.children(parent).filter(|node| node.replica() == self.writer()).max(),
+            _ => tree.child(parent, index),
+        }))
     }
 }

@@ -421,6 +421,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "parent/top/observed": (f.parent(node(f, n)), f.top(node(f, n)), f.observed(node(f, n))),
             Read "position": f.position(node(f, n)),
             Edit "create": append(&mut f),
+            Edit "create_stray": f.create_stray().unwrap(),
             Edit "at": f.at(node(f.view().unwrap(), n)).unwrap().register(()).write(n),
             Edit "move_to": f.move_to(node(f.view().unwrap(), n), Parent::Node(node(f.view().unwrap(), n + 1)), 0).unwrap(),
             Edit "trash": [n, NEW + n].map(|n| f.trash(node(f.view().unwrap(), n))),

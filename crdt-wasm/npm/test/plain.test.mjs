@@ -234,3 +234,20 @@ test("nodes return from the bin to their places, in any order", () =>
     for (let nth = 0; nth < 4; nth += 1) tree.restore(make.of(tree.children("bin")));
     assert.deepEqual(tree.children("root"), ids);
   }));
+
+test("new strays are assigned as strays, and that can be undone and redone", () => {
+  const [doc, node] = [open({ x: t.tree(t.text()) }), (data, ...children) => ({ data, children })];
+  const [history, added, x] = [doc.undo(), [], { root: [], bin: [], strays: [node("a", node("b")), node("c")] }];
+  doc.onChange(({ changes }) => added.push(...changes.flatMap((change) => change.added ?? [])));
+  doc.assign({ x });
+  assert.deepEqual([bare(doc), added.length], [{ x }, 3]);
+  assert.deepEqual([history.undo(), doc.root.x.size, history.redo(), bare(doc)], [true, 0, true, { x }]);
+});
+
+test("no two places of a snapshot share an empty object, so a clone can be changed", () => {
+  const doc = open({ x: t.tree(t.wholeJson()) });
+  doc.snapshot();
+  const [one, other] = [0, 1].map(() => doc.root.x.create("root").snapshot());
+  assert.notEqual(one, other);
+  assert.notEqual(...doc.snapshot().x.root.map(({ children }) => children));
+});

@@ -123,8 +123,11 @@ impl Planner {
                 let planned = match (base, now.below(&item(id))) {
                     (Some(base), None) => self.check(now, item(id), base, data.unwrap_or(base)),
                     (None, None) => {
-                        let (parent, index) =
-                            if takes_nodes { (parent, row.put_in()) } else { (Parent::Root, usize::MAX) };
+                        let (parent, index) = if takes_nodes || at < TOPS.len() {
+                            (parent, row.put_in())
+                        } else {
+                            (Parent::Root, usize::MAX)
+                        };
                         self.insert(now, parent, index, data.unwrap_or(&ABSENT)).map(|id| {
                             new[child].id = Some(Parent::Node(id));
                             draft.parents.insert(id, parent);

@@ -25,6 +25,15 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         Ok(node)
     }
 
+    /// Creates an empty node whose parent is gone, for plain data that lists one.
+    #[doc(hidden)]
+    pub fn create_stray(&mut self) -> Result<Dot, EditError> {
+        let parent = self.create(Parent::Bin, 0)?;
+        let node = self.create(Parent::Node(parent), 0)?;
+        self.retire(parent);
+        Ok(node)
+    }
+
     /// Moves a node with all below it. Afterwards it is the child at `index`.
     ///
     /// # Errors

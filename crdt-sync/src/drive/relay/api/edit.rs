@@ -191,6 +191,7 @@ fn insert(planner: &mut Planner, now: View<'_>, parent: Parent, index: usize, va
 fn in_tree(planner: &mut Planner, now: View<'_>, parent: Parent, path: &[Json], act: Act<'_>) -> Done {
     let item = |id| Step::Item { id, index: None };
     match (parent, path, act) {
+        (Parent::Strays, _, Act::Insert(..)) => Err(EditError::NoSuchNode.into()),
         (_, [part], Act::Insert(index, value)) if *part == "children" => {
             let len = if let Stored::Tree(tree) = now.stored { tree.child_count(parent) } else { 0 };
             let at = index.unwrap_or(len);

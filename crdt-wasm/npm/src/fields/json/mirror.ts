@@ -145,7 +145,7 @@ class Cell {
 }
 
 export class JsonMirror {
-  readonly #root = new Cell(NO_KEYS);
+  readonly #root = new Cell(Object.freeze({}));
   #written: Written = true;
   #count = 0;
 

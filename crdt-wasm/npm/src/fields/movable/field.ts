@@ -96,6 +96,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   create(parent: TreeParent, data: NonNullable<Plain<F>>, index?: number): Item<F>;
   create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
     if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
+    if (parent === "strays") throw this.refusal("OUT_OF_RANGE", '"strays" is no parent that takes nodes');
     const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
     return this.core.step(() => {
       const id = this.#change(Action.Create, "root", parent, index) as string;
@@ -109,6 +110,11 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       }
       return node;
     });
+  }
+
+  /** @internal An empty node, which may be a stray. */
+  createPlanned(parent: TreeParent, index = this.#count(parent)): string {
+    return this.#change(Action.Create, "root", parent, index) as string;
   }
 
   /** Whether {@link move} takes these: both exist, and the parent is not the node or below it. */

@@ -135,7 +135,7 @@ function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, 
       const [moved, parent, index] = [op === Op.Move && readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];
       const orLast = index < 0 ? undefined : index;
       if (moved) return tree ? tree.move(moved, parent, orLast) : list.move(moved, index);
-      return created.push((tree ? tree.create(parent, undefined, orLast) : list.insert(index)).id);
+      return created.push(tree ? tree.createPlanned(parent, orLast) : list.insert(index).id);
     }
   }
 }
