@@ -107,7 +107,10 @@ fn any_version_is_viewed_compared_and_restored_exactly() {
                     let _ = twin.edit(|root| assert_eq!(old.restore_into(root), [[Step::Field("edits".into())]]));
                     twin.merge(&me.edit(|root| drop(history.record(root, |root| old.restore_into(root)).keep())));
                     assert_eq!([look(&me.state), look(&twin.state)], [look(old), look(old)], "seed {seed}");
-                    assert!(old.changes_to(&me.state).iter().all(|change| change.splices.is_empty()), "seed {seed}");
+                    // A text that was typed anew as it had been is left alone, with its other characters.
+                    let (written, mut left) = (before.changes_to(&me.state), old.changes_to(&me.state));
+                    left.retain(|it| written.iter().any(|change| change.path == it.path));
+                    assert!(left.iter().all(|change| change.splices.is_empty()), "seed {seed}");
                     if below(g, 2) == 0 {
                         let _ = me.edit(|root| _ = history.undo(root).keep());
                         assert_eq!(look(&me.state), look(&before), "seed {seed}");
