@@ -48,7 +48,7 @@ function isEqual(one: Json | undefined, other: Json | undefined): boolean {
 class Cell {
   #value: Json | undefined;
   #parts: Map<string, Cell> | undefined;
-  #order: Order | undefined;
+  #order: Order<Json> | undefined;
   #keys: string[] | undefined;
   isStale = false;
 
@@ -63,19 +63,24 @@ class Cell {
   get parts(): Map<string, Cell> {
     if (this.#parts) return this.#parts;
     this.#parts = new Map(partsOf(this.#value).map(([name, , part]) => [name, new Cell(part)]));
-    [this.#order, this.#keys] = [this.tag === NO_ITEMS ? new Order() : undefined, undefined];
+    [this.#order, this.#keys] = [this.tag === NO_ITEMS ? new Order<Json>() : undefined, undefined];
     [...this.#parts.keys()].forEach((id, index) => this.#order?.insert(index, id));
     return this.#parts;
+  }
+
+  /** A part that is about to change. */
+  written(name: string): Cell | undefined {
+    this.#order?.touch(name);
+    return this.parts.get(name);
   }
 
   snapshot(): Json | undefined {
     if (!this.isStale) return this.#value;
     this.isStale = false;
     const { parts } = this;
-    const ids = this.#order?.all();
-    if (ids) {
-      const items = Object.freeze(ids.map((id) => parts.get(id)?.snapshot() as Json));
-      idsOfSnapshots.set(items, ids);
+    if (this.#order) {
+      const items = Object.freeze(this.#order.values((id) => parts.get(id)?.snapshot() as Json));
+      idsOfSnapshots.set(items, this.#order.all());
       return (this.#value = items);
     }
     const record = {};
@@ -111,7 +116,7 @@ class Cell {
     let differs = added.length + removed.length + (order?.moved.length ?? 0) > 0;
     if (differs && order) told?.[0].push({ path: told[1], kind: "list", added, removed, ...order });
     for (const [name, , value] of updates) {
-      const part = parts.get(name) ?? new Cell();
+      const part = this.written(name) ?? new Cell();
       differs = part.replace(value, under(told, name)) || differs;
       if (value === undefined) parts.delete(name);
       else parts.set(name, part);
@@ -124,7 +129,7 @@ class Cell {
     return differs;
   }
 
-  #arrange(ids: Order, updates: readonly Update[]): Required<Pick<Extract<Change, { kind: "list" }>, "moved" | "steps">> {
+  #arrange(ids: Order<Json>, updates: readonly Update[]): Required<Pick<Extract<Change, { kind: "list" }>, "moved" | "steps">> {
     const were = updates.filter(([id]) => this.parts.has(id)).map(([id]) => ({ action: "remove" as const, index: ids.indexOf(id), id }));
     const are = updates.filter(([, , value]) => value !== undefined).map(([id, index]) => ({ action: "insert" as const, index, id }));
     for (const all of [were, are]) all.sort((one, other) => one.index - other.index);
@@ -187,7 +192,7 @@ function follow(field: Base<unknown>, cell: Cell, written: Map<string, Written>,
   let differs = false;
   for (const [step, below] of written) {
     if (step[0] !== prefix) continue;
-    const part = cell.parts.get(step.slice(1));
+    const part = cell.written(step.slice(1));
     if (below === true || !part || !isContainer(part.tag)) updates.push(read(field, [...way, step]));
     else differs = follow(field, part, below, [...way, step], under(told, step.slice(1))) || differs;
   }

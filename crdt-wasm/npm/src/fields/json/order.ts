@@ -1,9 +1,21 @@
 const CHUNK_MAX = 128;
 
 /** The ids of an array in order. They lie in chunks, so that an edit moves few of them. */
-export class Order {
+export class Order<V> {
   readonly #chunks: string[][] = [[]];
   readonly #homes = new Map<string, string[]>();
+  readonly #values = new Map<string[] | undefined, V[]>();
+
+  /** Asks only for the items of chunks that have changed since the last call. */
+  values(valueOf: (id: string) => V): V[] {
+    const known = this.#values;
+    return ([] as V[]).concat(...this.#chunks.map((chunk) => known.get(chunk) ?? (known.set(chunk, chunk.map(valueOf)).get(chunk) as V[])));
+  }
+
+  /** The value of an item may have changed. */
+  touch(id: string): void {
+    this.#values.delete(this.#homes.get(id));
+  }
 
   all(): string[] {
     return ([] as string[]).concat(...this.#chunks);
@@ -26,6 +38,7 @@ export class Order {
     while (start > index);
     chunk.splice(index - start, 0, id);
     this.#homes.set(id, chunk);
+    this.touch(id);
     if (chunk.length <= CHUNK_MAX) return;
     const rest = chunk.splice(CHUNK_MAX / 2);
     this.#chunks.splice(nth + 1, 0, rest);
@@ -35,6 +48,7 @@ export class Order {
   remove(id: string): void {
     const home = this.#homes.get(id) as string[];
     home.splice(home.indexOf(id), 1);
+    this.touch(id);
     this.#homes.delete(id);
     if (home.length === 0 && this.#chunks.length > 1) this.#chunks.splice(this.#chunks.indexOf(home), 1);
   }
