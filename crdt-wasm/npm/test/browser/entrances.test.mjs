@@ -32,7 +32,7 @@ test("the three entrances read alike, and their edits merge alike", async (conte
     for (let round = 0; round < 3; round += 1) {
       const [data, script, rust, colleague] = [http.snapshot().board, ...[0, 1, 2].map(() => open(http.encode()))];
       // Marking every other leaf shows which item an entrance takes for which. Insertions would be ordered by random ids.
-      const marked = placesOf(board, [data], 0).filter(({ isLeaf, key }) => isLeaf && key !== "id" && make.below(2));
+      const marked = placesOf(board, [data], 0).filter(({ isLeaf, path }) => isLeaf && !path.includes("id") && make.below(2));
       colleague.root.board.assign(marked.reduce((all, { path }) => withLeaf(all, path, make.token()), data));
       await until(async () => (await patch("test", flat(data))).status === 200, "the relay has the data");
       await sleep(2);
