@@ -34,7 +34,9 @@ test("the three entrances read alike, and their edits merge alike", async (conte
       // Marking every other leaf shows which item an entrance takes for which. Insertions would be ordered by random ids.
       const marked = placesOf(board, [data], 0).filter(({ isLeaf, path }) => isLeaf && !path.includes("id") && make.below(2));
       colleague.root.board.assign(marked.reduce((all, { path }) => withLeaf(all, path, make.token()), data));
-      await until(async () => (await patch("test", flat(data))).status === 200, "the relay has the data");
+      // This arrives after all that the client has merged, also after values that have lost.
+      http.root.wish.set(round);
+      await until(async () => (await relay.get(name)).data?.wish === round, "the relay has the data");
       await sleep(2);
 
       const wish = make.vary(board, data, { count: 8 });
@@ -43,7 +45,7 @@ test("the three entrances read alike, and their edits merge alike", async (conte
       rust.merge(Buffer.from(execFileSync(program, words, { input: hex(await copyOf(rust, { hidden: true })) }).toString().trim(), "hex"));
       assert.deepEqual(rust.root.wish.value, flat(rust.snapshot().board), "Rust reads what JavaScript does");
       const { data: shown } = await relay.get(name, { query: { schema: JSON.stringify({ board }) } });
-      for (const [op, value] of [["test", shown.board], ["set", shown.board], ["set", flat(wish)]]) assert.equal((await patch(op, value)).detail, undefined);
+      for (const [op, value] of [["test", flat(data)], ["test", shown.board], ["set", shown.board], ["set", flat(wish)]]) assert.equal((await patch(op, value)).detail, undefined);
       await until(() => isDeepStrictEqual(bare(http.snapshot().board), bare(wish)), "the patch has arrived");
 
       const [expected, ...others] = [script, rust, http].map((doc) => (doc.merge(colleague.encode()), bare(doc.snapshot().board)));
