@@ -3,7 +3,7 @@
 use crdt_sync::crdt_core::{self, DecodeError, DecodeErrorKind};
 use crdt_sync::{FrameError, LevelError, OpenError, TokenError};
 
-/// The codes of `SEAM.md` that Rust gives; the others are JavaScript's own.
+/// The codes that Rust gives; `npm/src/base/errors.ts` adds JavaScript's own.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub(crate) enum Code {

@@ -16,7 +16,7 @@ use crate::seam::{bytes, changed, with_draft};
 const REWRITES: [Rewrite; 5] =
     [Rewrite::Changed, Rewrite::Renewed, Rewrite::FromNext, Rewrite::Original, Rewrite::FromFirst];
 
-/// An edit of the flow or table with this id. `SEAM.md` says what each action makes of the rest.
+/// An edit of the flow or table with this id. `ACTION` in `npm/src/fields/rich/stored.ts` names the actions.
 pub(crate) struct RichOp<'v> {
     action: u32,
     id: &'v str,

@@ -1,4 +1,4 @@
-//! The functions that JavaScript calls: convert, call, convert back. What each takes and answers is in `SEAM.md`.
+//! The functions that JavaScript calls: convert, call, convert back. `SEAM.md` has the rules for callers.
 #![allow(clippy::unit_arg, reason = "each function here is one call, and most of them answer nothing")]
 
 use std::cell::RefCell;

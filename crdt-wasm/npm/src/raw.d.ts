@@ -1,5 +1,5 @@
 // What wasm-bindgen makes of crdt-wasm/src: its own declarations are not shipped, so that none of them becomes public.
-// SEAM.md says what each function does. A number below 0, or a first byte other than 0, is the code of an error.
+// SEAM.md has the rules, and leads to each function. A number below 0, or a first byte other than 0, is the code of an error.
 type Bytes = Uint8Array<ArrayBuffer>;
 
 export function open(

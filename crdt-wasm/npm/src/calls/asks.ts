@@ -10,7 +10,7 @@ import { Listeners } from "../base/listeners.js";
 import { Spans } from "./span.js";
 import { answerOf, ok, seam } from "../seam/wasm.js";
 
-/** How a call ended, by number; see SEAM.md. */
+/** How a call ended, by number; see `ask.rs`. */
 export const enum End {
   Here,
   NotYet,

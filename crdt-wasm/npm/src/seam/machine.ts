@@ -5,7 +5,7 @@ import { randomBytes, soon, steady, type Weak, weak } from "../base/host.js";
 import type { Loaded } from "../store/load.js";
 import { answerOf, currentInstance, ok, onBroken, seam } from "./wasm.js";
 
-/** What a document says of itself, by number; see SEAM.md. */
+/** What a document says of itself, by number; see `events.rs`. */
 export const enum Happened {
   Durable = 1,
   PeerOpened,

@@ -1,4 +1,4 @@
-// The calls of the seam for one rich text; see SEAM.md.
+// The calls of the seam for one rich text; see `rich.rs`.
 import { type Reader, utf8 } from "../../base/bytes.js";
 import { CrdtError } from "../../base/errors.js";
 import { readValue, type Value } from "../../base/values.js";
