@@ -19,13 +19,13 @@ mod history;
 mod manual;
 mod mutants;
 mod new_user;
-mod oxlint;
 mod page;
 mod passes;
 mod programs;
 mod quick;
 mod release;
 mod run;
+mod scripts;
 mod setup;
 mod soak;
 mod steps;
@@ -50,6 +50,7 @@ usage: cargo xtask COMMAND
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
   quick                          after each edit: format, lints, and the quick tests of the crate that changed
+  format                         format the TypeScript files that test checks: those that are newer than the formatter
   test [filter]                  everything that must pass; with a filter, the steps whose name contains it
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
@@ -97,6 +98,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "demo" => demo::demo(rest),
         "history" => history::history(rest),
         "quick" => quick::quick(rest),
+        "format" => scripts::format(rest),
         "test" => test::test(rest),
         "engine" => engine::engine(rest),
         "bench" => bench::bench(rest),

@@ -6,7 +6,7 @@ use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, Verdict, run_steps, select};
 use crate::watchdog::watch;
 use crate::{
-    ahead, builds, dist, engine, figures, manual, new_user, oxlint, page, passes, release, setup, web, workspace,
+    ahead, builds, dist, engine, figures, manual, new_user, page, passes, release, scripts, setup, web, workspace,
 };
 use std::process::Command;
 
@@ -76,7 +76,8 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("engine: nats", engine::nats),
         Step::new("engine: sequencers", engine::sequencers),
         Step::new("wasm: build", web::build).ahead(),
-        Step::new("wasm: oxlint", oxlint::oxlint),
+        Step::new("wasm: oxlint", scripts::oxlint),
+        Step::new("wasm: oxfmt", scripts::oxfmt),
         Step::new("wasm: seam in Node", move || web::seam(programs)),
         Step::new("wasm: seam in Chromium", move || web::browser(programs)),
         Step::new("wasm: package", web::package),
