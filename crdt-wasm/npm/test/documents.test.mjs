@@ -1,6 +1,6 @@
 // Many documents in one program. Tabs, React and the relay are in browser/documents.test.mjs.
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -10,6 +10,7 @@ import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
+import { openVersions } from "crdt-wasm/versions";
 import { sleep, until } from "./wait.mjs";
 
 const schema = { body: t.text(), notes: t.wholeList(t.text()) };
@@ -222,6 +223,44 @@ test("nothing unsent is deleted, whoever has stored it", async (context) => {
   assert.deepEqual(await documents.logout(), { done: false, unsent: [..."abcd"] });
   await assert.rejects(documents.logout({ discard: "false" }), { code: "BAD_VALUE" });
   await assert.rejects(openDocuments({ store, server: "ws://localhost" }), { code: "BAD_VALUE" });
+});
+
+for (const [name, storeOf] of [["memory", () => memoryStore()], ["files", (context) => fileStore(folderOf(context))]]) {
+  test(`in ${name}, a logout also takes what only openDoc has opened, unless it is unsent, and sends none of it`, async (context) => {
+    const [store, server] = [storeOf(context), serve(context, () => "open")];
+    const use = async (documentId, act, options) => {
+      const doc = await openDoc({ schema, store, documentId, ...options });
+      await act(doc).finally(() => doc.dispose());
+    };
+    const edit = async (doc) => doc.root.body.update("x");
+    const sync = (doc) => doc.until(() => doc.status.snapshot().server === "synced", soon);
+    await use("sent", (doc) => edit(doc).then(() => sync(doc)), { links: [server] });
+    await use("Edited/ü", edit);
+    await use("imported", async () => {}, { initial: createSeed(schema, { body: "x" }) });
+    await use("past", async (doc) => (await openVersions(doc, { store })).save());
+    await store.delete("past");
+
+    const documents = await start(context, { store, server });
+    assert.deepEqual(await documents.logout(), { done: false, unsent: ["Edited/ü", "imported"] });
+    await documents.whenSynced(soon);
+    assert.deepEqual([documents.ids.snapshot(), server.links.ever], [[], 1]);
+    for (const id of ["Edited/ü", "imported"]) await use(id, sync, { links: [server] });
+    assert.deepEqual([await documents.logout(), await store.list()], [{ done: true, unsent: [] }, []]);
+
+    await use("later", edit);
+    await (await start(context, { store: { ...store, list: undefined } })).logout();
+    assert.deepEqual(await store.list(), ["later"]);
+    await (await start(context, { store })).logout({ discard: true });
+    assert.deepEqual(await store.list(), []);
+  });
+}
+
+test("a file store lists the folders of earlier releases, and nothing that is not its own", async (context) => {
+  const folder = folderOf(context);
+  cpSync(new URL("releases/acf4c4a/files/sample", import.meta.url), join(folder, "old%2Fone"), { recursive: true });
+  for (const other of ["100%", "photos"]) mkdirSync(join(folder, other));
+  for (const file of ["notes.txt", "photos/lock"]) writeFileSync(join(folder, file), "");
+  assert.deepEqual([await fileStore(folder).list(), await fileStore(join(folder, "none")).list()], [["old/one"], []]);
 });
 
 test("a document whose edits can't be stored stays open, and the status says so", async (context) => {

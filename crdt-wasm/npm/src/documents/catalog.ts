@@ -7,7 +7,7 @@ import { archiveIdOf, inTurn } from "../store/archive.js";
 import { type Lease, take } from "../store/locks.js";
 import { STALLED_AFTER_MS } from "../store/stall.js";
 import type { Store } from "../store/store.js";
-import { hasUnsent } from "./handle.js";
+import { countAsUnsent, hasUnsent } from "./handle.js";
 
 type Signal = NonNullable<OpenOptions<Schema>["signal"]>;
 declare const AbortController: new () => { readonly signal: Signal; abort(): void };
@@ -66,7 +66,7 @@ export async function reread(catalog: Catalog, store: Store): Promise<void> {
   catalog.merge(await stored.encode().finally(() => close(stored)));
 }
 
-/** Completes the logout of a login: deletes the documents that the stored catalog names, and that one last. Returns those that are spared. */
+/** Completes the logout of a login: deletes all documents, and the catalog last. Returns those that are spared. */
 export async function deleteAll(options: Options, ended: string | undefined, discard: boolean): Promise<readonly string[]> {
   const { store } = options;
   const catalog = await open(store);
@@ -81,8 +81,9 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
       (await inTime((signal) => take("crdt ", ended ?? "", { signal })))?.release();
       await reread(catalog, store);
     }
-    for (const documentId of known.snapshot()) {
-      if (isCareful && (await inTime(() => isUnsent(options, documentId)))) spared.push(documentId);
+    // Without a login, the logout is complete. What the store has now came later.
+    for (const documentId of [...known, ...(login.value ? await unknownTo(catalog, store) : [])]) {
+      if (isCareful && (await isUnsent(options, catalog, documentId))) spared.push(documentId);
       else await deleteOne(store, documentId);
     }
     if (spared.length > 0) {
@@ -99,23 +100,38 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
   return spared;
 }
 
+/** The documents that only `openDoc` has opened, or of which only versions are left. */
+export async function unknownTo({ root }: Catalog, store: Store): Promise<string[]> {
+  const names = await asStorage("the documents can't be listed", async () => store.list?.());
+  const ids = new Set(names?.map((name) => name.replace(/^\$versions\//, "")));
+  return [...ids].filter((id) => id !== CATALOG_ID && !root.known.has(id));
+}
+
 /** One that can't be read may have unsent edits, too. */
-async function isUnsent(options: Options, documentId: string): Promise<boolean> {
-  try {
-    const doc = await openDoc({ ...options, schema: {}, documentId });
-    await doc.dispose();
-    return hasUnsent(doc);
-  } catch {
-    return true;
-  }
+export function isUnsent(options: Options, { root }: Catalog, documentId: string): Promise<boolean> {
+  return inTime(async () => {
+    try {
+      const doc = await openDoc({ ...options, schema: {}, documentId });
+      if (!root.known.has(documentId)) attempt(() => countAsUnsent(doc));
+      await doc.dispose();
+      return hasUnsent(doc);
+    } catch {
+      return true;
+    }
+  });
 }
 
 export async function deleteOne(store: Store, documentId: string): Promise<void> {
+  const failure = `"${documentId}" can't be deleted`;
+  await asStorage(failure, async () => store.delete?.(documentId));
+  await asStorage(failure, () => inTurn(store, async () => store.delete?.(archiveIdOf(documentId))));
+}
+
+async function asStorage<R>(failure: string, step: () => Promise<R>): Promise<R> {
   try {
-    await inTime(async () => store.delete?.(documentId));
-    await inTime(() => inTurn(store, async () => store.delete?.(archiveIdOf(documentId))));
+    return await inTime(step);
   } catch (cause) {
-    throw CrdtError.is(cause) ? cause : new CrdtError("STORAGE", `"${documentId}" can't be deleted: ${String(cause)}`, { cause });
+    throw CrdtError.is(cause) ? cause : new CrdtError("STORAGE", `${failure}: ${String(cause)}`, { cause });
   }
 }
 

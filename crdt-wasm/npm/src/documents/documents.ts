@@ -10,7 +10,7 @@ import type { Status } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
 import type { Lease } from "../store/locks.js";
 import type { Store } from "../store/store.js";
-import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime, openCatalog, reread } from "./catalog.js";
+import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime, isUnsent, openCatalog, reread, unknownTo } from "./catalog.js";
 import { gated } from "./gate.js";
 import { countAsUnsent, type DocHandle, hasUnsent, isSynced, Shared, SYNC_WAIT } from "./handle.js";
 import { type Obstacle, send, Sender } from "./sender.js";
@@ -160,21 +160,25 @@ export class Documents {
   }
 
   /**
-   * Deletes all documents from this device, and ends this object in all tabs. Unsent edits prevent this, unless you `discard` them.
+   * Deletes all documents of the store, also those that only `openDoc` has opened, and ends this object in all tabs. Unsent edits
+   * prevent this, unless you `discard` them.
    * If another tab makes some while the logout begins, this object ends, but those documents stay: `done` is `false`.
    * @throws `STORE_STALLED` if another tab stands still for ten seconds. Call it again; the next `openDocuments` completes it, too.
    */
   logout({ discard = false }: { discard?: boolean } = {}): Promise<Removal> {
     return alone(async () => {
       const { known, login, ended, spares } = this.#catalog.root;
+      // They are not added to the catalog, which would send them to a server that they may not be meant for.
+      const others = [];
       if (!discards(discard) && this.#state === "open") {
         // The catalog is only a hint: a program may also edit by `openDoc`.
         await reread(this.#catalog, this.#options.store);
         for (const id of known) await inTime(() => this.#check(id));
+        for (const id of await unknownTo(this.#catalog, this.#options.store)) if (await isUnsent(this.#options, this.#catalog, id)) others.push(id);
       }
       if (this.#state !== "loggedOut") {
         this.#alive();
-        const unsent = discard ? [] : this.#unsent();
+        const unsent = discard ? [] : [...this.#unsent(), ...others].sort();
         if (unsent.length > 0) return { done: false, unsent };
         // A store that is full must not keep its data.
         attempt(() => {

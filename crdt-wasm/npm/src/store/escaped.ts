@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { unescape } from "node:querystring";
 
 import { hasCode, move } from "./disk.js";
 import { isFlat, readFlat } from "./flat.js";
@@ -40,6 +41,14 @@ export async function findFolder(root: string, documentId: string): Promise<stri
   }
   await syncFolder(root);
   return folder;
+}
+
+/** The document whose folder of an earlier release this entry of a store is. */
+export async function escapedName(root: string, entry: string): Promise<string | undefined> {
+  const [name, path] = [unescape(entry), join(root, entry)];
+  if ((await findEscaped(root, name)) !== path) return undefined;
+  // Folders of other programs may have a file `id` or `lock`, too.
+  return ["", ...(await readdir(path)).filter(isData)].some((data) => existsSync(join(path, data, "rows"))) ? name : undefined;
 }
 
 async function findEscaped(root: string, documentId: string): Promise<string | undefined> {

@@ -1,16 +1,16 @@
 /// <reference types="node" />
 import { existsSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir, readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 
 import { unhex } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { move } from "./disk.js";
-import { findFolder, readJoining } from "./escaped.js";
+import { escapedName, findFolder, readJoining } from "./escaped.js";
 import { type Flat, openFlat } from "./flat.js";
-import { type Hold, hold } from "./hold.js";
+import { type Hold, hold, orNothing } from "./hold.js";
 import { claimId, syncFolder, writeId } from "./id.js";
-import { claimName } from "./name.js";
+import { claimName, readName } from "./name.js";
 import { openPieces, readPieces, seal, takeBack, writePiece, writeSealed } from "./pieces.js";
 import { countRows, joinRows, type Kept, type Store } from "./store.js";
 
@@ -34,9 +34,24 @@ const stores = new Map<string, Store>();
 export function fileStore(folder: string): Store {
   const root = resolve(folder);
   let store = stores.get(root);
-  store ??= { open: (documentId, needs = () => false) => openKept(root, documentId, needs), delete: (documentId) => deleteKept(root, documentId) };
+  store ??= {
+    open: (documentId, needs = () => false) => openKept(root, documentId, needs),
+    delete: (documentId) => deleteKept(root, documentId),
+    list: () => listKept(root),
+  };
   stores.set(root, store);
   return store;
+}
+
+/** Files and folders that are not the store's are passed over. */
+async function listKept(root: string): Promise<string[]> {
+  const names = new Set<string>();
+  for (const entry of await readdir(root, { withFileTypes: true }).catch(orNothing([]))) {
+    if (!entry.isDirectory()) continue;
+    const name = (await readName(root, entry.name)) ?? (await escapedName(root, entry.name));
+    if (name !== undefined) names.add(name);
+  }
+  return [...names];
 }
 
 /** One rename takes the folder away, so a crash leaves no id without its rows. The next call removes what is left then. */

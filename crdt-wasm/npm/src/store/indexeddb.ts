@@ -39,7 +39,13 @@ interface ObjectStore {
   put(value: unknown, key: unknown): unknown;
   delete(key: unknown): unknown;
 }
-declare const indexedDB: { open(name: string, version: number): OpenRequest; deleteDatabase(name: string): Request<unknown> } | undefined;
+interface Factory {
+  open(name: string, version: number): OpenRequest;
+  deleteDatabase(name: string): Request<unknown>;
+  /** Firefox has it from version 126 on. */
+  databases?(): Promise<{ name: string }[]>;
+}
+declare const indexedDB: Factory | undefined;
 
 const ROWS = "rows";
 const IDS = "ids";
@@ -95,6 +101,10 @@ export function indexedDb(): Store {
         request.onsuccess = () => resolve();
         request.onerror = () => reject(request.error);
       }),
+    async list() {
+      const bases = typeof indexedDB === "undefined" ? undefined : await indexedDB.databases?.();
+      return (bases ?? []).flatMap(({ name }) => (name.startsWith("crdt:") ? name.slice("crdt:".length) : []));
+    },
     async open(documentId, needs = () => false): Promise<Kept> {
       const base = new Base(`crdt:${documentId}`);
       const lease = await lendId(`crdt:${documentId}`, {

@@ -14,6 +14,7 @@ export function memoryStore(): Store {
   const documents = new Map<string, Document>();
   return {
     delete: async (documentId) => void documents.delete(documentId),
+    list: async () => [...documents.keys()],
     async open(documentId): Promise<Kept> {
       const document: Document = documents.get(documentId) ?? { rows: new Map(), free: [] };
       documents.set(documentId, document);

@@ -1,11 +1,11 @@
 /// <reference types="node" />
 import { createHash } from "node:crypto";
-import { readFile, writeFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { CrdtError } from "../base/errors.js";
 import { move } from "./disk.js";
-import { orNothing } from "./hold.js";
+import { isData, orNothing } from "./hold.js";
 
 /**
  * The name of a document's folder: a hint for people, and a hash. It is short, and means the same on file systems that ignore case or
@@ -16,6 +16,16 @@ import { orNothing } from "./hold.js";
 export function folderName(documentId: string): string {
   const hint = (documentId.match(/[A-Za-z0-9]+/g) ?? []).join("-").slice(0, 24).toLowerCase();
   return `${hint}@${createHash("sha256").update(documentId).digest("hex").slice(0, 32)}`;
+}
+
+/** The document whose folder this entry of a store is, or was until an interrupted deletion. */
+export async function readName(root: string, entry: string): Promise<string | undefined> {
+  if (!/@[0-9a-f]{32}(\.deleted)?$/.test(entry)) return undefined;
+  for (const data of (await readdir(join(root, entry)).catch(orNothing([]))).filter(isData)) {
+    const name = await readFile(join(root, entry, data, "name"), "utf8").catch(orNothing(undefined));
+    if (name !== undefined && entry.startsWith(folderName(name))) return name;
+  }
+  return undefined;
 }
 
 /**

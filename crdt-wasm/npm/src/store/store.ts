@@ -12,6 +12,11 @@ export interface Store {
    * writes do. Only `openDocuments` needs it.
    */
   delete?(documentId: string): Promise<void>;
+  /**
+   * The names that `open` has created and `delete` has not removed. With it, a logout also finds the documents that only `openDoc` has
+   * opened. A store that wraps another one under other names must translate them here, too.
+   */
+  list?: (() => Promise<readonly string[]>) | undefined;
 }
 
 /** The stored data of one document: rows, each with a key of its own. */

@@ -59,6 +59,7 @@ test("tabs share their documents, send what a closed tab left, and log out toget
   await sees(third, "DISPOSED");
   await go(third, "b", "two");
   assert.deepEqual(await third.evaluate(() => documents.ids.snapshot()), ["b"]);
+  await second.evaluate(async () => (await crdt.openDoc({ schema, documentId: "by openDoc", store: store.indexedDb() })).dispose());
   assert.equal((await second.evaluate(() => documents.logout())).done, true);
   await sees(third, "DISPOSED");
   assert.deepEqual(await third.evaluate(async () => [documents.status.snapshot().state, await indexedDB.databases()]), ["loggedOut", []]);
