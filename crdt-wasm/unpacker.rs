@@ -13,11 +13,13 @@ const OUTLINE: usize = 1;
 const LONG: usize = 2;
 const FRAMES: usize = 3;
 const SAME_FRAME: usize = 4;
+const LOCALS: usize = 5;
 const OFFSETS: usize = 6;
 const SUMMANDS: usize = 7;
 const COLUMNS: usize = 12;
 
 const FORMS_MAX: usize = 2_048;
+const RECENT_LOCALS: usize = 64;
 
 /// # Safety
 /// The text and the room for the wasm lie apart, in memory that the caller has added.
@@ -31,10 +33,11 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
     for (column, len, bytes) in &mut forms[..from.number(OUTLINE)] {
         (*column, *len) = (from.number(OUTLINE), from.copy(OUTLINE, bytes));
     }
+    let ascending: [u8; RECENT_LOCALS] = core::array::from_fn(|local| local as u8);
     let mut end = from.copy(OUTLINE, wasm);
     for _ in 0..from.number(OUTLINE) {
         // A function begins with its size, which is known only at its end. Most sizes take one byte.
-        let (mut start, mut frame, mut last) = (end, 0, 0);
+        let (mut start, mut frame, mut last, mut recent) = (end, 0, 0, ascending);
         end += 1 + from.copy(OUTLINE, &mut wasm[start + 1..]);
         while let Some(form) = from.number(FORMS).checked_sub(1) {
             let (column, len, bytes) = forms[form];
@@ -52,6 +55,11 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
                         Some(far) => far / 2,
                     };
                     last = if rank < 32 { last } else { rank };
+                }
+                if column == LOCALS && rank < RECENT_LOCALS {
+                    let mut moved = recent[rank];
+                    recent[1..=rank].iter_mut().for_each(|local| moved = core::mem::replace(local, moved));
+                    rank = moved.into();
                 }
                 if column == FRAMES {
                     frame = rank;

@@ -45,6 +45,9 @@ const ALPHABET: &str = "! %.=(),AaB0#&*+-/123456789:;>?@CDEFGHIJKLMNOPQRSTUVWXYZ
 /// The first characters of the alphabet end a number. The others come before its end.
 const FINAL_DIGITS: usize = 64;
 
+/// So many locals are written by how long ago they were used.
+const RECENT_LOCALS: usize = 64;
+
 /// Returns a module that exports the arguments of `unpack`.
 pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     Ok(format!("export default [{unpacker:?}, {}, \"{}\"];\n", wasm.len(), text(wasm)?))
@@ -80,7 +83,7 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     columns.number(Column::Outline, functions.len());
     for function in functions {
         columns.bytes(Column::Outline, function.locals);
-        let mut last = 0;
+        let (mut last, mut recent) = (0, Vec::from_iter(0..RECENT_LOCALS));
         for (form, operand) in function.instructions {
             columns.number(Column::Forms, numbers[&form]);
             match form.1 {
@@ -89,6 +92,7 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
                 Some(column @ (Column::Frames | Column::Offsets | Column::Summands)) => {
                     columns.number(column, relative(rank(operand), &mut last));
                 }
+                Some(Column::Locals) => columns.number(Column::Locals, by_recency(rank(operand), &mut recent)),
                 Some(column) => columns.number(column, rank(operand)),
             }
         }
@@ -163,6 +167,13 @@ fn relative(offset: usize, last: &mut usize) -> usize {
     let near = (offset >= 32).then(|| (offset + 16).wrapping_sub(std::mem::replace(last, offset)));
     let far = if offset.is_multiple_of(4) { offset / 2 } else { 2 * offset + 1 };
     near.filter(|near| near % 4 == 0 && *near <= 32).map_or(9 + far, |near| near / 4)
+}
+
+/// Move-to-front coding, so that like code is spelled alike whatever its locals are. Local 0 is part of its form, and keeps its place.
+fn by_recency(local: usize, recent: &mut [usize]) -> usize {
+    let Some(at) = recent.iter().position(|known| *known == local) else { return local };
+    recent[1..=at].rotate_right(1);
+    at
 }
 
 /// Gives each LEB128 spelling a number of its own, so that signed and padded ones come back as they were.

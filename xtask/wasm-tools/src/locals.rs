@@ -1,10 +1,12 @@
-//! Puts the address of each function's stack frame into local 0.
+//! Puts the address of each function's stack frame into local 0, and numbers the other locals by their first use.
 //!
 //! A compiler keeps it in some local behind the parameters. It is read more often than any other, so the same code is spelled
 //! differently in each function. It changes places with the first parameter, at the cost of one move that engines optimise away.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::error::Error;
+use std::ops::Range;
 
 use wasm_encoder::reencode::{self, Reencode};
 use wasm_encoder::{CodeSection, Instruction, Module};
@@ -30,6 +32,12 @@ impl Reencode for FrameFirst<'_> {
             let mut operators = body.get_operators_reader()?.into_iter().collect::<Result<Vec<_>, _>>()?;
             let mut function = self.new_function_with_parsed_locals(&body)?;
             let parameters = self.0[self.0.core_function_at(number)].unwrap_func().params();
+            let mut first = parameters.len() as u32;
+            for group in body.get_locals_reader()? {
+                let end = first + group?.0;
+                number_by_first_use(&mut operators, first..end);
+                first = end;
+            }
             if let Some(frame) = frame(&operators)
                 && parameters.first() == Some(&ValType::I32)
             {
@@ -50,6 +58,19 @@ fn frame(operators: &[Operator<'_>]) -> Option<u32> {
     match operators {
         [GlobalGet { .. }, I32Const { .. }, I32Sub | I32Add, LocalTee { local_index }, ..] => Some(*local_index),
         _ => None,
+    }
+}
+
+/// These locals have one type, and all begin as zero.
+fn number_by_first_use(operators: &mut [Operator<'_>], locals: Range<u32>) {
+    let mut numbers = BTreeMap::new();
+    for operator in operators {
+        if let LocalGet { local_index } | LocalSet { local_index } | LocalTee { local_index } = operator
+            && locals.contains(local_index)
+        {
+            let next = locals.start + numbers.len() as u32;
+            *local_index = *numbers.entry(*local_index).or_insert(next);
+        }
     }
 }
 
