@@ -23,6 +23,8 @@
 //! Each row is a delta, so a store's state is their join: no row is ever rewritten with other content, but for 'm', which
 //! belongs to one writer and is joined by the highest. Only when edits move to another id are all rows replaced, in one step.
 
+use core::ops::Range;
+
 use crdt_sync::crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge, ReplicaId};
 use crdt_sync::{Limits, Loaded, Meta, Payload, Persist, Record, Replica, ScopeId, Stage, Unsent, with_check};
 
@@ -54,7 +56,7 @@ const UNCOVERED_MAX: usize = 32;
 /// after each.
 const PIECE_BYTES: usize = 16 << 10;
 
-/// So many entries are in one: of small ones, that is a piece. More are if they take hardly more.
+/// So many dots are tried for the first: of small entries, that is a piece. Letters take a byte each, so more of them fit.
 const PIECE_ENTRIES: usize = 512;
 
 /// A batch with more records is stored as one delta. Each row costs a store a write, and each record repeats its causes.
@@ -75,7 +77,7 @@ pub(crate) struct Stored {
     retired: Vec<(ReplicaId, u64)>,
     staged: Vec<(Dot, Vec<u8>)>,
     /// What is still to be folded, and how many of these dots to try in the next row.
-    left: Option<(Vec<Dot>, usize)>,
+    left: Option<(Left, usize)>,
     /// The run of a document whose deltas are in the state already.
     copied_run: Option<u64>,
     pub(crate) seed: u64,
@@ -265,17 +267,17 @@ impl Stored {
         }
         let mut rows = Rows::new(out);
         let state = &self.state;
-        let (left, tried) = self.left.get_or_insert_with(|| (state.live().iter().collect(), PIECE_ENTRIES));
+        let (left, tried) = self.left.get_or_insert_with(|| (Left::of(&state.live()), PIECE_ENTRIES));
         // The first says as well what was received, and what is gone.
         let (mut received, mut delta) = (DotSet::new(), Delta::new());
         if is_first {
             received.clone_from(&self.received);
             delta = Delta::retiring(state.seen().difference(&state.live()), DotSet::new());
         }
-        if !left.is_empty() || !delta.is_empty() {
+        if left.len > 0 || !delta.is_empty() {
             let piece = last_piece(state, left, *tried);
             // To start from the full count for each row would encode large values hundreds of times.
-            *tried = (2 * piece.entry_count()).clamp(2, PIECE_ENTRIES);
+            *tried = (2 * piece.entry_count()).clamp(2, PIECE_BYTES / 2);
             delta.merge(piece);
             rows.put_snapshot(&received, &delta);
         }
@@ -296,18 +298,48 @@ impl Stored {
     }
 }
 
+/// The dots that are still to be folded. They are kept as runs: one by one, each letter would take 24 bytes.
+struct Left {
+    /// The writer and first counter of each run, and which of all dots it has.
+    runs: Vec<(ReplicaId, u64, Range<usize>)>,
+    len: usize,
+}
+
+impl Left {
+    fn of(dots: &DotSet) -> Self {
+        let mut left = Self { runs: Vec::new(), len: 0 };
+        for (replica, first, last) in dots.runs() {
+            let start = left.len;
+            left.len += (last - first + 1) as usize;
+            left.runs.push((replica, first, start..left.len));
+        }
+        left
+    }
+
+    /// Some of the dots, counted from the end.
+    fn last(&self, which: Range<usize>) -> DotSet {
+        let (start, end, mut dots) = (self.len - which.end, self.len - which.start, DotSet::new());
+        for (replica, first, run) in &self.runs[self.runs.partition_point(|(.., run)| run.end <= start)..] {
+            let (from, to) = (start.max(run.start), end.min(run.end));
+            if from >= to {
+                break;
+            }
+            dots.insert_run(*replica, first + (from - run.start) as u64, first + (to - 1 - run.start) as u64);
+        }
+        dots
+    }
+}
+
 /// Takes off the last of these dots, as many as make a row. It tries so many first, and halves them while they are too long.
 ///
 /// What entries share, such as a long key, is there again in each row. So a piece is not cut where its parts would repeat
 /// most of it, and grows as long as it does not: 65 536 increments under a key of 250 kB are one row.
-fn last_piece(state: &Causal<Document>, left: &mut Vec<Dot>, tried: usize) -> Delta<Document> {
-    // Counted from the end.
-    let piece =
-        |from: usize, to: usize| state.restrict(&left[left.len() - to..left.len() - from].iter().copied().collect());
+fn last_piece(state: &Causal<Document>, left: &mut Left, tried: usize) -> Delta<Document> {
+    let piece = |from: usize, to: usize| state.restrict(&left.last(from..to));
     let len_of = |from, to| piece(from, to).encode().len();
     let repeat = |parts: usize, whole: usize| 3 * parts > 4 * whole;
 
-    let mut count = left.len().min(tried);
+    let mut count = left.len.min(tried);
     let (mut len, mut shared) = (len_of(0, count), false);
     while count > 1 {
         let half = len_of(0, count / 2);
@@ -317,8 +349,8 @@ fn last_piece(state: &Causal<Document>, left: &mut Vec<Dot>, tried: usize) -> De
         }
         (count, len) = (count / 2, half);
     }
-    while shared && count < left.len() {
-        let more = left.len().min(2 * count);
+    while shared && count < left.len {
+        let more = left.len.min(2 * count);
         let both = len_of(0, more);
         if !repeat(len + len_of(count, more), both) {
             break;
@@ -326,7 +358,7 @@ fn last_piece(state: &Causal<Document>, left: &mut Vec<Dot>, tried: usize) -> De
         (count, len) = (more, both);
     }
     let last = piece(0, count);
-    left.truncate(left.len() - count);
+    left.len -= count;
     last
 }
 
