@@ -76,12 +76,19 @@ fn decode_with_root<T: Canonical, S: DotStore>(bytes: &[u8], limits: DecodeLimit
         .or_else(|error| decode_canonical(&flagged::respell::<S>(bytes, limits).ok_or(error)?, limits))
 }
 
-fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
-    if again == given {
-        return Ok(());
+/// Compares by words: in WebAssembly, `==` on slices takes a step for each byte.
+pub(super) fn check_spelling(again: &[u8], given: &[u8]) -> Result<(), DecodeError> {
+    let (words, others, mut at) = (again.as_chunks().0, given.as_chunks().0, 0);
+    while at < words.len() && at < others.len() && u64::from_le_bytes(words[at]) == u64::from_le_bytes(others[at]) {
+        at += 1;
     }
-    let at = again.iter().zip(given).take_while(|(again, given)| again == given).count();
-    Err(DecodeError { at, kind: DecodeErrorKind::NotCanonical })
+    at *= 8;
+    at += again[at..].iter().zip(&given[at..]).take_while(|(again, given)| again == given).count();
+    if at == again.len().max(given.len()) {
+        Ok(())
+    } else {
+        Err(DecodeError { at, kind: DecodeErrorKind::NotCanonical })
+    }
 }
 
 /// Decodes a value; see [`Canonical::decode`].

@@ -2,7 +2,7 @@
 
 use alloc::boxed::Box;
 
-use super::buffer::{read_root, write_root};
+use super::buffer::{check_spelling, read_root, write_root};
 use super::{DecodeError, DecodeErrorKind, Decoder, Encoder, flagged};
 use crate::entries::Entries;
 use crate::indexed::Indexed;
@@ -102,12 +102,9 @@ impl<S: DotStore> Entries<S> {
         again.origin = from.origin;
         write_root(&store, &mut again);
         let read = Self::of(store, from)?;
-        let (again, given) = (again.into_bytes(), from.between(start, from.position()));
-        if again == given {
-            return Ok(read);
-        }
-        let at = again.iter().zip(given).take_while(|(again, given)| again == given).count();
-        Err(DecodeError { at: start + at, kind: DecodeErrorKind::NotCanonical })
+        check_spelling(&again.into_bytes(), from.between(start, from.position()))
+            .map_err(|error| DecodeError { at: start + error.at, ..error })?;
+        Ok(read)
     }
 
     /// The entries of a store that was just read, and their dots.

@@ -57,8 +57,8 @@ use rope::{Gap, Rope, Span, byte_at};
 /// How deep branches may hang on each other. A writer stays above that; see [`Sequence::branch_at`].
 pub(crate) const DEPTH_MAX: u32 = 1_024;
 
-/// A span is put in by pieces of this many elements, so that no leaf grows much beyond its limit.
-const PIECE: u32 = 256;
+/// A span is put in by pieces of this many elements. Each lies in one leaf for a moment, before that is split.
+const PIECE: u32 = 1 << 16;
 
 /// The places of at least so many removed stretches are remembered.
 ///
@@ -430,7 +430,8 @@ impl Sequence {
 
     /// Visits all elements, in no promised order.
     pub(crate) fn visit(&self, visit: &mut dyn FnMut(DotRun, u32)) {
-        let spans = self.all_owned();
+        let mut spans = self.all_owned();
+        spans.dedup_by(|next, span| span.goes_on_in(next).then(|| span.len += next.len).is_some());
         let dots = |span: &Span| DotRun::known(self.dot(span.first()), span.len.into());
         if cfg!(crdt_small) || spans.len() < 2 {
             return spans.iter().for_each(|span| visit(dots(span), span.branch));

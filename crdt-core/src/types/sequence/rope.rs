@@ -18,10 +18,8 @@ pub(crate) use leaf::{byte_at, extent};
 pub(crate) use span::Span;
 use sums::Sums;
 
-/// A block is halved when it has more leaves than this.
+/// A block is split when it has more leaves than this.
 const LEAVES_MAX: usize = 64;
-/// The build for browsers does without the shortcuts for typing and the backspace key, to keep the download small.
-const HAS_SHORTCUTS: bool = cfg!(not(crdt_small));
 
 /// Spans in order, with their text. The elements of a list have none here.
 ///
@@ -122,8 +120,7 @@ impl Rope {
     #[inline]
     pub(crate) fn at_finger(&self, element: Point) -> Option<(Gap, Span)> {
         let near = self.finger.get();
-        let span =
-            self.leaf(near)?.spans.get(near.span).filter(|span| HAS_SHORTCUTS && span.branch == element.branch)?;
+        let span = self.leaf(near)?.spans.get(near.span).filter(|span| span.branch == element.branch)?;
         let offset = element.index.checked_sub(span.index).filter(|offset| *offset < span.len)?;
         Some((Gap { offset, ..near }, span.skip(offset)))
     }
@@ -368,13 +365,13 @@ impl Rope {
     /// The branch that the last insert went into, if that ended after so many elements and nothing of the branch follows.
     #[inline]
     pub(crate) fn open_branch(&self, elements: usize) -> Option<u32> {
-        self.recent.tail.filter(|tail| HAS_SHORTCUTS && tail.elements == elements).map(|tail| tail.branch)
+        self.recent.tail.filter(|tail| tail.elements == elements).map(|tail| tail.branch)
     }
 
     /// Appends a span to the last insert. Returns false if it does not go on there, or if the leaf has no room.
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn type_on(&mut self, span: Span, text: &str) -> bool {
-        let (true, Recent { block, leaf, tail: Some(tail), .. }) = (HAS_SHORTCUTS, &mut self.recent) else {
+        let Recent { block, leaf, tail: Some(tail), .. } = &mut self.recent else {
             return false;
         };
         let block = &mut self.blocks[*block];
@@ -403,7 +400,8 @@ impl Rope {
         self.len += len;
         if self.blocks.is_empty() {
             let leaf = Leaf { spans: Vec::from([span]), text: text.into(), len, has_break };
-            return self.blocks.push(Block { leaves: Vec::from([leaf]), len, has_break });
+            self.blocks.push(Block { leaves: Vec::from([leaf]), len, has_break });
+            return self.settle(Gap::default());
         }
         let before = self.approach(gap);
         self.sums.change(gap.block, |sum| *sum += len);
@@ -431,7 +429,7 @@ impl Rope {
         leaf.join(at);
         self.finger.set(Gap { span: at, ..gap });
         let elements = self.recent.before_leaf + before + len.len;
-        self.recent.tail = (HAS_SHORTCUTS && is_last && span.restored == ROOT).then_some(Tail {
+        self.recent.tail = (is_last && span.restored == ROOT).then_some(Tail {
             span: at,
             byte: byte + text.len(),
             elements,
@@ -464,12 +462,7 @@ impl Rope {
         let (before, after) = (whole.take(gap.offset), whole.skip(gap.offset + elements));
         let (spans, at) = (&mut leaf.spans, gap.span);
         let mut is_new = false;
-        if HAS_SHORTCUTS
-            && remember
-            && before.len > 0
-            && after.len == 0
-            && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next))
-        {
+        if remember && before.len > 0 && after.len == 0 && spans.get(at + 1).is_some_and(|next| gone.goes_on_in(next)) {
             // The backspace key.
             spans[at] = before;
             spans[at + 1] = gone.take(elements + spans[at + 1].len);
@@ -517,19 +510,24 @@ impl Rope {
         let leaves = &mut self.blocks[gap.block].leaves;
         let leaf = &mut leaves[gap.leaf];
         if leaf.is_full() {
-            let half = leaf.halve();
-            if let Some(span) = self.finger.get().span.checked_sub(leaf.spans.len()) {
-                self.finger.set(Gap { leaf: gap.leaf + 1, span, ..gap });
-            }
             self.recent = Recent::default();
-            leaves.insert(gap.leaf + 1, half);
+            if leaf.len.len > ELEMENTS_MAX + ELEMENTS_MAX / 2 {
+                // A long text was put in.
+                let mut long = Self::of(&mut leaf.spans);
+                long.fill(&leaf.text);
+                let mut after = leaves.split_off(gap.leaf + 1);
+                leaves.pop();
+                long.blocks.iter_mut().for_each(|block| leaves.append(&mut block.leaves));
+                leaves.append(&mut after);
+            } else {
+                let half = leaf.halve();
+                if let Some(span) = self.finger.get().span.checked_sub(leaf.spans.len()) {
+                    self.finger.set(Gap { leaf: gap.leaf + 1, span, ..gap });
+                }
+                leaves.insert(gap.leaf + 1, half);
+            }
             if leaves.len() > LEAVES_MAX {
-                let leaves = leaves.split_off(LEAVES_MAX / 2);
-                let len = leaves.iter().fold(Extent::default(), |sum, leaf| sum + leaf.len);
-                self.blocks[gap.block].len -= len;
-                let has_break = leaves.iter().any(|leaf| leaf.has_break);
-                self.blocks.insert(gap.block + 1, Block { leaves, len, has_break });
-                self.sums = Sums::of(&self.blocks);
+                self.split_block(gap.block);
             }
         } else if leaf.spans.is_empty() {
             self.recent = Recent::default();
@@ -544,6 +542,19 @@ impl Rope {
             let next = leaves.remove(gap.leaf + 1);
             leaves[gap.leaf].absorb(&next);
         }
+    }
+
+    /// Splits a block that has too many leaves.
+    fn split_block(&mut self, at: usize) {
+        while let Some(block) = self.blocks.get_mut(at).filter(|block| block.leaves.len() > LEAVES_MAX) {
+            let leaves = block.leaves.split_off(block.leaves.len() - LEAVES_MAX / 2);
+            let len = leaves.iter().fold(Extent::default(), |sum, leaf| sum + leaf.len);
+            block.len -= len;
+            let has_break = leaves.iter().any(|leaf| leaf.has_break);
+            self.blocks.insert(at + 1, Block { leaves, len, has_break });
+        }
+        self.blocks[at].leaves.shrink_to(LEAVES_MAX);
+        self.sums = Sums::of(&self.blocks);
     }
 
     /// Makes all graves one generation older. Takes out those that had a generation above `oldest`, and passes them to `forget`.

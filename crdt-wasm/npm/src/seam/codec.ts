@@ -28,7 +28,9 @@ export class DeltaCodec {
 
   /** The message to send for the bytes of `onDelta`. Other bytes, such as those of `deltaSince`, pass through unchecked. */
   pack(bytes: Uint8Array): Bytes {
-    return bytesOf(this.#run(bytes, 0)).slice();
+    const answer = this.#run(bytes, 0);
+    // A view of a short array costs more than a copy.
+    return answer[0] === 0 ? answer.slice(1) : bytesOf(answer);
   }
 
   /**
