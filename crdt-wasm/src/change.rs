@@ -1,13 +1,12 @@
 //! What a reader sees differently.
 
 use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::{Change, Document, Dot, Extent, Kind, Observed, Path, Splice, Step};
+use crdt_sync::crdt_core::{Change, Document, Dot, DotSet, Extent, Kind, Observed, Path, Splice, Step};
 
-use crate::code::Code;
 use crate::convert::Out;
-use crate::handle::{Handles, Index, Name};
+use crate::edit::Op;
+use crate::handle::{Handle, Handles, Index, Name, path_of};
 use crate::read::{Place, observe};
-use crate::tree::TreeOp;
 
 /// A place: its path, and what kind of thing is seen there, as two fields may have one name.
 type At = (Path, u8);
@@ -23,6 +22,8 @@ pub(crate) struct Touched {
     pub(crate) steps: Vec<Change>,
     /// The places in JSON that were written. JavaScript reads those again.
     pub(crate) json: Vec<Change>,
+    /// New items and nodes of which only their arrival is told.
+    pub(crate) whole: DotSet,
 }
 
 /// What a reader saw at one place before a batch, and what is there after it.
@@ -65,61 +66,57 @@ impl Seen {
     }
 }
 
-/// All of the place of a handle, or what is one step below: with everything under it, or just whether it is there.
+/// All of a place, or what is one step below: with everything under it, or just whether it is there.
 struct Part {
-    handle: u32,
+    way: Vec<Handle>,
     step: Option<Step>,
     deep: bool,
 }
 
 impl Touched {
-    /// Notes what is seen before an edit at `handle`, of one step below it or of all of it.
-    pub(crate) fn note(
-        &mut self,
-        root: &Document,
-        handles: &mut Handles,
-        handle: u32,
-        step: Option<Step>,
-    ) -> Result<(), Code> {
-        self.note_keys(root, handles, handle)?;
-        self.note_part(root, handles, Part { handle, step, deep: true })
+    /// Whether a place lies in an item of which only its arrival is told.
+    pub(crate) fn skips(&self, way: &[&Handle]) -> bool {
+        way.iter().any(|handle| matches!(handle.name, Name::Item(id) if self.whole.contains(id)))
     }
 
-    /// Notes which keys above a place are there: an edit below a key may make the key.
-    pub(crate) fn note_keys(&mut self, root: &Document, handles: &mut Handles, handle: u32) -> Result<(), Code> {
-        for (place, key) in keys_above(handles, handle)? {
-            self.note_part(root, handles, Part { handle: place, step: Some(key), deep: false })?;
+    /// Notes what is seen before an edit of a place. `item` is the one of a list that the edit names.
+    pub(crate) fn note(&mut self, root: &Document, way: &[&Handle], op: &Op<'_>, item: Option<Dot>) {
+        // An edit below a key may make the key.
+        for (depth, handle) in way.iter().enumerate() {
+            if let Name::Key(_) = handle.name {
+                self.note_part(root, &way[..depth], Some(handle.name.step()), false);
+            }
         }
-        Ok(())
-    }
-
-    /// Notes what is seen before the shape of a tree is edited. A move does not look into its node.
-    pub(crate) fn note_nodes(
-        &mut self,
-        root: &Document,
-        handles: &mut Handles,
-        handle: u32,
-        op: TreeOp,
-    ) -> Result<(), Code> {
-        self.note_keys(root, handles, handle)?;
-        for node in op.nodes(Place::at(root, &handles.way(handle)?)) {
-            self.note_part(root, handles, Part { handle, step: Some(node), deep: op.removes() })?;
-        }
-        Ok(())
+        let step = match (op, kind_of(way)) {
+            // Nothing that is there becomes different by a new item. JSON is told by its places.
+            (Op::Arrange { from: None, .. } | Op::Json(..), _) => return,
+            (Op::Tree(op), _) => {
+                // A move does not look into its node.
+                let nodes = op.nodes(Place::at(root, way));
+                return nodes.into_iter().for_each(|node| self.note_part(root, way, Some(node), op.removes()));
+            }
+            (Op::Insert(value) | Op::Remove(value, _), Kind::GSet | Kind::OrSet | Kind::RwSet) => {
+                Some(Step::Element((*value).clone()))
+            }
+            (
+                Op::Insert(key) | Op::Remove(key, _) | Op::RemoveKind(key, _) | Op::WriteEntry(key, ..),
+                Kind::OrMap | Kind::LwwMap,
+            ) => Some(Step::Key((*key).clone())),
+            _ => item.map(|id| Step::Item { id, index: None }),
+        };
+        self.note_part(root, way, step, true);
     }
 
     /// Notes that an item was put into a list, or moved in it.
-    pub(crate) fn note_item(&mut self, handles: &mut Handles, handle: u32, id: Dot, is_new: bool) -> Result<(), Code> {
+    pub(crate) fn note_item(&mut self, way: &[&Handle], id: Dot, is_new: bool) {
         let step = Step::Item { id, index: None };
-        let mut path = handles.path(handle)?;
+        let mut path = path_of(way);
         path.push(step.clone());
         let before = if is_new { Observed::Absent } else { Observed::Present };
         self.place((path, PRESENCE), before).is_moved = !is_new;
         if is_new {
-            handles.hold(handle);
-            self.parts.push(Part { handle, step: Some(step), deep: false });
+            self.parts.push(Part::new(way, Some(step), false));
         }
-        Ok(())
     }
 
     /// Notes what an edit has replaced in a text that had this length before.
@@ -129,23 +126,18 @@ impl Touched {
         splices.iter().cloned().for_each(|splice| text.push(splice));
     }
 
-    pub(crate) fn release(self, handles: &mut Handles) {
-        for part in self.parts {
-            // It is held since it was noted.
-            let _ = handles.release(part.handle);
-        }
-    }
-
-    fn note_part(&mut self, root: &Document, handles: &mut Handles, part: Part) -> Result<(), Code> {
-        let kind = handles.get(part.handle)?.kind;
+    fn note_part(&mut self, root: &Document, way: &[&Handle], step: Option<Step>, deep: bool) {
+        let (kind, mut path) = (kind_of(way), path_of(way));
         let mut name = Out::default();
-        name.u8(PART + u8::from(part.deep));
-        part.step.iter().for_each(|step| write_step(step, &mut name));
-        if self.known.insert((part.handle, name.into_bytes(), kind), 0).is_some() {
-            return Ok(());
+        name.u8(PART + u8::from(deep));
+        name.u8(way.len() as u8);
+        way.iter().for_each(|handle| name.u8(handle.kind as u8));
+        path.iter().chain(&step).for_each(|step| write_step(step, &mut name));
+        if self.known.insert((0, name.into_bytes(), kind), 0).is_some() {
+            return;
         }
-        let mut path = handles.path(part.handle)?;
-        let seen = look(root, handles, &part)?;
+        let part = Part::new(way, step, deep);
+        let seen = part.look(root);
         // What is not there now must not count as having been there when a larger part is noted later.
         let class = match &part.step {
             Some(step) => {
@@ -158,10 +150,7 @@ impl Touched {
         for (at, observed) in seen.into_iter().chain(absent) {
             self.place(at, observed);
         }
-        // Whoever asked for it may let go of it before the batch ends.
-        handles.hold(part.handle);
         self.parts.push(part);
-        Ok(())
     }
 
     /// What is known of a place. If nothing is, this was there before.
@@ -178,37 +167,43 @@ impl Touched {
         &mut self.places[row].1
     }
 
-    /// What differs now. The handles are let go by [`release`](Self::release), once the changes are told.
-    pub(crate) fn changes(&mut self, root: &Document, handles: &Handles) -> Result<Vec<Change>, Code> {
-        for part in 0..self.parts.len() {
-            for (at, observed) in look(root, handles, &self.parts[part])? {
+    /// What differs now. Only with `has_steps` is it said at which indexes items came and went.
+    pub(crate) fn changes(mut self, root: &Document, has_steps: bool) -> Vec<Change> {
+        for part in core::mem::take(&mut self.parts) {
+            for (at, observed) in part.look(root) {
                 self.place(at, Observed::Absent).after = observed;
             }
         }
-        let places = core::mem::take(&mut self.places);
-        let mut changes = places.into_iter().filter_map(|(at, seen)| seen.change(at)).into_vec();
+        // A removal above such an item has looked into it.
+        let is_told = |(path, class): &At| {
+            let is_whole = |step: &Step| matches!(step, Step::Item { id, .. } if self.whole.contains(*id));
+            !path[..path.len() - usize::from(*class == PRESENCE)].iter().any(is_whole)
+        };
+        let places = self.places.into_iter().filter(|(at, _)| is_told(at));
+        let mut changes = places.filter_map(|(at, seen)| seen.change(at)).into_vec();
         changes.append(&mut self.json);
-        Ok(crate::list::with_steps(changes, core::mem::take(&mut self.steps)))
+        if has_steps { crate::list::with_steps(changes, self.steps) } else { changes }
     }
 }
 
-fn look(root: &Document, handles: &Handles, part: &Part) -> Result<Vec<(At, Observed)>, Code> {
-    let mut seen = Vec::new();
-    let place = Place::at(root, &handles.way(part.handle)?);
-    let mut path = handles.path(part.handle)?;
-    observe(place, part.step.as_ref(), part.deep, &mut path, &mut |path, observed| {
-        if let Some(class) = class(&observed) {
-            seen.push(((path.clone(), class), observed));
-        }
-    });
-    Ok(seen)
+impl Part {
+    fn new(way: &[&Handle], step: Option<Step>, deep: bool) -> Self {
+        Self { way: way.iter().copied().cloned().into_vec(), step, deep }
+    }
+
+    fn look(&self, root: &Document) -> Vec<(At, Observed)> {
+        let (way, mut seen) = (self.way.iter().into_vec(), Vec::new());
+        observe(Place::at(root, &way), self.step.as_ref(), self.deep, &mut path_of(&way), &mut |path, observed| {
+            if let Some(class) = class(&observed) {
+                seen.push(((path.clone(), class), observed));
+            }
+        });
+        seen
+    }
 }
 
-/// The keys of maps on the way to a handle, each with the handle of its map.
-fn keys_above(handles: &Handles, handle: u32) -> Result<Vec<(u32, Step)>, Code> {
-    let way = handles.way(handle)?;
-    let keys = way.into_iter().filter(|handle| matches!(handle.name, Name::Key(_)));
-    Ok(keys.map(|handle| (handle.parent, handle.name.step())).into_vec())
+fn kind_of(way: &[&Handle]) -> Kind {
+    way.last().map_or(Kind::Record, |handle| handle.kind)
 }
 
 const FLAG: u8 = 0;

@@ -2,7 +2,7 @@
 
 use crdt_sync::crdt_core::codec::{DEPTH_MAX, Decoder, Ids};
 use crdt_sync::crdt_core::plain::{Keys, Op, Shape, Snapshot, Type, packed_id};
-use crdt_sync::crdt_core::{Dot, Kind, Parent, Path, Step, Value};
+use crdt_sync::crdt_core::{Dot, Kind, Path, Step, Value};
 
 use crate::change::write_step;
 use crate::code::Code;
@@ -103,18 +103,6 @@ impl In<'_> {
         }
         Ok(path)
     }
-
-    /// An edit of JSON, as [`Out::op`] wrote it. Its parent is always the root.
-    pub(crate) fn op(&mut self) -> Result<Op, Code> {
-        let index = |from: &mut Self| from.u8().and_then(|_| from.u32());
-        Ok(match self.u8()? {
-            5 => Op::Put(self.step()?, self.data(0)?.to_value()),
-            6 => Op::Remove(self.step()?),
-            7 => Op::Create(Parent::Root, index(self)?, self.data(0)?.to_value()),
-            8 => Op::Move(self.dot()?, Parent::Root, index(self)?),
-            _ => return Err(Code::BadBytes),
-        })
-    }
 }
 
 impl Out {
@@ -184,12 +172,6 @@ impl Out {
             Op::Remove(step) => {
                 self.u8(6);
                 write_step(step, self);
-            }
-            Op::Create(parent, index, value) => {
-                self.u8(7);
-                write_parent(Some(*parent), self);
-                self.u32(*index);
-                self.data(&value.into());
             }
             Op::Move(id, parent, index) => {
                 self.u8(8);

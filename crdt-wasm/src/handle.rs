@@ -6,7 +6,7 @@ use crdt_sync::crdt_core::{Canonical, Dot, Kind, Path, Step, Value};
 
 use crate::code::Code;
 use crate::convert::Out;
-use crate::table::{NEVER, Table};
+use crate::table::NEVER;
 
 /// The root of a document.
 pub(crate) const ROOT: u32 = 0;
@@ -51,7 +51,8 @@ fn bytes_of(id: Dot) -> Vec<u8> {
 /// kilobytes to what a page loads.
 pub(crate) type Index = BTreeMap<(u32, Vec<u8>, Kind), u32>;
 
-/// One place that somebody holds.
+/// One place.
+#[derive(Clone)]
 pub(crate) struct Handle {
     pub(crate) parent: u32,
     pub(crate) name: Name,
@@ -62,13 +63,16 @@ pub(crate) struct Handle {
     depth: usize,
     /// Whether it stands under a key, so that it can be removed.
     below_map: bool,
-    /// How many `field` calls and children hold it.
-    holders: usize,
 }
 
-/// The places of one document that somebody holds.
+pub(crate) fn path_of(way: &[&Handle]) -> Path {
+    way.iter().map(|handle| handle.name.step()).into_vec()
+}
+
+/// The places of one document that have numbers.
 pub(crate) struct Handles {
-    table: Table<Handle>,
+    /// Those of the schema. They last as long as the document.
+    open: Vec<Handle>,
     /// By parent, name in bytes, and kind.
     index: Index,
     /// Places that are named for what comes next, each in the one before it. Their numbers begin at `NEVER`.
@@ -77,7 +81,6 @@ pub(crate) struct Handles {
 
 impl Handles {
     pub(crate) fn new() -> Self {
-        let mut table = Table::new();
         let name = Name::Field(String::new());
         let root = Handle {
             parent: ROOT,
@@ -87,23 +90,19 @@ impl Handles {
             in_whole: false,
             depth: 0,
             below_map: false,
-            holders: 1,
         };
-        let number = table.insert(root);
-        debug_assert_eq!(number, Some(ROOT));
-        Self { table, index: Index::new(), passing: Vec::new() }
+        Self { open: vec![root], index: Index::new(), passing: Vec::new() }
     }
 
     pub(crate) fn get(&self, number: u32) -> Result<&Handle, Code> {
         let handle = match number.checked_sub(NEVER) {
             Some(at) => self.passing.get(at as usize),
-            None => self.table.get(number),
+            None => self.open.get(number as usize),
         };
         handle.ok_or(Code::Disposed)
     }
 
-    /// A number for a child that is good until the next one is asked for that is not below it. Nothing is held by it, and nothing
-    /// is put into a table and taken out again: it costs a third.
+    /// A number for a child that is good until the next one is asked for that is not below it.
     pub(crate) fn pass(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
         let handle = self.child(parent, name, kind, is_whole)?;
         self.passing.truncate(parent.checked_sub(NEVER).map_or(0, |at| at as usize + 1));
@@ -112,18 +111,16 @@ impl Handles {
         Ok(NEVER + self.passing.len() as u32 - 1)
     }
 
-    /// The handle of a child, held once more.
+    /// The lasting handle of a child.
     pub(crate) fn open(&mut self, parent: u32, name: Name, kind: Kind, is_whole: bool) -> Result<u32, Code> {
         let handle = self.child(parent, name, kind, is_whole)?;
         let key = (parent, handle.name.to_bytes(), kind);
         if let Some(number) = self.index.get(&key) {
-            let number = *number;
-            self.hold(number);
-            return Ok(number);
+            return Ok(*number);
         }
-        let number = self.table.insert(handle).ok_or(Code::TooLarge)?;
+        let number = self.open.len() as u32;
+        self.open.push(handle);
         self.index.insert(key, number);
-        self.hold(parent);
         Ok(number)
     }
 
@@ -134,35 +131,12 @@ impl Handles {
         if below_map && !kind.is_removable() && kind != Kind::Record || depth > DEPTH_MAX {
             return Err(Code::Schema);
         }
-        Ok(Handle { parent, name, kind, is_whole, in_whole: above.is_whole, depth, below_map, holders: 1 })
-    }
-
-    pub(crate) fn hold(&mut self, number: u32) {
-        if let Some(handle) = self.table.get_mut(number) {
-            handle.holders += 1;
-        }
-    }
-
-    /// Held once less; it is freed with its last holder, and its parent then, if nobody else holds that.
-    pub(crate) fn release(&mut self, number: u32) -> Result<(), Code> {
-        self.get(number)?;
-        let mut next = number;
-        while next != ROOT {
-            let Some(handle) = self.table.get_mut(next) else { break };
-            handle.holders -= 1;
-            if handle.holders > 0 {
-                break;
-            }
-            let Some(handle) = self.table.remove(next) else { break };
-            self.index.remove(&(handle.parent, handle.name.to_bytes(), handle.kind));
-            next = handle.parent;
-        }
-        Ok(())
+        Ok(Handle { parent, name, kind, is_whole, in_whole: above.is_whole, depth, below_map })
     }
 
     /// The way from the root, without the root.
     pub(crate) fn way(&self, number: u32) -> Result<Vec<&Handle>, Code> {
-        let mut way = Vec::new();
+        let mut way = Vec::with_capacity(self.get(number)?.depth);
         let mut next = number;
         while next != ROOT {
             let handle = self.get(next)?;
@@ -174,7 +148,7 @@ impl Handles {
     }
 
     pub(crate) fn path(&self, number: u32) -> Result<Path, Code> {
-        Ok(self.way(number)?.into_iter().map(|handle| handle.name.step()).into_vec())
+        Ok(path_of(&self.way(number)?))
     }
 
     /// The deepest open handle on a path, and how many steps it takes. `fits` says whether a place of this kind is what

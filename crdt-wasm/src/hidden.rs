@@ -14,8 +14,8 @@ pub fn conflicts(doc: u32, watch: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
             let conflicts = match watch {
-                0 => ConflictWatch::new(doc.shape.clone()).look(doc.replica.state()),
-                _ => doc.replica.watch_conflicts((watch == 1).then(|| doc.shape.clone())),
+                0 => ConflictWatch::new((*doc.shape).clone()).look(doc.replica.state()),
+                _ => doc.replica.watch_conflicts((watch == 1).then(|| (*doc.shape).clone())),
             };
             doc.write_conflicts(&conflicts, out);
             Ok(())

@@ -1,8 +1,6 @@
 //! The functions of the seam for plain data. crdt-core decides all; these only translate.
 
-use crdt_sync::crdt_core::plain::{
-    self, PlainError, PlainErrorKind, Planner, Shape, Snapshot, Stored, Sweep, View, Writing,
-};
+use crdt_sync::crdt_core::plain::{self, PlainError, PlainErrorKind, Planner, Snapshot, Stored, View};
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Kind, Parent, Step, Value};
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -10,6 +8,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 use crate::code::Code;
 use crate::convert::{In, Out};
 use crate::edit::Op;
+use crate::planned::Plan;
 use crate::replica::Doc;
 use crate::seam::{bytes, changed, done, with_draft};
 
@@ -21,13 +20,13 @@ const SET_IN: u32 = 2;
 /// Tells a document its schema.
 #[wasm_bindgen]
 pub fn set_shape(doc: u32, shape: &[u8]) -> f64 {
-    done(with_draft(doc, |doc| In::new(shape).shape(0).map(|shape| doc.shape = shape)))
+    done(with_draft(doc, |doc| In::new(shape).shape(0).map(|shape| doc.shape = shape.into())))
 }
 
 /// What shows at a path below a place, and its index if it is an item.
 #[wasm_bindgen]
 pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
-    with_view(doc, handle, &mut |_, view, out| {
+    with_view(doc, handle, &mut |view, out| {
         let (mut view, mut index) = (Some(view), None);
         for step in In::new(path).path()? {
             index = if let Step::Item { id, .. } = step { view.map(|list| (list, id)) } else { None };
@@ -42,7 +41,7 @@ pub fn read_plain(doc: u32, handle: u32, path: &[u8]) -> Vec<u8> {
 /// The data of each item of a list, or node of a tree.
 #[wasm_bindgen]
 pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
-    with_view(doc, handle, &mut |_, view, out| {
+    with_view(doc, handle, &mut |view, out| {
         view.items().into_iter().for_each(|(_, item)| out.data(&item.read()));
         Ok(())
     })
@@ -51,9 +50,14 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
 /// The edits that lead to some data, or why there are none.
 #[wasm_bindgen]
 pub fn plan(doc: u32, handle: u32, wish: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
-    with_view(doc, handle, &mut |doc, now, out| {
+    bytes(|out| with_draft(doc, |doc| doc.plan(handle, wish, base, next, out)))
+}
+
+impl Doc {
+    fn plan(&mut self, handle: u32, wish: u32, base: &[u8], next: &[u8], out: &mut Out) -> Result<(), Code> {
+        let now = self.view(handle)?;
         let base = if base.is_empty() { None } else { Some(In::new(base).data(0)?) };
-        let (mut planner, next) = (Planner::new(doc.trial.is_some()), In::new(next).data(0)?);
+        let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
         planner.knows_absent = true;
         let now = if wish == NEW_ITEM { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {
@@ -68,19 +72,10 @@ pub fn plan(doc: u32, handle: u32, wish: u32, base: &[u8], next: &[u8]) -> Vec<u
             return Ok(());
         }
         out.u8(0);
-        for (path, op) in planner.finish().writes {
-            // JavaScript has no objects for the places in JSON. It hands these edits back.
-            let shapes = path.iter().scan(now.shape, |shape, step| Some(core::mem::replace(shape, shape.below(step)?)));
-            let is_edit = !matches!(op, plain::Op::Dropped(..));
-            let (to_field, in_json) = path.split_at(shapes.take_while(|shape| !(is_edit && shape.is_json())).count());
-            out.path(to_field);
-            let len = out.later();
-            out.path(in_json);
-            out.op(&op)?;
-            out.set_len(len);
-        }
+        let plan = Plan::new(now.shape, planner.finish(), wish == NEW_ITEM, self.plans.len(), out)?;
+        self.plans.extend(plan);
         Ok(())
-    })
+    }
 }
 
 /// Sets or removes the value at some keys and indexes of JSON.
@@ -115,25 +110,6 @@ fn code_of(kind: PlainErrorKind) -> Code {
     }
 }
 
-/// Makes a planned edit of JSON. Answers whether the value that it names was there, and the path to that.
-#[wasm_bindgen]
-pub fn write_json(doc: u32, handle: u32, write: &[u8]) -> Vec<u8> {
-    bytes(|out| {
-        with_draft(doc, |doc| {
-            let (mut from, root) = (In::new(write), doc.view(handle)?);
-            let (write, shape) = ((from.path()?, from.op()?), Shape::new(root.shape.of));
-            let is_there = |last| write.0.iter().chain([last]).try_fold(root, |at, step| at.below(step)).is_some();
-            out.u8(matches!(&write.1, plain::Op::Remove(step) if is_there(step)).into());
-            let (writing, step) =
-                (Writing::new(&shape, &write, doc.replica.stamp(doc.now), Sweep::Nested), Default::default());
-            doc.edit(handle, &Op::Json(writing, &step))?;
-            let path = write.0.into_iter().chain(step.take()).into_vec();
-            out.path(&path);
-            doc.note_place(handle, path)
-        })
-    })
-}
-
 /// Removes a key of a map, or without one all keys. Data of other types stays.
 #[wasm_bindgen]
 pub fn remove_keys(doc: u32, handle: u32, key: &[u8]) -> f64 {
@@ -151,7 +127,7 @@ pub fn remove_keys(doc: u32, handle: u32, key: &[u8]) -> f64 {
 /// The fields of a struct that also hold data of another type, as far as so many samples show.
 #[wasm_bindgen]
 pub fn other_types(doc: u32, handle: u32, samples: u32) -> Vec<u8> {
-    with_view(doc, handle, &mut |_, view, out| {
+    with_view(doc, handle, &mut |view, out| {
         for (name, kind) in view.fields_of_other_types(samples as usize) {
             out.u8(kind as u8);
             out.bytes(name.as_bytes());
@@ -187,14 +163,14 @@ pub fn compare(data: &[u8]) -> Vec<u8> {
     })
 }
 
-type Answer<'f> = dyn FnMut(&Doc, View<'_>, &mut Out) -> Result<(), Code> + 'f;
+type Answer<'f> = dyn FnMut(View<'_>, &mut Out) -> Result<(), Code> + 'f;
 
 fn with_view(doc: u32, handle: u32, answer: &mut Answer<'_>) -> Vec<u8> {
-    bytes(|out| with_draft(doc, |doc| answer(doc, doc.view(handle)?, out)))
+    bytes(|out| with_draft(doc, |doc| answer(doc.view(handle)?, out)))
 }
 
 impl Doc {
-    fn view(&self, handle: u32) -> Result<View<'_>, Code> {
+    pub(crate) fn view(&self, handle: u32) -> Result<View<'_>, Code> {
         let root = View::new(&self.shape, Stored::Record(self.data()));
         let path = self.handles.path(handle)?;
         path.iter().try_fold(root, |at, step| at.below(step).or_else(|| at.empty_below(step))).ok_or(Code::Schema)

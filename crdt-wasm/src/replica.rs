@@ -1,9 +1,9 @@
 //! One document: a replica, the handles into it, and what waits to be told.
 
+use std::rc::Rc;
+
 use crdt_sync::crdt_core::plain::{Shape, Type};
-use crdt_sync::crdt_core::{
-    Delta, Document, Dot, DotSet, Float, History, Kind, Path, ReplicaId, Step, Timestamp, Value,
-};
+use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, Float, History, Kind, Path, ReplicaId, Timestamp, Value};
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
 use crate::acks::Acks;
@@ -13,7 +13,8 @@ use crate::code::Code;
 use crate::convert::{self, Out};
 use crate::draft::Trial;
 use crate::edit::{Op, apply};
-use crate::handle::{Handle, Handles, Name};
+use crate::handle::{Handle, Handles, Name, path_of};
+use crate::planned::Plan;
 use crate::read::{self, Place};
 use crate::rows::{self, Stored};
 use crate::table::{NEVER, Table};
@@ -35,6 +36,8 @@ const WHOLE: u32 = 0x100;
 /// What `set_changes` may ask for. Any other number asks for places.
 const CHANGES: u32 = 1;
 const NOTHING: u32 = 2;
+/// Changes, but a new item is only one of them, whatever it holds.
+const OUTLINE: u32 = 3;
 
 /// How far another clock may be ahead before it is not followed: browsers' clocks are set by people.
 const SKEW_MS_MAX: u64 = 60_000;
@@ -56,7 +59,9 @@ const BATCH_BYTES: usize = 24 << 10;
 pub(crate) struct Doc {
     pub(crate) replica: Replica<Document>,
     pub(crate) handles: Handles,
-    pub(crate) shape: Shape,
+    pub(crate) shape: Rc<Shape>,
+    /// What was planned in this batch and is not written yet.
+    pub(crate) plans: Vec<Plan>,
     pub(crate) now: Now,
     /// Tells this run of the document from all others in the names of rows.
     pub(crate) run: u64,
@@ -67,6 +72,7 @@ pub(crate) struct Doc {
     pub(crate) deltas: Option<PeerId>,
     /// What the edits of this batch touch; none if nobody wants to know.
     touched: Option<Touched>,
+    is_outline: bool,
     written: rows::Written,
     /// The counter of the last dot before the first edit of this batch.
     pub(crate) before: Option<u64>,
@@ -129,7 +135,8 @@ impl Doc {
         let mut doc = Self {
             replica,
             handles: Handles::new(),
-            shape: Shape::new(Type::Any),
+            shape: Rc::new(Shape::new(Type::Any)),
+            plans: Vec::new(),
             now,
             // Not what drives the machine, and drawn by the same call.
             run: part(8).rotate_left(17) ^ part(16),
@@ -137,6 +144,7 @@ impl Doc {
             links: 0,
             deltas: None,
             touched: Some(Touched::default()),
+            is_outline: false,
             written,
             before: None,
             histories: Table::new(),
@@ -242,10 +250,10 @@ impl Doc {
         self.settle();
     }
 
-    /// The handle of a child, held.
+    /// The lasting handle of a child.
     pub(crate) fn field(&mut self, parent: u32, key: &[u8], kind: u32) -> Result<u32, Code> {
         let (name, kind, is_whole) = self.child(parent, key, kind)?;
-        // What holds what passes would outlast it.
+        // It would outlast its parent.
         if parent >= NEVER {
             return Err(Code::Disposed);
         }
@@ -305,41 +313,14 @@ impl Doc {
         if self.before.is_none() && self.is_window_full() {
             return Err(Code::Unavailable);
         }
-        let kind = self.handles.get(handle)?.kind;
         let item = if let Op::Arrange { from: Some(from), .. } = op { self.item_at(handle, *from)? } else { None };
-        if let Some(touched) = &mut self.touched {
-            // What it changes is told at the end, when that number may mean another place.
-            if handle >= NEVER {
-                return Err(Code::Disposed);
-            }
-            let step = match (op, kind) {
-                (Op::Insert(value) | Op::Remove(value, _), Kind::GSet | Kind::OrSet | Kind::RwSet) => {
-                    Some(Step::Element((*value).clone()))
-                }
-                (
-                    Op::Insert(key) | Op::Remove(key, _) | Op::RemoveKind(key, _) | Op::WriteEntry(key, ..),
-                    Kind::OrMap | Kind::LwwMap,
-                ) => Some(Step::Key((*key).clone())),
-                _ => item.map(|id| Step::Item { id, index: None }),
-            };
-            if let Op::Arrange { from: None, .. } | Op::Json(..) = op {
-                // Nothing that is there becomes different by a new item. JSON is told by its places.
-                touched.note_keys(self.replica.state(), &mut self.handles, handle)?;
-            } else if let Op::Tree(op) = op {
-                touched.note_nodes(self.replica.state(), &mut self.handles, handle, *op)?;
-            } else {
-                touched.note(self.replica.state(), &mut self.handles, handle, step)?;
-            }
-        }
-        let at_stake = self.touched.as_ref().map(|_| self.items_at_stake(handle, op, item)).transpose()?;
+        let way = self.handles.way(handle)?;
+        let touched = self.touched.as_mut().filter(|touched| !touched.skips(&way));
+        let is_told = touched.map(|touched| touched.note(self.replica.state(), &way, op, item)).is_some();
+        let at_stake = if is_told { self.items_at_stake(handle, op, item)? } else { Vec::new() };
+        let len = if let (Op::Splice(_), true) = (op, is_told) { self.place(handle)?.map_or(0, Place::len) } else { 0 };
         let before = self.own_last();
         self.before.get_or_insert(before);
-        let len = if let (Op::Splice(_), Some(_)) = (op, &self.touched) {
-            self.place(handle)?.map_or(0, Place::len)
-        } else {
-            0
-        };
-        let way: Vec<&Handle> = self.handles.way(handle)?;
         let history = self.histories.get_mut(self.recording);
         let (noted, _) = self.replica.try_edit(self.now, |root| match history {
             Some(history) => {
@@ -351,29 +332,35 @@ impl Doc {
             noted.join();
         }
         let changed = self.own_last() > before;
-        let placed = if let Op::Arrange { to: Some(to), .. } = op {
-            self.item_at(handle, *to)?
-        } else {
-            self.created(handle, op)?
-        };
-        let steps = at_stake.map(|at_stake| self.list_steps(handle, op, item.or(placed), at_stake)).transpose()?;
-        if let Some(touched) = &mut self.touched {
-            touched.steps.extend(steps.unwrap_or_default());
+        if is_told {
+            let placed = self.placed(handle, op)?;
+            let steps = self.list_steps(handle, op, item.or(placed), at_stake)?;
+            let touched = self.touched.get_or_insert_default();
+            touched.steps.extend(steps);
             if let Op::Splice(splices) = op {
-                touched.note_splices(self.handles.path(handle)?, len, splices);
+                touched.note_splices(path_of(&way), len, splices);
             }
             if let Some(id) = placed {
-                touched.note_item(&mut self.handles, handle, id, item.is_none())?;
+                touched.note_item(&way, id, item.is_none());
+                if self.is_outline && item.is_none() {
+                    touched.whole.insert(id);
+                }
             }
         }
         self.settle();
         Ok(changed)
     }
 
+    /// The item that an edit has just put at an index, or the node that it has created.
+    pub(crate) fn placed(&self, handle: u32, op: &Op<'_>) -> Result<Option<Dot>, Code> {
+        if let Op::Arrange { to: Some(to), .. } = op { self.item_at(handle, *to) } else { self.created(handle, op) }
+    }
+
     /// Notes that an edit has written at a path in JSON.
     pub(crate) fn note_place(&mut self, handle: u32, below: Path) -> Result<(), Code> {
-        if let (Some(touched), None) = (&mut self.touched, &self.trial) {
-            touched.json.push(change::at([self.handles.path(handle)?, below].concat()));
+        let way = self.handles.way(handle)?;
+        if let Some(touched) = self.touched.as_mut().filter(|touched| self.trial.is_none() && !touched.skips(&way)) {
+            touched.json.push(change::at([path_of(&way), below].concat()));
         }
         Ok(())
     }
@@ -393,20 +380,21 @@ impl Doc {
 
     /// Sets whether it is said what changed, just where, or neither; from now on, within a batch.
     pub(crate) fn set_changes(&mut self, report: u32) {
-        self.replica.report_changes(report == CHANGES);
+        self.is_outline = report == OUTLINE;
+        self.replica.report_changes(report == CHANGES || self.is_outline);
+        self.replica.report_details(!self.is_outline);
         self.replica.report_places(report != NOTHING);
-        if report == CHANGES {
-            self.touched.get_or_insert_default();
-        } else if let Some(touched) = self.touched.take() {
-            touched.release(&mut self.handles);
+        match report {
+            CHANGES => self.touched.get_or_insert_default().whole = DotSet::new(),
+            OUTLINE => _ = self.touched.get_or_insert_default(),
+            _ => self.touched = None,
         }
     }
 
     /// Ends a batch of which nothing is to be told; answers the counter of its last edit, 0 if it made none.
     pub(crate) fn end(&mut self) -> u64 {
-        if let Some(touched) = self.touched.as_mut().map(core::mem::take) {
-            touched.release(&mut self.handles);
-        }
+        self.touched.as_mut().map(core::mem::take);
+        self.plans.clear();
         self.replica.flush_if_full(RECORD_BYTES, self.now);
         self.settle();
         let last = self.own_last();
@@ -416,8 +404,9 @@ impl Doc {
     /// Ends a batch: what it changed, and how it is named.
     pub(crate) fn commit(&mut self, flush: bool, out: &mut Out) -> Result<(), Code> {
         let before = self.before.take();
-        let mut touched = self.touched.as_mut().map(core::mem::take).unwrap_or_default();
-        let changes = touched.changes(self.replica.state(), &self.handles)?;
+        let touched = self.touched.as_mut().map(core::mem::take).unwrap_or_default();
+        let changes = touched.changes(self.replica.state(), !self.is_outline);
+        self.plans.clear();
         let ticket = self.replica.ticket();
         if flush {
             self.replica.flush(self.now);
@@ -430,7 +419,6 @@ impl Doc {
         out.count(before.unwrap_or(last) + 1);
         out.count(last);
         change::write(&changes, &self.handles, out);
-        touched.release(&mut self.handles);
         Ok(())
     }
 

@@ -200,7 +200,7 @@ pub fn set_deltas(doc: u32, on: u32) -> f64 {
     done(with(doc, |doc| Ok(doc.set_deltas(on != 0))))
 }
 
-/// The handle of a child.
+/// The handle of a child, for as long as the document lives.
 #[wasm_bindgen]
 pub fn field(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
     number(with_draft(doc, |doc| doc.field(parent, key, kind)).map(f64::from))
@@ -210,12 +210,6 @@ pub fn field(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
 #[wasm_bindgen]
 pub fn pass(doc: u32, parent: u32, key: &[u8], kind: u32) -> f64 {
     number(with_draft(doc, |doc| doc.pass(parent, key, kind)).map(f64::from))
-}
-
-/// Holds a handle once less.
-#[wasm_bindgen]
-pub fn release(doc: u32, handle: u32) -> f64 {
-    done(with_draft(doc, |doc| doc.handles.release(handle)))
 }
 
 /// Sets the time of the edits that follow.

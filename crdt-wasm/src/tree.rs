@@ -120,7 +120,7 @@ impl TreeOp {
 }
 
 impl Doc {
-    fn tree(&self, handle: u32) -> Result<Option<&DocumentTree>, Code> {
+    pub(crate) fn tree(&self, handle: u32) -> Result<Option<&DocumentTree>, Code> {
         Ok(if let Some(Place::Tree(tree)) = self.place_of(handle, |kind| kind == Kind::Tree)? {
             Some(tree)
         } else {

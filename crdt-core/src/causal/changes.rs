@@ -65,6 +65,12 @@ impl<S: DotStore> Causal<S> {
     /// If items of lists came, went or moved, the place of one of them follows. [Indexes](Observed::Index) hold for one merge.
     /// Where changes and places of several merges stand in a row, this tells where each merge ends.
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
+        self.merge_reporting(delta, true)
+    }
+
+    /// The same. Without `is_detailed`, an item of a list that this state has never seen is one change, whatever it holds.
+    #[doc(hidden)]
+    pub fn merge_reporting(&mut self, delta: &Delta<S>, is_detailed: bool) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<Key, Touched<S>>::new();
         let gone = OnceCell::new();
@@ -98,7 +104,15 @@ impl<S: DotStore> Causal<S> {
                     continue;
                 }
                 let around = kinds[..list].to_vec();
-                places.entry((path[..=item].to_vec(), Kind::List, around)).or_insert_with(|| touch(Some(item)));
+                let touched =
+                    places.entry((path[..=item].to_vec(), Kind::List, around)).or_insert_with(|| touch(Some(item)));
+                if !is_detailed
+                    && list + 1 < kinds.len()
+                    && touched.before == Observed::Absent
+                    && matches!(path[item], Step::Item { id, .. } if !self.seen.contains(id))
+                {
+                    return Kind::Record;
+                }
             }
             let kind = kinds.pop().unwrap_or(S::KIND);
             if kind == Kind::List {

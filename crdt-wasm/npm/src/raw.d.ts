@@ -30,7 +30,6 @@ export function set_deltas(doc: number, on: number): number;
 
 export function pass(doc: number, parent: number, key: Uint8Array, kind: number): number;
 export function field(doc: number, parent: number, key: Uint8Array, kind: number): number;
-export function release(doc: number, handle: number): number;
 
 export function begin(doc: number, steady: number, wall: number): number;
 export function add(doc: number, handle: number, by: number): number;
@@ -89,7 +88,7 @@ export function set_shape(doc: number, shape: Uint8Array): number;
 export function read_plain(doc: number, handle: number, path: Uint8Array): Bytes;
 export function read_items(doc: number, handle: number): Bytes;
 export function plan(doc: number, handle: number, wish: number, base: Uint8Array, next: Uint8Array): Bytes;
-export function write_json(doc: number, handle: number, write: Uint8Array): Bytes;
+export function write_planned(doc: number, handle: number, plan: number, is_json: number): Bytes;
 export function remove_keys(doc: number, handle: number, key: Uint8Array): number;
 export function other_types(doc: number, handle: number, samples: number): Bytes;
 export function compare(data: Uint8Array): Bytes;

@@ -24,7 +24,7 @@ const FAULTS = [
   ["texts are ordered as the language does it", "base/values.js", "return (isHalf(a) ? a + 0x1_0000 : a) - (isHalf(b) ? b + 0x1_0000 : b);", "return a - b;", "values", "the order of names"],
   ["half characters are let through", "base/values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
   ["dropped documents are kept", "seam/machine.js", "dropped?.register(", "void (", "leak", "documents that were only dropped"],
-  ["used handles are kept", "fields/core.js", "seam.release(this.doc, handle);", "void 0;", "leak", "keys that were touched"],
+  ["used handles are kept", "fields/base.js", "seam.pass(", "seam.field(", "leak", "keys that were touched"],
   ["a port that is closed is forgotten to be told", "document/link.js", "if (frame === null)", "if (false)", "link", "two documents on a message channel"],
 ];
 

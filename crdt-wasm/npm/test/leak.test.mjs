@@ -47,7 +47,6 @@ test("documents that were only dropped are freed by the collector", async () => 
 
 test("keys that were touched and dropped leave nothing", async () => {
   const doc = make();
-  // Where somebody listens, places have handles until the end of the edit.
   const watched = make();
   watched.onChange(() => {});
   const touch = async (count) => {

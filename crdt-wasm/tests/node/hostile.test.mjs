@@ -85,8 +85,7 @@ test("no bytes make memory grow by more than sixteen times their length", () => 
 
 test("numbers that were never given out, or were given back, are refused by every function", () => {
   const doc = open();
-  const field = raw.field(doc, 0, utf8("n"), 2);
-  raw.release(doc, field);
+  raw.field(doc, 0, utf8("n"), 2);
   raw.dispose(doc);
   const empty = new Uint8Array();
   for (const number of [doc, doc + 1, 0xffff_ffff, 12_345]) {

@@ -32,11 +32,9 @@ test("a document that lives for long, with all its elements coming and going, do
   const cart = raw.field(doc, 0, utf8("cart"), 12);
   const round = (n) => {
     const key = value(`sku ${n % 50}`);
-    const line = raw.field(doc, cart, key, 14);
-    const qty = raw.field(doc, line, utf8("qty"), 4);
+    const line = raw.pass(doc, cart, key, 14);
+    const qty = raw.pass(doc, line, utf8("qty"), 4);
     raw.add(doc, qty, 1);
-    raw.release(doc, qty);
-    raw.release(doc, line);
     if (n % 3 === 0) raw.remove(doc, cart, key);
     answer(raw.commit(doc, n % 10 === 0 ? 1 : 0));
     answer(raw.poll(doc, n, 0));

@@ -158,19 +158,15 @@ fn a_batch_says_once_what_differs_between_its_start_and_its_end() {
     assert_eq!(changes.len(), 2);
 }
 
-// A page lets go of a field as soon as nobody holds it, which may be before the batch ends.
 #[test]
-fn a_handle_that_is_let_go_within_a_batch_is_told_of_all_the_same() {
+fn a_change_at_a_place_that_was_only_passed_is_told_from_the_handle_above() {
     let page = Page::open(1, MEMORY);
-    let line = page.key(page.field(0, "cart", OR_MAP), "sku-1", RECORD);
-    let qty = page.field(line, "qty", COUNTER);
-    ok(crdt_wasm::add(page.doc, qty, 1.0));
-    for handle in [qty, line] {
-        ok(crdt_wasm::release(page.doc, handle));
-    }
+    let cart = page.field(0, "cart", OR_MAP);
+    let line = ok(crdt_wasm::pass(page.doc, cart, &value("sku-1"), RECORD));
+    ok(crdt_wasm::add(page.doc, ok(crdt_wasm::pass(page.doc, line, b"qty", COUNTER)), 1.0));
+    ok(crdt_wasm::pass(page.doc, cart, &value("another"), RECORD));
     let changes = page.commit();
-    assert!(changes.iter().any(|change| change.handle == qty && change.after[0] == 4), "{changes:?}");
-    assert_eq!(crdt_wasm::read(page.doc, qty), [2], "it is gone afterwards");
+    assert!(changes.iter().any(|change| change.handle == cart && change.after[0] == 4), "{changes:?}");
 }
 
 #[test]
@@ -417,28 +413,14 @@ fn bytes_of_another_document_are_refused() {
 }
 
 #[test]
-fn stale_numbers_are_refused_and_touching_keys_leaves_the_table_flat() {
+fn unknown_and_stale_numbers_are_refused() {
     let page = Page::open(1, MEMORY);
     let cart = page.field(0, "cart", OR_MAP);
-    let mut stale = Vec::new();
-    for key in 0..100_000 {
-        let line = page.key(cart, key, RECORD);
-        let qty = page.field(line, "qty", COUNTER);
-        ok(crdt_wasm::release(page.doc, line));
-        ok(crdt_wasm::release(page.doc, qty));
-        if key % 10_000 == 0 {
-            stale.extend([line, qty]);
-        }
-    }
-    for handle in stale {
+    for handle in [cart + 1, u32::MAX] {
         assert_eq!(crdt_wasm::add(page.doc, handle, 1.0), DISPOSED);
-        assert_eq!(crdt_wasm::release(page.doc, handle), DISPOSED);
         assert_eq!(crdt_wasm::read(page.doc, handle), [2]);
         assert!(crdt_wasm::counter(page.doc, handle).is_nan());
     }
-    // 4,096 uses of each of two slots at a time.
-    let fresh = page.key(cart, "new", COUNTER);
-    assert!(fresh & ((1 << 20) - 1) < 64, "{fresh:#x}");
     let doc = page.doc;
     drop(page);
     assert_eq!(crdt_wasm::begin(doc, 0.0, 0.0), DISPOSED);
@@ -512,7 +494,7 @@ fn a_place_that_is_only_passed_is_good_until_the_next_one() {
         let line = pass(cart, &value(key), RECORD);
         let quantity = pass(line, b"qty", COUNTER);
         assert_eq!(crdt_wasm::add(doc, quantity, 2.0), 1.0);
-        assert_eq!((crdt_wasm::counter(doc, quantity), crdt_wasm::release(doc, quantity)), (2.0, 0.0));
+        assert_eq!(crdt_wasm::counter(doc, quantity), 2.0);
         let note = pass(line, b"note", MV);
         assert_eq!(crdt_wasm::write(doc, note, &value("fresh")), 1.0);
         assert_eq!(crdt_wasm::add(doc, quantity, 1.0), SCHEMA, "that number is another place now");
@@ -523,13 +505,9 @@ fn a_place_that_is_only_passed_is_good_until_the_next_one() {
     assert_eq!(crdt_wasm::counter(doc, page.field(line, "qty", COUNTER)), 2.0);
     assert_ne!(crdt_wasm::pass(doc, 0, b"cart", OR_SET), SCHEMA, "another kind under that name is another field");
     assert_eq!(crdt_wasm::pass(doc, cart, &value("k"), PN_COUNTER), SCHEMA);
-    // Of what is passed nothing can be held, and nothing can be told afterwards.
+    // No lasting handle lies below what is passed.
     let line = pass(cart, &value("milk"), RECORD);
     assert_eq!(crdt_wasm::field(doc, line, b"qty", COUNTER), DISPOSED);
-    ok(crdt_wasm::set_changes(doc, 1));
-    let quantity = pass(line, b"qty", COUNTER);
-    assert_eq!(crdt_wasm::add(doc, quantity, 1.0), DISPOSED);
-    assert_eq!(crdt_wasm::counter(doc, quantity), 2.0);
 }
 
 #[test]

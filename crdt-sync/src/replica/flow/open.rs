@@ -113,6 +113,7 @@ impl<S: DotStore> Replica<S> {
             order: Order::load(loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
+            is_detailed: true,
             quota: Quota::default(),
             conflicts: None,
             events: VecDeque::new(),

@@ -319,7 +319,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn merge_changes(&mut self, delta: &crdt_core::Delta<S>) -> Vec<Change> {
         #[cfg(feature = "feed")]
         let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
-        let (mut changes, unseen) = self.state.merge_changes_and_unseen(delta);
+        let (mut changes, unseen) = self.state.merge_reporting(delta, self.is_detailed);
         #[cfg(feature = "feed")]
         if let Some(fresh) = fresh {
             self.journal.push_to_feed(&fresh, &changes);
@@ -357,6 +357,12 @@ impl<S: DotStore> Replica<S> {
     /// [`Config::report_changes`](crate::Config::report_changes).
     pub fn report_changes(&mut self, wanted: bool) {
         self.config.report_changes = wanted;
+    }
+
+    /// Sets whether changes list what lies in a new item of a list, or only that item.
+    #[doc(hidden)]
+    pub fn report_details(&mut self, wanted: bool) {
+        self.is_detailed = wanted;
     }
 
     /// Sets whether [`Event::Changed`] lists the places that may look different; see

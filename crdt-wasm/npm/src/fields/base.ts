@@ -122,14 +122,15 @@ export abstract class Base<V> implements Field<V> {
   }
 
   #listen(listener: () => void): () => void {
+    if (this.whyGone()) this.core.awaited.add(this as Base<unknown>);
     const all = (this.#read.listeners ??= new Listeners());
     const end = all.add(listener);
     // What is listened to may not be collected: the parent knows it by its key alone.
     this.core.watched.add(this as Base<unknown>);
-    this.core.listen();
+    this.core.watch();
     return () => {
       end();
-      if (all.empty) this.core.watched.delete(this as Base<unknown>);
+      if (all.empty) for (const places of [this.core.watched, this.core.awaited]) places.delete(this as Base<unknown>);
       this.core.listen();
     };
   }
@@ -240,13 +241,7 @@ export abstract class Base<V> implements Field<V> {
       // A move may have arrived, and not be told yet.
       core.machine.catchUp();
       this.followMoves();
-      if (!core.holds) return f(ok(seam.pass(core.doc, parent, this.key, codeOf(this.type))));
-      const handle = ok(seam.field(core.doc, parent, this.key, codeOf(this.type)));
-      try {
-        return f(handle);
-      } finally {
-        core.release(handle, this as Base<unknown>);
-      }
+      return f(ok(seam.pass(core.doc, parent, this.key, codeOf(this.type))));
     });
   }
 

@@ -65,6 +65,8 @@ const enum Report {
   Places,
   Changes,
   Nothing,
+  /** Changes, but a new item is only one. */
+  Outline,
 }
 
 /** Places where something is different, and what was replaced there, if it is a text. */
@@ -87,6 +89,8 @@ export class Core {
   readonly nodes = new Map<number, Base<unknown>>();
   /** Places that somebody listens to. */
   readonly watched = new Set<Base<unknown>>();
+  /** Those of them that lay in no item yet, or no more. They need to hear what it holds when it comes. */
+  readonly awaited = new Set<Base<unknown>>();
   readonly root: StructField;
   /** Nothing is edited any more: it is being closed. */
   closed = false;
@@ -122,7 +126,7 @@ export class Core {
   /** Whether a field may keep something that it has read. Until then, no field has to know where others edit. */
   #remembers = false;
   #report = Report.Nothing;
-  /** Counts how often that was switched. */
+  /** Grows whenever changes have gone unreported. */
   #era = 0;
   /** How many batches of changes came from Rust, apart from those of edits. */
   #taken = 0;
@@ -130,8 +134,8 @@ export class Core {
   #origin: unknown;
   /** What was not told yet to all. It is in the document already. */
   readonly batches: { places: Places; batch: Batch }[] = [];
-  /** Handles used by the edit under way. What it changed is told by them. */
-  readonly #used: number[] = [];
+  /** Whether somebody began to listen within this edit: perhaps to a part of an item that it has made. */
+  #isWatchedAnew = false;
   #delivering = false;
 
   constructor(
@@ -162,7 +166,7 @@ export class Core {
   /** The same places in a document that was opened anew: all of them may hold something else now. */
   reopen(): void {
     this.nodes.clear();
-    this.#used.length = this.#taken = 0;
+    this.#taken = 0;
     const hold = (at: StructField): void => {
       this.nodes.set(at.handle as number, at as Base<unknown>);
       for (const name of Object.keys(at.type.fields as Schema)) {
@@ -199,17 +203,6 @@ export class Core {
     const above = up.type.kind === "struct" ? up.handle : undefined;
     const handle = above === undefined ? undefined : ok(seam.field(this.doc, above, key, codeOf(type)));
     return new Class(this, up, name, key, type, handle);
-  }
-
-  /** Whether handles are needed until the end of the edit: what it changed is told by them. */
-  get holds(): boolean {
-    return this.#depth > 0 && this.#telltale && !this.#group;
-  }
-
-  /** A handle is not needed any more after this edit. */
-  release(handle: number, at: Base<unknown>): void {
-    this.nodes.set(handle, at.known() ?? at);
-    this.#used.push(handle);
   }
 
   /** Whether a value that was read may be shown. */
@@ -303,14 +296,10 @@ export class Core {
     // The edit may have disposed of it.
     if (!this.machine.usable) return;
     const told = this.#telltale || this.eager || this.stores ? this.#finish(origin) : this.#end(origin);
-    while (this.#used.length > 0) {
-      const handle = this.#used.pop() as number;
-      this.nodes.delete(handle);
-      seam.release(this.doc, handle);
-    }
     const stale = this.histories.map((history) => history.ended());
     if (told || this.batches.length > 0) this.deliver();
     for (const listeners of stale) listeners?.emit();
+    if (this.#isWatchedAnew) this.watch();
     this.machine.wake();
   }
 
@@ -339,18 +328,24 @@ export class Core {
     this.listen();
   }
 
+  /** A place is listened to from now on, or an edit has ended in which that began. */
+  watch(): void {
+    this.#isWatchedAnew = this.isEditing;
+    this.listen();
+  }
+
   /** Somebody listens now, or nobody any more. */
   listen(): void {
     if (this.#wanted === this.#report || !this.#catchUp()) return;
     const wanted = this.#wanted;
     ok(seam.set_changes(this.doc, wanted));
+    if (!this.#telltale) this.#era++;
     this.#report = wanted;
-    this.#era++;
   }
 
   get #wanted(): Report {
-    const isHeard = this.#isLarge || this.watched.size > 0 || this.#telling !== undefined;
-    return isHeard ? Report.Changes : this.#remembers ? Report.Places : Report.Nothing;
+    if (this.#telling || this.#isWatchedAnew || this.awaited.size > 0) return Report.Changes;
+    return this.#isLarge || this.watched.size > 0 ? Report.Outline : this.#remembers ? Report.Places : Report.Nothing;
   }
 
   /** Tells what has arrived, before anything is switched: listeners run then, and may subscribe, read or dispose. */
@@ -378,7 +373,7 @@ export class Core {
 
   /** Whether Rust looks at what edits touch. */
   get #telltale(): boolean {
-    return this.#report === Report.Changes;
+    return this.#report === Report.Changes || this.#report === Report.Outline;
   }
 
   /**

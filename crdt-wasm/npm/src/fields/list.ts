@@ -145,8 +145,8 @@ export class ListField<F, S> extends Entries<readonly S[], S, string> implements
   #insert(index: number, fill: unknown, more: unknown[]): Item<F> {
     const isData = typeof fill !== "function" && fill !== undefined && fill !== null;
     if (isData && more.length > 0) throw this.refusal("BAD_VALUE", "push and insert take one item at a time");
-    const write = isData ? planItem(this, this.#checked(index), fill) : undefined;
     return this.core.step(() => {
+      const write = isData ? planItem(this, this.#checked(index), fill) : undefined;
       const id = this.#ownId(this.#arrange(-1, this.#checked(index)));
       const item = this.get(id);
       try {

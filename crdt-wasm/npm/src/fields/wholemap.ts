@@ -16,8 +16,8 @@ export class WholeMap<F, S, K extends string | number = string, L extends boolea
    */
   set(key: K, data?: Plain<F>): F {
     const bytes = this.bytesOf(key);
-    const write = planItem(this, key, data);
     return this.core.step(() => {
+      const write = planItem(this, key, data);
       this.edit((doc, handle) => seam.insert(doc, handle, bytes));
       const known = this.known();
       known?.note(key);

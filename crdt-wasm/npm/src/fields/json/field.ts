@@ -58,11 +58,11 @@ export class JsonRoot extends Base<JsonObject> {
     });
   }
 
-  /** @internal Makes a planned edit. @returns whether it removed a value. */
-  write(planned: Uint8Array): boolean {
+  /** @internal Makes the next edit of a plan. @returns whether it removed a value. */
+  write(planned: number): boolean {
     let hasRemoved = false;
     this.edit((doc, handle) => {
-      const from = answerOf(seam.write_json(doc, handle, planned));
+      const from = answerOf(seam.write_planned(doc, handle, planned, 1));
       hasRemoved = from.byte() === 1;
       (this.known() as JsonRoot | undefined)?.noteAt(readPath(from));
       return 1;

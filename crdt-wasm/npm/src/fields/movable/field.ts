@@ -97,8 +97,8 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   create(parent: TreeParent, fill?: unknown, index = this.#count(parent)): Item<F> {
     if (typeof index !== "number") throw this.refusal("BAD_VALUE", "create takes a parent, then the data, then an index");
     if (parent === "strays") throw this.refusal("OUT_OF_RANGE", '"strays" is no parent that takes nodes');
-    const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
     return this.core.step(() => {
+      const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
       const id = this.#change(Action.Create, "root", parent, index) as string;
       const node = this.get(id);
       try {
@@ -110,11 +110,6 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
       }
       return node;
     });
-  }
-
-  /** @internal An empty node, which may be a stray. */
-  createPlanned(parent: TreeParent, index = this.#count(parent)): string {
-    return this.#change(Action.Create, "root", parent, index) as string;
   }
 
   /** Whether {@link move} takes these: both exist, and the parent is not the node or below it. */

@@ -1,4 +1,5 @@
 // crdt-core turns plain data into edits. They are made here through the fields, which keep snapshots and histories up to date.
+// New items and the places in JSON have no such objects: Rust keeps those edits, and makes each run of them in one call.
 import { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
 import { answerOf, refused, seam } from "../../seam/wasm.js";
@@ -40,10 +41,11 @@ const enum Op {
   Insert,
   Put,
   Remove,
-  Create,
+  NewItems,
   Move,
   Foreign,
   Dropped,
+  Json,
 }
 
 /** The nth item that a plan creates has the id `NEW:n` in it. */
@@ -75,7 +77,7 @@ export function assign(field: Base<unknown>, data: unknown, options: AssignOptio
   });
 }
 
-/** Plans the content of a new item of a list or map. */
+/** Plans the content of a new item of a list or map. The plan lasts until the edit ends. */
 export function planItem(container: Base<unknown>, name: Key, data: unknown): Plan | undefined {
   if (data === undefined) return undefined;
   const at = Spot.of(container).below(name);
@@ -97,17 +99,17 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
   const writes: (readonly [RawStep[], Uint8Array | ((field: RichTextField) => void)])[] = [];
   while (!from.done) {
     const [path, bytes] = [readPath(from), from.block()];
-    if (bytes[0] === 0 && bytes[1] === Op.Dropped) {
-      const rest = new Reader(bytes, 2);
+    if (bytes[0] === Op.Dropped) {
+      const rest = new Reader(bytes, 1);
       const [names, type] = named(at.type, [...path, readStep(rest)].map(({ value }) => value));
       dropped?.push([[...at.path, ...names], assignable(type, readData(rest))]);
       continue;
     }
-    if (bytes[0] !== 0 || bytes[1] !== Op.Foreign) {
+    if (bytes[0] !== Op.Foreign) {
       writes.push([path, bytes]);
       continue;
     }
-    const numbers = new Reader(bytes, 2);
+    const numbers = new Reader(bytes, 1);
     const [was, is] = [base.rich[readIndex(numbers)], next.rich[readIndex(numbers)]];
     const write = planRichText((is ?? was)?.[0] ?? at, [was?.[1], wish === Wish.Assign ? path.reduce(below, asked).current() : undefined, is?.[1]]);
     if (write) writes.push([path, write]);
@@ -117,8 +119,8 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     for (const [path, write] of writes) {
       const field = path.reduce(below, root);
       if (typeof write === "function") write(field as RichTextField);
-      else if (field.type.json) hasRemoved = (field as JsonRoot).write(write);
-      else edit(field, new Reader(write, 1), idOf, created);
+      else if (write[0] === Op.Json) hasRemoved = (field as JsonRoot).write(new Reader(write, 1).u32());
+      else edit(field, new Reader(write), idOf, created);
     }
     return hasRemoved;
   };
@@ -126,8 +128,16 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
 
 function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, created: string[]): unknown {
   const [list, tree] = [field as ListField<unknown, unknown>, field.type.kind === "tree" ? (field as TreeField<unknown, unknown>) : undefined];
-  const op = from.byte();
-  switch (op) {
+  switch (from.byte()) {
+    case Op.NewItems:
+      return field.edit((doc, handle) => {
+        const [made, known] = [answerOf(seam.write_planned(doc, handle, from.u32(), 0)), field.known()];
+        while (!made.done) {
+          created.push(readId(made));
+          if (made.byte() > 0) known?.note(created.at(-1) as string);
+        }
+        return 1;
+      });
     case Op.Add:
       return (field as Counter).by(from.float());
     case Op.Flag:
@@ -147,10 +157,8 @@ function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, 
       return tag === Step.Item ? list.remove(value as string) : (field as ValueSet<Value>).delete(value);
     }
     default: {
-      const [moved, parent, index] = [op === Op.Move && readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];
-      const orLast = index < 0 ? undefined : index;
-      if (moved) return tree ? tree.move(moved, parent, orLast) : list.move(moved, index);
-      return created.push(tree ? tree.createPlanned(parent, orLast) : list.insert(index).id);
+      const [moved, parent, index] = [readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];
+      return tree ? tree.move(moved, parent, index < 0 ? undefined : index) : list.move(moved, index);
     }
   }
 }
