@@ -149,7 +149,7 @@ pub(crate) struct Source {
 }
 
 /// The tokens that permit access to a document. If neither list is set, everybody who knows the name of the document may
-/// read and write. An empty list admits nobody.
+/// read and write. An empty list admits nobody by itself, but signed tokens and the hook still may.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[non_exhaustive]
