@@ -373,6 +373,26 @@ fn leaves_are_joined_when_little_is_left_in_them() {
     assert!(leaves > 200 && author.sequence.texts().count() < 40, "{} of {leaves}", author.sequence.texts().count());
 }
 
+#[test]
+fn pastes_of_any_length_leave_short_leaves_and_the_right_text() {
+    for seed in seeds(6) {
+        let (mut chance, mut author, mut model) = (Chance::new(seed), Author::new(1), Vec::<char>::new());
+        for _ in 0..30 {
+            let (at, len) = (chance.below(model.len() + 1), [1, 300, 700, 3_000, 70_000][chance.below(5)]);
+            let paste = Vec::from_iter((0..=chance.below(len)).map(|_| ['a', 'ö', '😀', '\n'][chance.below(4)]));
+            author.type_at(at, &String::from_iter(&paste));
+            model.splice(at..at, paste);
+            let at = chance.below(model.len());
+            let gone = at..model.len().min(at + 1 + chance.below(600));
+            author.remove(at, gone.len());
+            model.drain(gone);
+            assert_eq!(author.sequence.len().utf16, model.iter().map(|letter| letter.len_utf16()).sum::<usize>());
+        }
+        assert!(author.text() == String::from_iter(model), "seed {seed}");
+        assert!(author.sequence.texts().all(|leaf| leaf.chars().count() <= 768), "seed {seed}");
+    }
+}
+
 /// Its id would put it between them at the rank of the second one, too. But then no rank would be left between these two.
 #[test]
 fn a_writer_who_climbs_takes_a_rank_of_its_own() {
