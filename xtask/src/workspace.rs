@@ -28,12 +28,12 @@ pub(crate) fn build() -> Outcome {
 
 /// The step of `cargo xtask test`. In a whole run, earlier steps have built the package and the scenes.
 pub(crate) fn browsers(programs: Programs) -> Result<Verdict, Failure> {
-    run_tests(programs, &["together", "terminal"])
+    run_tests(programs, &["together", "offline", "terminal"])
 }
 
 /// The same, two tabs, the looks, and a large workspace. Leaves pictures in `target/screenshots`.
 pub(crate) fn check() -> Outcome {
-    match run_tests(Programs::Build, &["together", "terminal", "tabs", "looks", "large"])? {
+    match run_tests(Programs::Build, &["together", "offline", "terminal", "tabs", "looks", "large"])? {
         Verdict::Skipped(missing) => Err(Failure::new(missing)),
         _ => Ok(()),
     }

@@ -2,10 +2,12 @@ import { useDocument, useField } from "crdt-wasm/react";
 import { Menu, X } from "lucide-react";
 import { useEffect, useState } from "react";
 
+import { keepCopies } from "./data/copies";
 import { type WorkspaceDoc, workspaceSchema } from "./data/schema";
 import { useSession } from "./data/session";
 import { STARTER_WORKSPACE, useStarter } from "./data/starter";
 import { allNodes } from "./data/tree";
+import { Overruled } from "./overruled/Overruled";
 import { Page } from "./page/Page";
 import { linkTo, useRoute } from "./route";
 import { Connection } from "./shell/Connection";
@@ -26,6 +28,8 @@ function Shell({ workspace }: { workspace: WorkspaceDoc }) {
   const { key, isByKey, isHome } = useRoute(addresses);
   const node = key === undefined ? undefined : allNodes(pages).find(({ data }) => data.key === key);
   const [showsPages, setShowsPages] = useState(false);
+  const session = useSession();
+  useEffect(() => keepCopies(session, workspace), [session, workspace]);
 
   // An address may pass to another page while this one is being edited.
   const target = isHome ? pages.root[0]?.data.key : key;
@@ -39,9 +43,10 @@ function Shell({ workspace }: { workspace: WorkspaceDoc }) {
       <header className="top">
         <IconButton icon={showsPages ? X : Menu} label="List of pages" aria-expanded={showsPages} onClick={() => setShowsPages(!showsPages)} />
         <span className="where">{node?.data.title}</span>
-        <Connection />
+        <Connection workspace={workspace} />
       </header>
       <Sidebar pages={workspace.root.pages} current={node?.id} onLeave={() => setShowsPages(false)} />
+      <Overruled pages={workspace.root.pages} />
       <main>{node ? <Page key={key} workspace={workspace} node={node} /> : <p className="blank">{isWaiting ? "Loading…" : missing}</p>}</main>
     </div>
   );

@@ -38,4 +38,6 @@ function leave(deleted: Promise<unknown>) {
   );
 }
 
+// Only secure pages can have one: those from https or localhost.
+if (import.meta.env.PROD) void navigator.serviceWorker?.register("sw.js");
 void start();

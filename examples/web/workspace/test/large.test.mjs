@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { webSocket } from "crdt-wasm/connect";
 import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore } from "crdt-wasm/store";
+import { relayVersions } from "crdt-wasm/versions";
 import { runnerImport } from "vite";
 
 import { startRelay } from "../../../../crdt-wasm/npm/test/browser/relay.mjs";
@@ -26,11 +27,12 @@ async function fill(url) {
   await write("large/1", pageSchema, { body: many(2_000, (at) => `Paragraph ${at} has about as many words as one in the notes of a meeting.`).join("\n") });
   await write("large/2", pageSchema, { board: { root: many(4, column) } });
   await documents.whenSynced({ within: 200_000 });
+  await relayVersions((await documents.open({ schema: pageSchema, documentId: "large/1" })).doc, { url }).save();
   await documents.dispose();
 }
 
 test("a large workspace works, also while its relay is down", async (context) => {
-  const relay = await startRelay('[log]\nlevel = "warn"\n');
+  const relay = await startRelay('[api]\n[versions]\n[log]\nlevel = "warn"\n');
   context.after(() => relay.stop());
   await fill(relay.url);
   const browser = await startChromium();

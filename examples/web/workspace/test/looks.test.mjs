@@ -31,9 +31,11 @@ test("all screens fit, and axe finds no barrier", async (context) => {
 
   await ada.click("Close", "Roadmap");
   await ada.find("Test on phones");
-  await ada.click("Online", "Actions for Test on phones");
+  await ada.click("History");
+  await ada.sees(".past ins", /Test on phones/);
+  await ada.click("Close", "Online", "Actions for Test on phones");
   await ada.inspect("board");
-  await ada.click("Move right", "History");
+  await ada.click("Move right", "Online", "History");
   await ada.sees(".past mark", ["moved from Doing"]);
   await ada.inspect("board-history");
   await ada.click("Close", "Log out");

@@ -2,9 +2,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer as createProxy, request } from "node:http";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { pipeline } from "node:stream";
 
 import { createServer, preview } from "vite";
 
@@ -36,4 +39,34 @@ export async function startVite(context, command, settings) {
   const server = command === "dev" ? await (await createServer(config)).listen() : await preview(config);
   context.after(() => server.close());
   return server.resolvedUrls.local[0];
+}
+
+/** A proxy on this machine, for the `options` of a browser context. While it is cut, not even a service worker reaches a server. */
+export async function startLine(context) {
+  const sockets = new Set();
+  let isCut = false;
+  const isOpenTo = (host) => !isCut && host.startsWith("127.0.0.1:");
+  const proxy = createProxy((asked, answer) => {
+    if (!isOpenTo(new URL(asked.url).host)) return answer.destroy();
+    const passed = request(asked.url, { method: asked.method, headers: asked.headers }, (got) => got.pipe(answer.writeHead(got.statusCode, got.headers)));
+    asked.pipe(passed).on("error", () => answer.destroy());
+  });
+  proxy.on("connection", (socket) => sockets.add(socket));
+  proxy.on("connect", ({ url }, socket) => {
+    socket.on("error", () => {});
+    if (!isOpenTo(url)) return socket.destroy();
+    socket.write("HTTP/1.1 200 OK\r\n\r\n");
+    pipeline(socket, connect(Number(url.split(":")[1]), "127.0.0.1"), socket, () => {});
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  const cut = () => {
+    isCut = true;
+    for (const socket of sockets) socket.destroy();
+  };
+  context.after(() => {
+    proxy.close();
+    cut();
+  });
+  const options = { proxyServer: `127.0.0.1:${proxy.address().port}`, proxyBypassList: ["<-loopback>"] };
+  return { options, cut, mend: () => (isCut = false) };
 }

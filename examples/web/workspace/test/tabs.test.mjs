@@ -35,21 +35,20 @@ test("tabs share their edits, the offline switch and the logout", async (context
 
   await ada.open("Roadmap");
   await ada.find("Done");
-  await ada.click("Online", "History");
+  await ada.click("History");
   await ada.enter("Name a new version", "Before");
-  await ada.click("Before", "Close");
+  await ada.click("Before", "Close", "Online");
   await ada.drag("Doing", "To do");
   await ada.click("Actions for Choose a name", "Move to the bin", "Actions for Done", "Move to the bin", "Deleted cards", "Restore Choose a name", "Close");
   await other.sees(".column h2", ["Doing", "To do"]);
   await other.sees(".column:first-child .face", /Choose a name$/);
   await other.sees(".status", ["Offline · 1 document saved here, unsent"]);
-  await ada.click("History");
+  await ada.click("Online", "History");
   await ada.sees(".past del", ["Done"]);
   await ada.click("Before", "Restore this version");
   await other.sees(".column h2", ["To do", "Doing", "Done"]);
   await other.sees(".column:last-child .face", ["Choose a name"]);
 
-  await ada.click("Online");
   await Promise.all([ada.synced(), other.synced()]);
   await ada.click("Log out", "Log out now");
   await Promise.all([ada.find("Your name"), other.find("Your name")]);

@@ -4,6 +4,9 @@ import { indexedDb } from "crdt-wasm/store";
 import { signIn } from "crdt-wasm/versions";
 import { createContext, use } from "react";
 
+import { holdUnsent, watchOverruled } from "../overruled/edits";
+import { localNames, readLocal, removeLocal, writeLocal } from "./local";
+
 /** What settings.json holds; see the README. */
 interface Settings {
   relay: string;
@@ -12,17 +15,14 @@ interface Settings {
   scenes?: string;
 }
 
-interface Session {
+export interface Session {
   user: string;
   settings: Settings;
   documents: Documents;
 }
 
-const USER = "workspace user";
-
-export const store = indexedDb();
-export const storedUser = () => localStorage.getItem(USER);
-export const storeUser = (user: string) => localStorage.setItem(USER, user);
+export const storedUser = () => readLocal("user");
+export const storeUser = (user: string) => writeLocal("user", user);
 export const documentIdOf = ({ workspace }: Settings, key = "") => `${workspace}/${key}`;
 
 export const SessionContext = createContext<Session | undefined>(undefined);
@@ -34,14 +34,17 @@ export async function startSession(user: string, onLogout: (deleted: Promise<unk
   if (!response.ok) throw new Error(`settings.json: status ${response.status}`);
   const settings: Settings = await response.json();
   const documents = await openDocuments({
-    store,
+    store: indexedDb(),
     server: webSocket(settings.relay, { token: settings.token }),
-    onOpen: (doc) => signIn(doc, user),
+    onOpen: (doc) => {
+      signIn(doc, user);
+      watchOverruled(doc);
+    },
   });
   const stop = documents.status.subscribe(() => {
     if (documents.status.snapshot().state !== "loggedOut") return;
     stop();
-    localStorage.removeItem(USER);
+    localNames().forEach(removeLocal);
     // Edits that another tab has made at the last moment are kept, and so is their user.
     onLogout(documents.logout().then(({ done }) => done || storeUser(user)));
   });
@@ -49,5 +52,7 @@ export async function startSession(user: string, onLogout: (deleted: Promise<unk
     const { storage, server } = documents.status.snapshot();
     if (storage === "failed" && server !== "synced") event.preventDefault();
   });
-  return { user, settings, documents };
+  const session = { user, settings, documents };
+  holdUnsent(session);
+  return session;
 }

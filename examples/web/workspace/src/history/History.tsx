@@ -1,3 +1,4 @@
+import { useField } from "crdt-wasm/react";
 import type { Version } from "crdt-wasm/versions";
 import { Clock } from "lucide-react";
 import { useEffect, useState } from "react";
@@ -5,7 +6,7 @@ import { useEffect, useState } from "react";
 import type { PageDoc } from "../data/schema";
 import { Dialog } from "../ui/Dialog";
 import { LineForm } from "../ui/LineForm";
-import { messageOf, Pending } from "../ui/Pending";
+import { Pending } from "../ui/Pending";
 import { Time } from "../ui/Time";
 import { useAction } from "../ui/useAction";
 import { Past } from "./Past";
@@ -13,16 +14,16 @@ import { type PageVersions, useVersions } from "./versions";
 import "./history.css";
 
 export function History({ doc, isBoard }: { doc: PageDoc; isBoard: boolean }) {
-  const { versions, error } = useVersions(doc);
+  const versions = useVersions(doc);
+  const isOffline = useField(doc.status, ({ server }) => server === "offline");
   const [isOpen, setOpen] = useState(false);
   const close = () => setOpen(false);
   return (
     <>
       <button className="outlined" onClick={() => setOpen(true)}><Clock />History</button>
-      {error !== undefined && <p className="problem" role="alert">No versions are being saved: {messageOf(error)}</p>}
       {isOpen && (
-        <Dialog title="History" className="history" onClose={close}>
-          {versions ? <Timeline versions={versions} isBoard={isBoard} onRestored={close} /> : <Pending error={error} />}
+        <Dialog title="History" className={isOffline ? undefined : "history"} onClose={close}>
+          {isOffline ? <p>The server keeps the history for everybody, so it needs a connection. Your edits join it when you are back online.</p> : <Timeline versions={versions} isBoard={isBoard} onRestored={close} />}
         </Dialog>
       )}
     </>
@@ -45,7 +46,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
     onRestored();
   };
   const remove = async ({ id, name }: Version) => {
-    if (confirm(`Delete ${name ? `“${name}”` : "this version"} for good?`)) await versions.delete(id).then(refresh);
+    if (confirm(`Delete ${name ? `“${name}”` : "this version"} for everybody?`)) await versions.delete(id).then(refresh);
   };
   const chosen = list.at(at);
   return (
@@ -65,7 +66,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
       </div>
       {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <Pending />}
       <div className="choices">
-        {problem || <p className="hint">Versions stay on this device. A restore changes the page and its comments for everybody.</p>}
+        {problem || <p className="hint">Everybody sees the same versions. A restore changes the page and its comments for all.</p>}
         <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => remove(chosen!))}>Delete</button>
         <button className="primary" disabled={isBusy || !chosen} onClick={() => run(() => restore(chosen!.id))}>Restore this version</button>
       </div>

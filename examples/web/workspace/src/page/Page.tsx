@@ -3,6 +3,8 @@ import { useDocument, useField, usePresence } from "crdt-wasm/react";
 import { useEffect } from "react";
 
 import { Board } from "../board/Board";
+import { hasCopy } from "../data/copies";
+import { useLocal } from "../data/local";
 import { type PageDoc, type PageNode, pageSchema, type WorkspaceDoc } from "../data/schema";
 import { documentIdOf, useSession } from "../data/session";
 import { STARTER_PAGES, useStarter } from "../data/starter";
@@ -50,10 +52,11 @@ export function Page({ workspace, node }: { workspace: WorkspaceDoc; node: PageN
 /** Adds the starter content, and warns if the page may differ from the server's. */
 function Arrival({ doc, pageKey }: { doc: PageDoc; pageKey: string }) {
   useStarter(doc, pageSchema, STARTER_PAGES.get(pageKey));
+  const isHere = useLocal(() => hasCopy(pageKey));
   const notice = useField(doc.status, ({ server, overQuota, lastSyncedMs }) => {
     if (overQuota) return "This page is too large for the server. Your edits stay on this device until you delete something.";
-    if (server === "offline" && lastSyncedMs === null) return "You see the copy on this device. Edits of others arrive when you are back online.";
-    return undefined;
+    if (server !== "offline" || lastSyncedMs !== null) return undefined;
+    return `${isHere ? "You see the copy on this device" : "This page has not reached this device yet"}. Edits of others arrive when you are back online.`;
   });
   return notice && <p className="notice">{notice}</p>;
 }

@@ -1,13 +1,17 @@
 import type { DocumentsStatus } from "crdt-wasm/documents";
-import { useStatus } from "crdt-wasm/react";
+import { useField, useStatus } from "crdt-wasm/react";
 
+import type { WorkspaceDoc } from "../data/schema";
 import { useSession } from "../data/session";
 
 /** Where the user's edits are, and the offline switch. */
-export function Connection() {
+export function Connection({ workspace }: { workspace: WorkspaceDoc }) {
   const { documents } = useSession();
   const status = useStatus(documents);
-  const [tone, words] = describe(status);
+  const isReached = useField(workspace.status, ({ server }) => server === "synced");
+  // Pages that are being copied in the background say nothing about the user's edits.
+  const isOnlyCopying = isReached && status.unsent.length === 0 && ["connecting", "syncing"].includes(status.server);
+  const [tone, words] = describe(isOnlyCopying ? { ...status, server: "synced" } : status);
   return (
     <>
       {/* Screen readers need not hear of each keystroke that is saved. */}

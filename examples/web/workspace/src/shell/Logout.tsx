@@ -4,6 +4,7 @@ import { useState } from "react";
 import type { Pages } from "../data/schema";
 import { documentIdOf, useSession } from "../data/session";
 import { allNodes, titleOf } from "../data/tree";
+import { useOverruled } from "../overruled/edits";
 import { Dialog } from "../ui/Dialog";
 import { IconButton } from "../ui/IconButton";
 import { useAction } from "../ui/useAction";
@@ -13,6 +14,7 @@ export function Logout({ pages }: { pages: Pages }) {
   /** The documents that the user is warned of, while the dialog is open. */
   const [unsent, setUnsent] = useState<readonly string[]>();
   const { run, isBusy, problem } = useAction();
+  const overruled = useOverruled();
   const close = () => setUnsent(undefined);
 
   // Nothing is discarded that the dialog has not named.
@@ -32,7 +34,7 @@ export function Logout({ pages }: { pages: Pages }) {
       <IconButton icon={LogOut} label="Log out" onClick={() => setUnsent(documents.status.snapshot().unsent)} />
       {unsent && (
         <Dialog title="Log out?" onClose={close}>
-          <p className="hint">This removes the workspace from this browser, with the versions that you saved in the history.</p>
+          <p className="hint">This removes the workspace from this browser{overruled.length > 0 && ", with your overruled edits"}.</p>
           {unsent.length > 0 ? <p className="problem" role="alert">The server does not have your latest edits of these:</p> : <p>The server has all your edits.</p>}
           <ul className="rows">{unsent.map((id) => <li key={id}>{nameOf(id)}</li>)}</ul>
           {problem}

@@ -2,6 +2,7 @@ import { newDocumentId } from "crdt-wasm";
 import { ChevronDown, ChevronRight, FileText, SquareKanban } from "lucide-react";
 import { memo, useState } from "react";
 
+import { noteCopy } from "../data/copies";
 import type { PageNode, Pages } from "../data/schema";
 import { neighbours, type Side, titleOf } from "../data/tree";
 import { linkTo } from "../route";
@@ -51,6 +52,7 @@ const PageRow = memo(function PageRow({ pages, node, current }: Shared & { node:
 export function creating(pages: Pages, parent: string): MenuItem[] {
   const create = (isBoard: boolean) => {
     const key = newDocumentId();
+    noteCopy(key);
     pages.create(parent, { key, isBoard });
     location.assign(linkTo(key));
   };

@@ -8,6 +8,7 @@ import icon from "../icon.svg";
 import { Bin } from "../trees/Bin";
 import { Avatar } from "../ui/Avatar";
 import { Menu } from "../ui/Menu";
+import { Copies } from "./Copies";
 import { Logout } from "./Logout";
 import { creating, PageList } from "./PageList";
 
@@ -32,6 +33,7 @@ export function Sidebar({ pages, current, onLeave }: { pages: Pages; current?: s
       </div>
       <Bin label="Bin" tree={pages} onRestore={(id) => pages.restore(id)} />
       {settings.scenes && <a className="button" href={settings.scenes}><FlaskConical />Scenes: how it works</a>}
+      <Copies pages={pages} />
       <div className="account">
         <Avatar name={user} />
         <span className="name">{user}</span>

@@ -1,0 +1,48 @@
+import type { Conflict, Schema, StoredDoc } from "crdt-wasm";
+
+import { allNodes, type AnyTree, titleOf } from "../data/tree";
+
+const LETTERS_MAX = 120;
+
+/** One sentence for the user. It is made at once, while the document is open and has the titles. */
+export function describe(doc: StoredDoc<Schema>, { kind, path, written, shown, by = "somebody" }: Conflict): string {
+  if (kind === "styled") return `You formatted some text (${formatOf(written)}), and ${by} formatted it differently.`;
+  if (kind === "removed") return `You wrote ${quote(written)} in something that ${by} deleted.`;
+  if (kind === "overruled") return `You wrote ${quote(written)}, and ${by} replaced it.`;
+
+  // Only the nodes of trees are moved: pages, columns and cards.
+  const tree = doc.root[path[0] as string] as unknown as AnyTree;
+  const nodes = allNodes(tree.snapshot());
+  const nameOf = (id: unknown) => `“${titleOf(nodes.find((node) => node.id === id))}”`;
+  const placeOf = ({ parent, index }: { parent: string; index: number }) => {
+    if (parent === "bin" || parent === "strays") return "the bin";
+    return `position ${index + 1}${parent === "root" ? "" : ` in ${nameOf(parent)}`}`;
+  };
+  const [mine, now] = [written, shown].map((place) => placeOf(Object(place)));
+  return `You moved ${nameOf(path[1])} to ${mine}. After a move by ${by}, it is ${now === "the bin" ? "in" : "at"} ${now}.`;
+}
+
+function formatOf(style: unknown): string {
+  const [name, value] = Object.entries(Object(style))[0] ?? [];
+  if (value === null) return `no ${name}`;
+  return typeof value === "string" || typeof value === "number" ? `${name} ${value}` : `${name}`;
+}
+
+function quote(data: unknown): string {
+  const letters = [...textOf(data).trim()];
+  return letters.length === 0
+    ? "something"
+    : `“${letters.slice(0, LETTERS_MAX).join("")}${letters.length > LETTERS_MAX ? "…" : ""}”`;
+}
+
+/** The words in a snapshot, without its ids and formats. */
+function textOf(data: unknown): string {
+  if (typeof data === "string") return data;
+  const parts = Object.entries(Object(data)).filter(
+    ([name]) => !["id", "key", "attrs", "marks", "embed", "author"].includes(name),
+  );
+  return parts
+    .map(([, part]) => textOf(part))
+    .filter(Boolean)
+    .join(" ");
+}

@@ -1,0 +1,91 @@
+// The user's edits that concurrent ones have hidden. A document keeps them only until later edits sweep them away, so
+// each is noted in this browser until the user has decided.
+import type { Conflict, Schema, StoredDoc } from "crdt-wasm";
+import { useMemo } from "react";
+
+import { localNames, readLocal, removeLocal, useLocal, writeLocal } from "../data/local";
+import { pageSchema, workspaceSchema } from "../data/schema";
+import type { Session } from "../data/session";
+import { describe } from "./describe";
+
+export interface OverruledEdit {
+  name: string;
+  documentId: string;
+  time: number;
+  words: string;
+  /** With its bytes in base64. */
+  conflict: Omit<Conflict, "edit"> & { edit: string };
+}
+
+const PREFIX = "overruled ";
+
+/** There is nothing to get back. */
+const isFormatOfDeletedText = ({ kind, shown, by }: Conflict) =>
+  kind === "styled" && !by && Object.values(Object(shown)).every((value) => value === null);
+
+function open({ documents, settings }: Session, documentId: string) {
+  const schema: Schema = documentId === settings.workspace ? workspaceSchema : pageSchema;
+  return documents.open({ schema, documentId });
+}
+
+/** Call it when the document is opened. It then also reports what was hidden while it was closed. */
+export function watchOverruled(doc: StoredDoc<Schema>) {
+  doc.onConflict((conflict) => {
+    if (!conflict.local || isFormatOfDeletedText(conflict)) return;
+    const { documentId } = doc;
+    const { kind, replica, path, written } = conflict;
+    const edit = btoa(Array.from(conflict.edit, (byte) => String.fromCharCode(byte)).join(""));
+    // Each tab and each opening reports it. Only the first report of a removal has the whole item in its bytes.
+    const name = PREFIX + JSON.stringify([documentId, replica, path, kind === "removed" ? written : edit]);
+    if (readLocal(name) !== null) return;
+    const noted = { documentId, time: Date.now(), words: describe(doc, conflict), conflict: { ...conflict, edit } };
+    writeLocal(name, JSON.stringify(noted));
+  });
+}
+
+/** Keeps documents open until their edits are sent. A deleted card comes back whole only if the listener saw it go. */
+export function holdUnsent(session: Session) {
+  const { status } = session.documents;
+  const held = new Set<string>();
+  const hold = async (documentId: string) => {
+    held.add(documentId);
+    const { doc, close, closed } = await open(session, documentId);
+    const look = () => doc.status.snapshot().server === "synced" && void close().catch(() => {});
+    const stop = doc.status.subscribe(look);
+    look();
+    await closed;
+    stop();
+    held.delete(documentId);
+  };
+  // One that cannot be opened says why when the user goes there.
+  const follow = () => status.snapshot().unsent.forEach((id) => held.has(id) || hold(id).catch(() => {}));
+  status.subscribe(follow);
+  follow();
+}
+
+/** The oldest first. */
+export function useOverruled(): OverruledEdit[] {
+  const names = useLocal(() => localNames(PREFIX).sort().join("\n"));
+  return useMemo(() => {
+    const edits = names.split("\n").flatMap((name): OverruledEdit[] => {
+      const noted = readLocal(name);
+      return noted ? [{ name, ...JSON.parse(noted) }] : [];
+    });
+    return edits.sort((one, other) => one.time - other.time);
+  }, [names]);
+}
+
+/** Writes the edit again, or drops it. Its page need not be open, and the server need not be in reach. */
+export async function settle(session: Session, edit: OverruledEdit, how: "writeAgain" | "dismiss") {
+  const { name, documentId, conflict } = edit;
+  const { doc, close } = await open(session, documentId);
+  try {
+    // Another tab may have been quicker.
+    if (readLocal(name) === null) return;
+    doc[how]({ ...conflict, edit: Uint8Array.from(atob(conflict.edit), (letter) => letter.charCodeAt(0)) });
+    await doc.edit(() => {}).stored;
+    removeLocal(name);
+  } finally {
+    await close();
+  }
+}

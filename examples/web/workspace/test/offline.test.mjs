@@ -1,0 +1,97 @@
+// Two devices, of which one loses its network.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { startDemo, startLine } from "./servers.mjs";
+import { eventually, startChromium, User } from "./user.mjs";
+
+const cardsIn = (column) => `.page > .board .column:nth-child(${column}) .face`;
+
+test("the workspace is local-first", async (context) => {
+  const [browser, url, line] = await Promise.all([startChromium(), startDemo(context), startLine(context)]);
+  context.after(() => browser.close());
+  const bob = await User.at(browser, url);
+  const laptop = await browser.createBrowserContext(line.options);
+  let ada = await User.at(laptop, url);
+
+  await context.test("after one visit it opens without a network, with pages that were never shown", async () => {
+    await bob.enter("Your name", "Bob");
+    await bob.open("Meeting notes");
+    await bob.select("launch date", { behind: true });
+    await bob.type(" today");
+    await bob.open("Roadmap");
+    await bob.find("Done");
+    await bob.click("History");
+    await bob.enter("Name a new version", "Before the hall");
+    await bob.click("Before the hall", "Close");
+    await bob.enter("New card in Done", "Rent a hall");
+    await bob.synced();
+    await ada.enter("Your name", "Ada");
+    await ada.sees(".copies", ["All pages are on this device"]);
+    await eventually(async () => assert.ok(await ada.page.evaluate(() => navigator.serviceWorker.controller !== null)));
+    assert.deepEqual(ada.errors, []);
+
+    await ada.page.close();
+    line.cut();
+    ada = await User.at(laptop, url);
+    await ada.open("Meeting notes");
+    await ada.sees(".tiptap li p", ["Agree on a launch date today"]);
+    await ada.open("Roadmap");
+    await ada.sees(cardsIn(3), ["Choose a name", "Rent a hall"]);
+    await ada.sees(".status", ["No server · nothing unsent"]);
+    await ada.click("History");
+    await ada.sees("dialog p", /needs a connection/);
+    await ada.click("Close");
+  });
+
+  await context.test("back online, she sees what was overruled in any page, and a click brings each back", async () => {
+    await ada.click("Rent a hall");
+    await ada.click("Notes");
+    await ada.type("For 80 guests");
+    await ada.click("Close");
+    await ada.pressOn("Test on phones", "Shift+ArrowRight");
+    await ada.pressOn("Welcome", "Shift+ArrowDown");
+    await ada.open("Handbook");
+    await bob.click("History", "Before the hall", "Restore this version");
+    await bob.sees(cardsIn(3), ["Choose a name"]);
+    // Two moves outweigh one.
+    await bob.pressOn("Test on phones", "Shift+ArrowUp", "Shift+ArrowLeft");
+    await bob.pressOn("Welcome", "Shift+ArrowDown", "Shift+ArrowDown");
+    await bob.synced();
+
+    line.mend();
+    await ada.page.evaluate(() => dispatchEvent(new Event("online")));
+    await ada.sees(".overruled [role=alert]", ["3 of your edits were overruled"]);
+    await ada.synced();
+    await ada.page.reload();
+    await eventually(async () =>
+      assert.deepEqual((await ada.texts(".overruled li > p")).sort(), [
+        "Roadmap: You moved “Test on phones” to position 2 in “Done”. After a move by Bob, it is at position 4 in “To do”.",
+        "Roadmap: You wrote “For 80 guests” in something that Bob deleted.",
+        "You moved “Welcome” to position 2. After a move by Bob, it is at position 3.",
+      ]),
+    );
+    await ada.inspect("overruled");
+    await bob.sees(".overruled", []);
+    for (const left of [2, 1, 0]) {
+      await ada.click("Get it back");
+      await eventually(async () => assert.equal((await ada.texts(".overruled li")).length, left));
+    }
+    await eventually(async () => assert.deepEqual((await bob.texts(cardsIn(3))).sort(), ["Choose a name", "Rent a hallFor 80 guests", "Test on phones"]));
+    await bob.sees(".pages > ul > li > .row a", ["Roadmap", "Welcome", "Handbook"]);
+  });
+
+  await context.test("the history is the same on both devices", async () => {
+    await ada.open("Roadmap");
+    await ada.click("History");
+    await ada.enter("Name a new version", "With the hall");
+    await ada.sees(".versions [aria-current=true] b", ["With the hall"]);
+    await bob.click("History");
+    await bob.sees(".versions [aria-current=true] b", ["With the hall"]);
+    assert.deepEqual(await bob.texts(".versions li"), await ada.texts(".versions li"));
+    await ada.click("Before the hall");
+    await ada.sees(".past .column:nth-child(3) .card", ["Choose a name"]);
+    assert.deepEqual(bob.errors, []);
+    assert.deepEqual(ada.errors.filter((error) => !/WebSocket connection|net::ERR_/.test(error)), []);
+  });
+});
