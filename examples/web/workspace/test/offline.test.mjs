@@ -93,5 +93,9 @@ test("the workspace is local-first", async (context) => {
     await ada.sees(".past .column:nth-child(3) .card", ["Choose a name"]);
     assert.deepEqual(bob.errors, []);
     assert.deepEqual(ada.errors.filter((error) => !/WebSocket connection|net::ERR_/.test(error)), []);
+    await bob.click("Close", "Create", "New page");
+    await bob.sees("main h1", ["Untitled"]);
+    await bob.click("History");
+    await bob.sees(".history :is(.blank, .problem)", ["No versions"]);
   });
 });

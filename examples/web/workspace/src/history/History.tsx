@@ -1,3 +1,4 @@
+import { CrdtError } from "crdt-wasm";
 import { useField } from "crdt-wasm/react";
 import type { Version } from "crdt-wasm/versions";
 import { Clock } from "lucide-react";
@@ -6,7 +7,6 @@ import { useEffect, useState } from "react";
 import type { PageDoc } from "../data/schema";
 import { Dialog } from "../ui/Dialog";
 import { LineForm } from "../ui/LineForm";
-import { Pending } from "../ui/Pending";
 import { Time } from "../ui/Time";
 import { useAction } from "../ui/useAction";
 import { Past } from "./Past";
@@ -36,7 +36,9 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
   const { run, isBusy, problem } = useAction();
   const refresh = async () => setShown({ list: (await versions.list()).toReversed(), at: 0 });
   const save = (name?: string) => versions.save(name).finally(refresh);
-  useEffect(() => void run(save), [versions]);
+  // The relay has no document for a page that nobody has edited.
+  const ifBlank = (error: unknown) => (CrdtError.is(error) && error.code === "OUT_OF_RANGE" ? undefined : Promise.reject(error));
+  useEffect(() => void run(() => save().catch(ifBlank)), [versions]);
 
   const restore = async (id: number) => {
     // The present is kept, too. To make room for it, the version itself may be dropped.
@@ -64,7 +66,7 @@ function Timeline({ versions, isBoard, onRestored }: { versions: PageVersions; i
           ))}
         </ol>
       </div>
-      {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <Pending />}
+      {chosen ? <Past key={chosen.id} versions={versions} id={chosen.id} earlier={list.at(at + 1)?.id} isBoard={isBoard} /> : <p className="blank">{isBusy ? "Loading…" : "No versions"}</p>}
       <div className="choices">
         {problem || <p className="hint">Everybody sees the same versions. A restore changes the page and its comments for all.</p>}
         <button className="outlined" disabled={isBusy || !chosen} onClick={() => run(() => remove(chosen!))}>Delete</button>
