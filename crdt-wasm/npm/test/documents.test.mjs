@@ -226,7 +226,7 @@ test("nothing unsent is deleted, whoever has stored it", async (context) => {
 });
 
 for (const [name, storeOf] of [["memory", () => memoryStore()], ["files", (context) => fileStore(folderOf(context))]]) {
-  test(`in ${name}, a logout also takes what only openDoc has opened, unless it is unsent, and sends none of it`, async (context) => {
+  test(`in ${name}, a logout with ownsStore also takes what only openDoc has opened, unless it is unsent, and sends none of it`, async (context) => {
     const [store, server] = [storeOf(context), serve(context, () => "open")];
     const use = async (documentId, act, options) => {
       const doc = await openDoc({ schema, store, documentId, ...options });
@@ -240,7 +240,7 @@ for (const [name, storeOf] of [["memory", () => memoryStore()], ["files", (conte
     await use("past", async (doc) => (await openVersions(doc, { store })).save());
     await store.delete("past");
 
-    const documents = await start(context, { store, server });
+    const documents = await start(context, { store, server, ownsStore: true });
     assert.deepEqual(await documents.logout(), { done: false, unsent: ["Edited/ü", "imported"] });
     await documents.whenSynced(soon);
     assert.deepEqual([documents.ids.snapshot(), server.links.ever], [[], 1]);
@@ -248,9 +248,9 @@ for (const [name, storeOf] of [["memory", () => memoryStore()], ["files", (conte
     assert.deepEqual([await documents.logout(), await store.list()], [{ done: true, unsent: [] }, []]);
 
     await use("later", edit);
-    await (await start(context, { store: { ...store, list: undefined } })).logout();
+    await (await start(context, { store })).logout();
     assert.deepEqual(await store.list(), ["later"]);
-    await (await start(context, { store })).logout({ discard: true });
+    await (await start(context, { store, ownsStore: true })).logout({ discard: true });
     assert.deepEqual(await store.list(), []);
   });
 }

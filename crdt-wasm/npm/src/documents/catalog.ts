@@ -31,7 +31,7 @@ const schema = {
 
 export type Catalog = StoredDoc<typeof schema>;
 
-type Options = Pick<OpenOptions<Schema>, "store" | "voters">;
+type Options = Pick<OpenOptions<Schema>, "store" | "voters"> & { ownsStore?: boolean };
 
 const open = (store: Store) => inTime((signal) => openDoc({ schema, store, documentId: CATALOG_ID, signal }));
 const close = (catalog: Catalog) => inTime(() => catalog.dispose().catch(() => {}));
@@ -82,7 +82,7 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
       await reread(catalog, store);
     }
     // Without a login, the logout is complete. What the store has now came later.
-    for (const documentId of [...known, ...(login.value ? await unknownTo(catalog, store) : [])]) {
+    for (const documentId of [...known, ...(login.value ? await unknownTo(catalog, options) : [])]) {
       if (isCareful && (await isUnsent(options, catalog, documentId))) spared.push(documentId);
       else await deleteOne(store, documentId);
     }
@@ -100,9 +100,9 @@ export async function deleteAll(options: Options, ended: string | undefined, dis
   return spared;
 }
 
-/** The documents that only `openDoc` has opened, or of which only versions are left. */
-export async function unknownTo({ root }: Catalog, store: Store): Promise<string[]> {
-  const names = await asStorage("the documents can't be listed", async () => store.list?.());
+/** The documents that only `openDoc` has opened, or of which only versions are left, if a logout is to delete them. */
+export async function unknownTo({ root }: Catalog, { store, ownsStore }: Options): Promise<string[]> {
+  const names = await asStorage("the documents can't be listed", async () => (ownsStore ? store.list?.() : []));
   const ids = new Set(names?.map((name) => name.replace(/^\$versions\//, "")));
   return [...ids].filter((id) => id !== CATALOG_ID && !root.known.has(id));
 }

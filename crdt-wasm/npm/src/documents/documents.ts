@@ -20,6 +20,8 @@ import { Turns } from "./turns.js";
 export interface DocumentsOptions extends VoterOptions {
   /** Where the documents are stored. It must have `delete`, as those of this package do. */
   store: Store;
+  /** Whether a logout also deletes the documents that only `openDoc` has opened in the store. That needs its method `list`. */
+  ownsStore?: boolean;
   /** Such as a `webSocket`. Give a function if documents differ in their token or their server. */
   server?: Hub | ((documentId: string) => Hub);
   /**
@@ -160,8 +162,8 @@ export class Documents {
   }
 
   /**
-   * Deletes all documents of the store, also those that only `openDoc` has opened, and ends this object in all tabs. Unsent edits
-   * prevent this, unless you `discard` them.
+   * Deletes all documents from this device, and ends this object in all tabs. Unsent edits prevent this, unless you `discard` them.
+   * Those that only `openDoc` has opened stay, except with {@link DocumentsOptions.ownsStore}.
    * If another tab makes some while the logout begins, this object ends, but those documents stay: `done` is `false`.
    * @throws `STORE_STALLED` if another tab stands still for ten seconds. Call it again; the next `openDocuments` completes it, too.
    */
@@ -174,7 +176,7 @@ export class Documents {
         // The catalog is only a hint: a program may also edit by `openDoc`.
         await reread(this.#catalog, this.#options.store);
         for (const id of known) await inTime(() => this.#check(id));
-        for (const id of await unknownTo(this.#catalog, this.#options.store)) if (await isUnsent(this.#options, this.#catalog, id)) others.push(id);
+        for (const id of await unknownTo(this.#catalog, this.#options)) if (await isUnsent(this.#options, this.#catalog, id)) others.push(id);
       }
       if (this.#state !== "loggedOut") {
         this.#alive();

@@ -13,7 +13,7 @@ export interface Store {
    */
   delete?(documentId: string): Promise<void>;
   /**
-   * The names that `open` has created and `delete` has not removed. With it, a logout also finds the documents that only `openDoc` has
+   * The names that `open` has created and `delete` has not removed. With it and `ownsStore`, a logout also finds the documents that only `openDoc` has
    * opened. A store that wraps another one under other names must translate them here, too.
    */
   list?: (() => Promise<readonly string[]>) | undefined;

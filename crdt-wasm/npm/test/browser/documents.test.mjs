@@ -24,7 +24,7 @@ const PROGRAM = `
   }
   const root = createRoot(document.body.appendChild(document.createElement("main")));
   window.show = (documentId) => root.render(e(StrictMode, null, e(Page, { documentId })));
-  window.login = async (url) => void (window.documents = await openDocuments({ store: indexedDb(), server: webSocket(url) }));
+  window.login = async (url) => void (window.documents = await openDocuments({ store: indexedDb(), server: webSocket(url), ownsStore: true }));
 `;
 
 test("tabs share their documents, send what a closed tab left, and log out together", async (context) => {
