@@ -90,7 +90,7 @@ impl<'a> View<'a> {
             let is_tagged = Shown::guess(Slot::Key(map, key)).is_some();
             all = all.or(match (shape.of, node.as_whole()) {
                 _ if !shape.shows_key(key) || *key == shown::marker() => other,
-                (Type::Json, _) if !shown::could_be_json(node) => other,
+                (Type::Json, _) if !shown::could_be_json(node, 1) => other,
                 // Without its tag, a container may be what is left of a removed one.
                 (Type::Json, _) => Survey { other: None, fits: is_tagged || node.kind() == Kind::LwwRegister },
                 (Type::WholeMap, Some(_)) => self.survey(&Step::Key(key.clone()), fewer(samples)),

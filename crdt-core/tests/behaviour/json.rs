@@ -117,3 +117,20 @@ fn it_reads_what_the_npm_package_writes() {
     assert_eq!(state.get("/list/0/n"), Some(1.into()));
     assert!(Replica { state, ..Replica::new(1) }.edit(start).is_empty());
 }
+
+#[test]
+fn equal_states_sweep_the_same_remains_whatever_the_order_of_their_keys() {
+    let (mut here, keys) = (Replica::<crdt_core::WholeJson>::new(1), (0..60).rev().map(|key| format!("/{key}")));
+    let _ = here.edit(|json| keys.clone().for_each(|key| json.set(now(), &key, object([])).unwrap()));
+    let late = here.fork(2).edit(|json| keys.clone().for_each(|key| json.set(now(), &format!("{key}/a"), 1).unwrap()));
+    let _ = here.edit(|json| keys.clone().for_each(|key| assert!(json.remove(&key))));
+    here.merge(&late);
+    assert_eq!(here.state.live_len(), 60);
+    let mut twins = [here.fork(3), here.fork(3)];
+    twins[1].state = Causal::decode(&here.state.encode()).unwrap();
+    for turn in 0..50 {
+        let [one, other] = twins.each_mut().map(|twin| twin.edit(|json| json.set(now(), "/n", turn).unwrap()).encode());
+        assert_eq!(one, other, "turn {turn}");
+    }
+    assert_eq!(twins[0].state.live_len(), 1);
+}

@@ -50,15 +50,15 @@ pub(super) fn is_of_json(value: &Value) -> bool {
     }
 }
 
-/// Whether a `Json` could have written this, as far as one way down shows.
-pub(crate) fn could_be_json(node: &Node) -> bool {
+/// Whether a `Json` could have written this, as far as so many keys of each map and the first item of each list show.
+pub(crate) fn could_be_json(node: &Node, keys: usize) -> bool {
     match node {
         Node::LwwRegister(register) => register.get().is_none_or(is_of_json),
-        Node::OrMap(map) => map.samples(1).all(|(_, node)| could_be_json(node)),
+        Node::OrMap(map) => map.samples(keys).all(|(_, node)| could_be_json(node, keys)),
         Node::List(list) => {
             node.as_whole().is_none()
                 && list.is_whole() != Some(false)
-                && list.data_at(0).is_none_or(|item| item.samples(1).all(|(_, node)| could_be_json(node)))
+                && list.data_at(0).is_none_or(|item| item.samples(keys).all(|(_, node)| could_be_json(node, keys)))
         }
         _ => false,
     }
@@ -153,6 +153,6 @@ impl<'j> Container<'j> {
     /// Whether another type keeps its data where a new container of this kind would lie.
     pub(crate) fn has_other_type(self, step: &Step, kind: Kind) -> bool {
         let Step::Key(key) = step else { return false };
-        !self.is_whole && Slot::under(self.map, key).get(kind).is_some_and(|node| !could_be_json(node))
+        !self.is_whole && Slot::under(self.map, key).get(kind).is_some_and(|node| !could_be_json(node, usize::MAX))
     }
 }

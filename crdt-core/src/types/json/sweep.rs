@@ -5,11 +5,16 @@ use alloc::vec::Vec;
 use super::shown::{Container, could_be_json, parts};
 use crate::plain::Sweep;
 use crate::types::record::Slot;
-use crate::{Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value};
+use crate::{DocumentMap, Dot, DotRun, Kind, Node, ReplicaId, Timestamp, Value, hash};
 
-/// A write looks at so many stored keys of each object on its way, and the next write at others. So remains stay a small part of
-/// an object, and no write costs its size.
-const KEYS_MAX: usize = 16;
+/// On average, a write looks at so many stored keys of each object on its way. So remains stay a small part of an object.
+const KEYS_MEAN: usize = 16;
+
+/// Whether this write looks at all keys of a map, or at none. Equal maps keep their keys in different orders, so a part of them
+/// would differ between replicas.
+fn is_due(map: &DocumentMap, turn: u64, keys_mean: usize) -> bool {
+    hash::of(keys_mean as u64, &turn) as u32 as usize % map.len().max(1) < keys_mean
+}
 
 /// The dot of a tag, and its time in case that dot is issued again.
 pub(super) fn new_id(dot: Dot, stamp: Timestamp) -> Value {
@@ -38,26 +43,30 @@ pub(super) fn owns(tag: &Value, key: Option<&Value>) -> bool {
 /// Adds some remains under the keys of a container, each with the dot of its tag if that is known. The content of a tag that has
 /// only lost stays: it shows again if the winner is undone.
 pub(super) fn remains_in(around: Container<'_>, sweep: Sweep, turn: u64, remains: &mut Vec<(Option<Dot>, DotRun)>) {
-    let Some(map) = around.map.filter(|_| sweep != Sweep::Never) else { return };
-    for (key, node) in map.window(turn, KEYS_MAX) {
+    let Some(map) = around.map.filter(|map| sweep != Sweep::Never && is_due(map, turn, KEYS_MEAN)) else { return };
+    for (key, node) in map.samples(usize::MAX) {
         if !matches!((key, node.kind()), (Value::Text(_), Kind::OrMap | Kind::List)) {
             continue;
         }
-        let register = Slot::Key(map, key).register();
+        let (register, mut is_json) = (Slot::Key(map, key).register(), None);
         let mut look = |inner: Option<&Value>, content: &Node| {
             if register.is_some_and(|it| it.writes().any(|(_, (_, tag))| owns(tag, inner))) {
                 return;
             }
             // At the top, a container without a tag may belong to another type.
             let is_nested = sweep == Sweep::Nested && around.levels > 1;
-            if around.is_whole || (is_nested || map.has_lost_tag(key)) && could_be_json(node) {
+            if around.is_whole
+                || (is_nested || map.has_lost_tag(key))
+                    && *is_json.get_or_insert_with(|| could_be_json(node, usize::MAX))
+            {
                 content.visit(&mut |dots, _| remains.push((inner.and_then(dot_of), dots)));
             }
         };
         match node {
             Node::OrMap(inner) => {
-                let count = if register.is_some() { KEYS_MAX / 4 } else { 4 * KEYS_MAX };
-                inner.window(turn, count).for_each(|(key, content)| look(Some(key), content));
+                if is_due(inner, turn, if register.is_some() { KEYS_MEAN / 4 } else { 4 * KEYS_MEAN }) {
+                    inner.samples(usize::MAX).for_each(|(key, content)| look(Some(key), content));
+                }
             }
             list => look(None, list),
         }

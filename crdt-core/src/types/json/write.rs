@@ -174,7 +174,7 @@ impl Cursor<'_, '_> {
         let (slot, mut old) = (slot_at(self.edit.view(), &self.route), [Vec::new(), Vec::new()]);
         for node in [Kind::OrMap, Kind::List, Kind::LwwRegister].into_iter().filter_map(|kind| slot.get(kind)) {
             let is_register = node.kind() == Kind::LwwRegister;
-            if self.is_whole || is_register || could_be_json(node) {
+            if self.is_whole || is_register || could_be_json(node, usize::MAX) {
                 add_dots(node, &mut old[usize::from(is_register)]);
             }
         }

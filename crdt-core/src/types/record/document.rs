@@ -156,17 +156,13 @@ impl<K: Name> Nodes<K> {
             .for_each(|values| values.add_remains(remains));
     }
 
-    /// Some names and their data, from the one that was written last on.
+    /// Some names and their data, from the one that was written last on. Equal states have other orders, so what an edit writes
+    /// may depend only on all of them.
     pub(crate) fn samples(&self, count: usize) -> impl Iterator<Item = (&K, &Node)> {
         self.nodes
             .window(self.recent as usize, count.saturating_mul(16))
             .take(count)
             .map(|((name, _), node)| (name, node))
-    }
-
-    /// Up to so many names and their data. Each turn has others.
-    pub(crate) fn window(&self, turn: u64, count: usize) -> impl Iterator<Item = (&K, &Node)> {
-        self.nodes.window(hash::of(0, &turn) as u32 as usize, count).map(|((name, _), node)| (name, node))
     }
 
     /// Whether this replica has lately seen a tag of JSON go from under a name.
