@@ -69,8 +69,8 @@ pub(crate) use undoing::{Moves, Task};
 /// | `GCounter`, `GSet`, `BoundedCounter`, `Red` | **none**: others rely on these edits. The history leaves them out |
 ///
 /// **Limits.** A copy is a new write:
-/// - If two writers remove the same data concurrently and both undo that, the amounts of a `Counter` are there twice.
-///   Text, items, elements and keys are there once, so the later undo may change nothing that a reader sees.
+/// - If two writers remove the same data concurrently and both undo that, it is there once. So the later undo may change
+///   nothing that a reader sees.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
 /// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came

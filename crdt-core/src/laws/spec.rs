@@ -21,7 +21,7 @@ mod text;
 mod tree;
 mod whole;
 
-pub use counter::{Bounded, Counting, Growing};
+pub use counter::{Bounded, Counting, Growing, Restoring};
 pub use document::{Nodes, Shown};
 pub use flag::{DisableWins, EnableWins};
 pub use json::{MergedJson, WholeJsonValues};

@@ -1,6 +1,7 @@
 //! Counters.
 
 mod bounded_counter;
+mod copies;
 mod exact;
 mod g_counter;
 mod pn_counter;

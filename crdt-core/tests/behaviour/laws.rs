@@ -1,6 +1,8 @@
 //! Every type under the laws, a line for each: alone where it may stand alone, in a causal store, and nested.
 
-use crdt_core::laws::{Plain, Store};
+use crdt_core::History;
+use crdt_core::laws::op::RestoreOp;
+use crdt_core::laws::{Enrolled, Plain, Refused, Store, spec};
 use crdt_core::{
     BoundedCounter, Counter, Document, DotSet, DwFlag, EwFlag, GCounter, GMap, GSet, List, LwwMap, LwwRegister, Max,
     Min, MvRegister, OrMap, OrSet, PnCounter, RwSet, Text, Timestamp, VersionVector, WholeList, WholeMap,
@@ -29,6 +31,31 @@ crdt_core::fields! {
 }
 crdt_core::enrol_fields!(Notes { lines: List<Text>, open: EwFlag });
 
+crdt_core::fields! {
+    /// A counter at the root, where a history can record it.
+    struct Likes { count: Counter }
+}
+
+impl Enrolled for Likes {
+    type Spec = spec::Restoring;
+
+    fn perform(likes: &mut Self::Cursor<'_>, op: &RestoreOp) -> Result<(), Refused> {
+        let mut history = History::<Self>::new(1);
+        match op {
+            RestoreOp::Add(amount) => likes.count().add((*amount).into()),
+            _ => _ = history.record(likes, |likes| likes.count().clear()).keep(),
+        }
+        if *op == RestoreOp::ClearAndUndo {
+            history.undo(likes).keep();
+        }
+        Ok(())
+    }
+
+    fn read(&self) -> i128 {
+        self.count().value()
+    }
+}
+
 crdt_core::law_suite! {
     // Alone: plain lattices, merged with the one trait.
     g_counter_alone: Plain<GCounter>;
@@ -45,6 +72,7 @@ crdt_core::law_suite! {
     pn_counter: Store<PnCounter>;
     bounded_counter: Store<BoundedCounter>;
     counter: Store<Counter>;
+    restored_counter: Store<Likes>;
     lww_register: Store<LwwRegister<u64>>;
     mv_register: Store<MvRegister<String>>;
     ew_flag: Store<EwFlag>;

@@ -60,7 +60,7 @@ impl<S: DotStore> Recorder<'_, S> {
         if !gone.is_empty() {
             let missing = record.written.difference(&added.difference(&gone));
             Located::each(written, &missing, &Shape::new(Type::Any), &mut |at| {
-                known.union_with(&copies_of(held, at.dots, &at.entry, &known));
+                known.union_with(&copies_of(held, written, at.dots, &at.entry, &known));
             });
         }
         (gone, known.difference(added))
@@ -103,6 +103,13 @@ impl<S: DotStore> Recorder<'_, S> {
                     copies.note(first.into(), copy);
                     done += 1;
                     continue;
+                }
+                if let Some(label) = asked.label {
+                    for part in [0, label, -label] {
+                        let mut entry = entry.clone();
+                        self.ask(Task::Label(part), &mut entry, None);
+                        self.put(entry);
+                    }
                 }
                 let len = S::span(&entry);
                 copies.note(DotRun::known(first, len), self.next_dot(len).ok_or(EditError::Exhausted)?);

@@ -8,15 +8,22 @@ use crate::{DotRun, DotSet, DotStore, Kind};
 
 /// The live dots that say the same as these, at the same place.
 pub(crate) fn equals_of<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S::Entry) -> DotSet {
-    ask(held, dots, entry).0
+    ask(held, None, dots, entry).0
 }
 
 /// Those of them that an undo or a restore wrote. Equal elements, flags and amounts are also written anew. They count only in an
 /// item that their writer has brought back.
-pub(super) fn copies_of<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S::Entry, known: &DotSet) -> DotSet {
-    let ((equals, asked), mut kinds) = (ask(held, dots, entry), Vec::new());
+pub(super) fn copies_of<S: DotStore>(
+    held: &Indexed<S>,
+    written: &Indexed<S>,
+    dots: DotRun,
+    entry: &S::Entry,
+    known: &DotSet,
+) -> DotSet {
+    let ((equals, asked), mut kinds) = (ask(held, Some(&written.store), dots, entry), Vec::new());
     S::kinds_of(entry, &mut kinds);
     let most = match kinds.pop() {
+        Some(Kind::Counter) if asked.rivals.is_none() => return asked.copies,
         Some(Kind::Counter) => dots.len() as usize,
         Some(Kind::MvRegister | Kind::OrSet | Kind::RwSet | Kind::EwFlag | Kind::DwFlag) if asked.rivals.is_some() => {
             usize::MAX
@@ -26,9 +33,9 @@ pub(super) fn copies_of<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S:
     equals.difference(known).iter().filter(|dot| asked.restorers.last(dot.replica()) > 0).take(most).collect()
 }
 
-fn ask<S: DotStore>(held: &Indexed<S>, dots: DotRun, entry: &S::Entry) -> (DotSet, Undoing) {
+fn ask<S: DotStore>(held: &Indexed<S>, written: Option<&S>, dots: DotRun, entry: &S::Entry) -> (DotSet, Undoing) {
     let mut asked = Undoing::new(Task::Copies(dots));
-    S::undo(&mut entry.clone(), Some(&held.store), None, &mut asked);
+    S::undo(&mut entry.clone(), Some(&held.store), written, &mut asked);
     let mut equals = core::mem::take(&mut asked.dependents);
     if let Some(rivals) = &asked.rivals {
         equals.extend(rivals.iter().filter(|dot| held.entry(*dot).as_ref() == Some(entry)));

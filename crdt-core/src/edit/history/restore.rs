@@ -20,7 +20,7 @@ impl<S: DotStore> Causal<S> {
     /// `GCounter`, `PnCounter`, `BoundedCounter`, `GSet` and `Red` data stay as they are. Returns the paths at which those were
     /// edited in between.
     ///
-    /// If two replicas restore at once, text, items and nodes are there once. The restored amounts of a `Counter` count twice.
+    /// If two replicas restore at once, text, items, nodes and amounts are there once.
     ///
     /// # Panics
     /// If `root` is not the cursor that the edit, or its history, passed to its closure.

@@ -36,6 +36,8 @@ pub struct Undoing {
     pub(crate) restorers: DotSet,
     /// The time that a copy gets in place of its original's.
     pub(crate) stamp: Option<Timestamp>,
+    /// The label that has to stand before the copy of an amount.
+    pub(crate) label: Option<i64>,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
     /// The dot of an entry that is issued again, and the new names.
@@ -61,6 +63,8 @@ pub(crate) enum Task {
     /// Turn the removed entry of the first of these dots into a copy for the dot `next`. It may stand for more of them.
     /// If this undo has put it back already, under a dot from `since` on, name that dot as the rival instead.
     Copy { dots: DotRun, next: Dot, since: Dot },
+    /// Turn the entry of a `Counter` into this part of a label.
+    Label(i64),
     /// Turn a running total that will get this dot into the amount that undoes it.
     Amount(Dot),
     /// Turn an amount into the running total for this dot, and name what that replaces. Name nothing if it overflows.
@@ -103,6 +107,7 @@ impl Undoing {
             tags: Vec::new(),
             restorers: DotSet::new(),
             stamp: None,
+            label: None,
             moves: Moves::Whole,
             reissue: None,
             #[cfg(not(crdt_small))]

@@ -1,8 +1,8 @@
 //! Counters: the sum of the visible edits.
 
 use super::Specification;
-use crate::laws::execution::View;
-use crate::laws::op::{CounterOp, Increment, RightsOp};
+use crate::laws::execution::{EventId, View};
+use crate::laws::op::{CounterOp, Increment, RestoreOp, RightsOp};
 use std::collections::BTreeMap;
 
 /// The sum of all visible increments.
@@ -43,6 +43,41 @@ impl Specification for Counting {
     // Increments that add up to zero are still there: a removal may yet take some of them.
     fn is_bottom(view: &View<'_, CounterOp>) -> bool {
         view.is_empty()
+    }
+}
+
+/// The sum of the increments that are there, each once, however many undos have brought it back.
+#[derive(Debug)]
+pub struct Restoring;
+
+/// An edit holds increments until a removal sees it: an addition its own, and an undo those that its writer had.
+fn increments(view: &View<'_, RestoreOp>) -> BTreeMap<EventId, u8> {
+    let mut held = BTreeMap::<EventId, BTreeMap<EventId, u8>>::new();
+    let left = |view: &View<'_, RestoreOp>, held: &BTreeMap<EventId, BTreeMap<EventId, u8>>| {
+        let removals = view.filter(|event| !matches!(event.op, RestoreOp::Add(_)));
+        view.unseen_by(&removals).iter().flat_map(|event| held[&event.id].clone()).collect::<BTreeMap<_, _>>()
+    };
+    for event in view.iter() {
+        let own = match event.op {
+            RestoreOp::Add(amount) => [(event.id, *amount)].into(),
+            RestoreOp::Clear => BTreeMap::new(),
+            RestoreOp::ClearAndUndo => left(&view.filter(|other| event.saw(other)), &held),
+        };
+        held.insert(event.id, own);
+    }
+    left(view, &held)
+}
+
+impl Specification for Restoring {
+    type Op = RestoreOp;
+    type Value = i128;
+
+    fn value(view: &View<'_, RestoreOp>) -> i128 {
+        increments(view).into_values().map(i128::from).sum()
+    }
+
+    fn is_bottom(view: &View<'_, RestoreOp>) -> bool {
+        increments(view).is_empty()
     }
 }
 

@@ -2,8 +2,10 @@
 
 use core::fmt;
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::copies::{Copies, LABEL_LEN};
 use crate::change::{Observed, Path};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, ENTRIES_PER_BYTE, Encoder, Kind};
 use crate::nested::Nested as _;
@@ -17,6 +19,7 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 /// |---|---|
 /// | add 3 ∥ add 4 | 7 more |
 /// | add 2 ∥ remove the key above it | 2, whatever the value was before |
+/// | undo a removal, or restore a version ∥ the same | each increment that comes back counts once |
 ///
 /// The example of [`OrMap`](crate::OrMap) shows such a removal. A counter of running totals would have the value 7
 /// there instead of 2.
@@ -36,7 +39,7 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 /// **Cost.** Reading takes O(1). Stored: consecutive increments of one replica by the same amount share one entry of 24
 /// bytes, however many they are. Any other increment takes an entry of its own. The index of live dots adds one bit per
 /// increment. Encoded: up to 16 consecutive equal increments share one byte; interleaved ones take one or two bytes
-/// each.
+/// each. An increment that an undo or a restore has brought back takes four entries, and about 22 bytes encoded.
 ///
 /// **Source.** The counter of Baquero, Almeida, Lerche, *The problem with embedded CRDT counters*, 2016, with a dot for
 /// each increment instead of a total per replica.
@@ -44,9 +47,11 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, ReplicaId};
 /// **Choose** [`PnCounter`](crate::PnCounter) outside of maps, if there are very many increments.
 #[derive(Clone, Default)]
 pub struct Counter {
-    value: i128,
+    pub(super) value: i128,
     /// By replica; no row is empty.
     rows: Ordered<Row>,
+    /// There from the first entry with a zero on.
+    pub(super) copies: Option<Box<Copies>>,
 }
 
 #[derive(Clone)]
@@ -58,10 +63,10 @@ struct Row {
 
 /// Counters `first..=last`, each of which adds `amount`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-struct Run {
+pub(super) struct Run {
     first: u64,
-    last: u64,
-    amount: i64,
+    pub(super) last: u64,
+    pub(super) amount: i64,
 }
 
 impl Counter {
@@ -76,13 +81,23 @@ impl Counter {
         self.rows.iter().through(|row| row.runs.iter().map(|run| (run.dots_of(row.replica), run.amount)))
     }
 
-    fn runs_of(&self, replica: ReplicaId) -> Option<&Ordered<Run>> {
+    pub(super) fn runs_of(&self, replica: ReplicaId) -> Option<&Ordered<Run>> {
         let row = self.rows.get(self.rows.find(|row| row.replica < replica))?;
         (row.replica == replica).then_some(&row.runs)
     }
 
     /// Puts in increments under dots that have none here.
     fn put(&mut self, replica: ReplicaId, run: Run) {
+        if self.copies.is_none() && run.amount != 0 {
+            return self.put_entries(replica, run);
+        }
+        self.copies.get_or_insert_default();
+        self.note_copies(run.dots_of(replica), false);
+        self.put_entries(replica, run);
+        self.note_copies(run.dots_of(replica), true);
+    }
+
+    fn put_entries(&mut self, replica: ReplicaId, run: Run) {
         self.value += run.sum();
         let at = self.rows.find(|row| row.replica < replica);
         let runs = match self.rows.get_mut(at) {
@@ -108,6 +123,38 @@ impl Counter {
         match runs.previous(at).and_then(|at| runs.get_mut(at)) {
             Some(before) if before.goes_on_in(&run) => before.last = run.last,
             _ => runs.insert(at, run),
+        }
+    }
+
+    fn take_entries(&mut self, dots: DotRun) {
+        let (replica, first, last) = (dots.first().replica(), dots.first().counter(), dots.last().counter());
+        let row = self.rows.find(|row| row.replica < replica);
+        let Some(runs) = self.rows.get_mut(row).filter(|row| row.replica == replica).map(|row| &mut row.runs) else {
+            return;
+        };
+        loop {
+            let at = runs.find(|run| run.last < first);
+            let Some(run) = runs.get_mut(at).filter(|run| run.first <= last) else { break };
+            self.value -= run.within(first, last).sum();
+            let is_last = last <= run.last;
+            match (run.first < first, last < run.last) {
+                (false, false) => {
+                    runs.remove(at);
+                }
+                (true, false) => run.last = first - 1,
+                (false, true) => run.first = last + 1,
+                (true, true) => {
+                    let rest = Run { first: last + 1, ..*run };
+                    run.last = first - 1;
+                    runs.insert(runs.next(at), rest);
+                }
+            }
+            if is_last {
+                break;
+            }
+        }
+        if runs.is_empty() {
+            self.rows.remove(row);
         }
     }
 }
@@ -170,7 +217,8 @@ impl Edit<'_, Counter> {
 
     /// Removes all increments that this replica has seen. Returns how many there were. Concurrent increments stay.
     pub fn clear(&mut self) -> usize {
-        self.retire_all()
+        let copies = self.view().and_then(|counter| counter.copies.as_deref()).map_or(0, Copies::len);
+        self.retire_all() - copies * LABEL_LEN as usize
     }
 
     /// Returns the current value.
@@ -214,35 +262,12 @@ impl DotStore for Counter {
     }
 
     fn prune_run(&mut self, dots: DotRun, (): &()) {
-        let (replica, first, last) = (dots.first().replica(), dots.first().counter(), dots.last().counter());
-        let row = self.rows.find(|row| row.replica < replica);
-        let Some(runs) = self.rows.get_mut(row).filter(|row| row.replica == replica).map(|row| &mut row.runs) else {
-            return;
-        };
-        loop {
-            let at = runs.find(|run| run.last < first);
-            let Some(run) = runs.get_mut(at).filter(|run| run.first <= last) else { break };
-            self.value -= run.within(first, last).sum();
-            let is_last = last <= run.last;
-            match (run.first < first, last < run.last) {
-                (false, false) => {
-                    runs.remove(at);
-                }
-                (true, false) => run.last = first - 1,
-                (false, true) => run.first = last + 1,
-                (true, true) => {
-                    let rest = Run { first: last + 1, ..*run };
-                    run.last = first - 1;
-                    runs.insert(runs.next(at), rest);
-                }
-            }
-            if is_last {
-                break;
-            }
+        if self.copies.is_none() {
+            return self.take_entries(dots);
         }
-        if runs.is_empty() {
-            self.rows.remove(row);
-        }
+        self.note_copies(dots, false);
+        self.take_entries(dots);
+        self.note_copies(dots, true);
     }
 
     fn entry(&self, dot: Dot, (): &()) -> i64 {
@@ -258,11 +283,8 @@ impl DotStore for Counter {
         if self.is_bottom() { Observed::Absent } else { Observed::Number(self.value) }
     }
 
-    // Its entries mean the same under any dot.
-    fn undo(_: &mut Self::Entry, now: Option<&Self>, _: Option<&Self>, undoing: &mut crate::Undoing) {
-        if !undoing.restorers.is_empty() {
-            undoing.rivals_in(now);
-        }
+    fn undo(entry: &mut Self::Entry, now: Option<&Self>, removed: Option<&Self>, undoing: &mut crate::Undoing) {
+        Self::answer(entry, now, removed, undoing);
     }
 
     fn encode_many(stores: &[&Self], to: &mut Encoder<'_>) {
@@ -308,7 +330,8 @@ impl DotStore for Counter {
     }
 
     fn heap_bytes(&self) -> usize {
-        self.rows.heap_bytes() + self.rows.iter().map(|row| row.runs.heap_bytes()).sum::<usize>()
+        let copies = self.copies.as_deref().map_or(0, Copies::len) * size_of::<(i64, i64, Dot)>();
+        copies + self.rows.heap_bytes() + self.rows.iter().map(|row| row.runs.heap_bytes()).sum::<usize>()
     }
 }
 

@@ -78,10 +78,12 @@ impl Model {
 
     fn read(&self) -> Read {
         let mut read = Read::default();
-        let mut letters = BTreeSet::new();
-        for (fact, _) in self.live() {
+        let (mut letters, mut copies) = (BTreeSet::new(), BTreeSet::new());
+        for (fact, number) in self.live() {
             match fact {
                 Fact::Letter(letter, _) => read.0.extend(letters.insert(fact).then_some(letter)),
+                // An amount is the turn in which it was added. Its copies count once.
+                Fact::Amount(amount) if number != amount as usize * 1_000 && !copies.insert(amount) => {}
                 Fact::Amount(amount) => read.1 += i128::from(amount),
                 Fact::Value(value) => _ = read.2.insert(value),
                 Fact::Tag(tag) => _ = read.3.insert(tag),

@@ -234,3 +234,58 @@ fn names_stay_short_however_often_one_goes_back_and_forth() {
     }
     assert!(a.state.encode().len() < 1_500, "{}", a.state.encode().len());
 }
+
+fn count(all: &All) -> Option<i128> {
+    all.counts().get(&0).map(crate::Counter::value)
+}
+
+#[test]
+fn two_restore_a_counter_and_each_increment_counts_once() {
+    let [mut a, mut b] = people();
+    a.edit(|all| [1, 1, 5].map(|amount| all.counts().entry(0).add(amount)));
+    let older = a.state.clone();
+    b.edit(|all| all.counts().entry(0).add(1));
+    a.meet(&mut b);
+    let newer = a.state.clone();
+    a.edit(|all| all.counts().remove(&0));
+    a.meet(&mut b);
+    a.edit(|all| older.restore_into(all));
+    b.edit(|all| newer.restore_into(all));
+    a.meet(&mut b);
+    assert_eq!((count(&a.state), count(&b.state)), (Some(8), Some(8)));
+    assert_eq!(count(&crate::decode::<crate::Causal<All>>(&a.state.encode()).unwrap()), Some(8));
+    // One takes back its restore. That of the other one holds.
+    assert_eq!(count(b.undo()), Some(7));
+    a.meet(&mut b);
+    assert_eq!(a.state.edit(&mut a.writer, |all| all.counts().entry(0).clear()).1, 3);
+}
+
+#[test]
+fn no_label_keeps_a_key_whose_increments_are_undone() {
+    let [mut a] = people();
+    a.edit(|all| all.counts().entry(0).add(2));
+    a.edit(|all| all.counts().remove(&0));
+    for _ in 0..3 {
+        assert_eq!(
+            [count(a.undo()), count(a.undo()), count(a.redo()), count(a.redo())],
+            [Some(2), None, Some(2), None]
+        );
+    }
+}
+
+#[test]
+fn an_increment_is_undone_in_an_item_that_two_others_have_brought_back() {
+    use crate::{Causal, Counter, ReplicaId, WholeList, Writer};
+    let [mut a, mut b, mut c] = [1, 2, 3].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let (mut list, mut history) = (Causal::<WholeList<Counter>>::new(), History::new(9));
+    let _ = list.edit(&mut b, |list| list.push().add(2));
+    list.edit(&mut a, |list| history.record(list, |list| list.at(0).add(2))).1.keep();
+    let version = list.clone();
+    let _ = list.edit(&mut b, |list| list.remove(0..1));
+    let restores = [&mut b, &mut c].map(|writer| list.clone().edit(writer, |list| version.restore_into(list)).0);
+    restores.into_iter().for_each(|delta| _ = list.merge(delta));
+    let values = |list: &WholeList<Counter>| list.iter().flatten().map(Counter::value).collect::<Vec<_>>();
+    assert_eq!(values(&list), [4]);
+    list.edit(&mut a, |list| history.undo(list)).1.keep();
+    assert_eq!(values(&list), [2]);
+}

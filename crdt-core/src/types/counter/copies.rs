@@ -1,0 +1,128 @@
+//! How a [`Counter`] knows that two restored amounts are one increment. This is part of the format.
+//!
+//! An undo or a restore writes an amount back as a *copy*: the entries `0`, `label`, `-label` and the amount, under consecutive
+//! dots. No other edit writes a zero. The label is made from the dot of the first original, so whoever restores an increment gives
+//! it the same one. Copies with equal labels and amounts count once. To a release without this rule, a copy adds up to its amount.
+
+use alloc::vec::Vec;
+
+use super::Counter;
+use crate::edit::history::Task;
+use crate::small::BTreeSet;
+use crate::{Dot, DotRun, DotStore as _, ReplicaId, Undoing};
+
+/// How many entries stand before the amount of a copy.
+pub(super) const LABEL_LEN: u64 = 3;
+
+/// The label, the amount and the first dot of each copy.
+#[derive(Clone, Default)]
+pub(super) struct Copies(BTreeSet<(i64, i64, Dot)>);
+
+impl Copies {
+    /// The amounts and first dots of the copies with a label, from an amount on.
+    fn labelled(&self, label: i64, amount: i64) -> impl Iterator<Item = (i64, Dot)> {
+        let from = self.0.range((label, amount, Dot::known(ReplicaId::from_u128(0), 1))..);
+        from.map_while(move |copy| (copy.0 == label).then_some((copy.1, copy.2)))
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.0.iter().count()
+    }
+}
+
+/// From 1 to 2^48. Dots of one replica never share a label.
+fn label_of(dot: Dot) -> i64 {
+    let id = u128::from_be_bytes(dot.replica().to_bytes());
+    let mix = |word: u64| (word ^ word >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let start = mix(mix((id >> 64) as u64) ^ id as u64) >> 16;
+    ((start + dot.counter()) % (1 << 48) + 1) as i64
+}
+
+impl Counter {
+    /// The copies that have an entry among these dots.
+    fn copies_among(&self, dots: DotRun) -> Vec<(i64, i64, Dot)> {
+        let (replica, mut copies) = (dots.first().replica(), Vec::new());
+        let Some(runs) = self.runs_of(replica) else { return copies };
+        for zeros in runs.iter_from(runs.find(|run| run.last + LABEL_LEN < dots.first().counter())) {
+            if zeros.last > dots.last().counter() {
+                break;
+            }
+            let after = |steps| Dot::new(replica, zeros.last + steps).map_or(0, |dot| self.entry(dot, &()));
+            if zeros.amount == 0 && after(1) > 0 && after(2) == -after(1) && after(LABEL_LEN) != 0 {
+                copies.push((after(1), after(LABEL_LEN), Dot::known(replica, zeros.last)));
+            }
+        }
+        copies
+    }
+
+    /// Call this with `false` before the entries of these dots change, and with `true` afterwards.
+    #[cold]
+    pub(super) fn note_copies(&mut self, dots: DotRun, are_there: bool) {
+        for copy @ (label, amount, _) in self.copies_among(dots) {
+            let copies = self.copies.get_or_insert_default();
+            copies.0.remove(&copy);
+            if copies.labelled(label, amount).next().is_some_and(|twin| twin.0 == amount) {
+                self.value += if are_there { -i128::from(amount) } else { amount.into() };
+            }
+            if are_there {
+                copies.0.insert(copy);
+            }
+        }
+    }
+
+    /// See [`DotStore::undo`](crate::DotStore::undo).
+    pub(super) fn answer(entry: &mut i64, now: Option<&Self>, removed: Option<&Self>, undoing: &mut Undoing) {
+        let old_label = |dot: Dot| Some(removed?.copies_among(dot.into()).pop()?.0);
+        match (undoing.task, now.and_then(|now| now.copies.as_deref())) {
+            (Task::Label(part), _) => *entry = part,
+            // The entries of a copy come back as they are.
+            (Task::Copy { dots, .. }, _) if old_label(dots.first()).is_none() => {
+                undoing.label = Some(label_of(dots.first()));
+            }
+            // A label goes with its amount.
+            (Task::Remove(dots), Some(_)) => {
+                for (.., first) in now.map(|now| now.copies_among(dots)).unwrap_or_default() {
+                    undoing.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
+                }
+            }
+            _ if undoing.restorers.is_empty() => {}
+            (Task::Copies(dots), Some(copies)) => {
+                for dot in dots.iter() {
+                    for (_, first) in copies.labelled(old_label(dot).unwrap_or(label_of(dot)), i64::MIN) {
+                        undoing.copies.insert_dots(DotRun::known(first, LABEL_LEN + 1));
+                    }
+                }
+            }
+            // An earlier release has written them back, without labels.
+            _ => undoing.rivals_in(now),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn labels_are_part_of_the_format() {
+        let dot = |id, counter| Dot::known(ReplicaId::from_u128(id), counter);
+        assert_eq!(
+            [dot(1, 1), dot(1, 2), dot(u128::MAX / 7, 9)].map(label_of),
+            [173_961_102_589_772, 173_961_102_589_773, 84_053_994_473_450]
+        );
+    }
+
+    #[test]
+    fn copies_count_once_in_whatever_order_their_entries_come_and_go() {
+        let copy =
+            |id| (1..).zip([0, 77, -77, 5]).map(move |(at, part)| (Dot::known(ReplicaId::from_u128(id), at), part));
+        let entries: Vec<(Dot, i64)> = copy(1).chain(copy(2)).chain(copy(3)).collect();
+        for stride in [1, 5, 7, 11] {
+            let (mut counter, order) = (Counter::default(), (0..12).map(|nth| entries[nth * stride % 12]));
+            order.clone().for_each(|(dot, part)| counter.graft(dot, part));
+            assert_eq!(counter.value(), 5);
+            order.for_each(|(dot, _)| counter.prune(dot, &()));
+            assert_eq!((counter.value(), counter.is_bottom()), (0, true));
+        }
+    }
+}
