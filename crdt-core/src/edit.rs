@@ -115,8 +115,20 @@ impl<'a, S: DotStore> Edit<'a, S> {
     }
 
     /// Removes the entry of a dot. Does nothing if this state has no live entry under it.
+    ///
+    /// A record keeps its field [`$voters`](crate::Document::VOTERS).
     pub fn retire(&mut self, dot: Dot) {
-        self.scope_mut().retire(dot);
+        if !(const { matches!(S::KIND, crate::Kind::Record) } && self.dots_of_voters().contains(dot)) {
+            self.scope_mut().retire(dot);
+        }
+    }
+
+    fn dots_of_voters(&self) -> DotSet {
+        let mut dots = DotSet::new();
+        if let Some(voters) = self.view().and_then(|store| store.untyped()?.g_set(crate::Document::VOTERS)) {
+            voters.visit(&mut |run, _| _ = dots.insert_dots(run));
+        }
+        dots
     }
 
     /// Whether this edit is part of one agreed order.
@@ -130,11 +142,10 @@ impl<'a, S: DotStore> Edit<'a, S> {
     pub fn retire_all(&mut self) -> usize {
         self.retire_unfit(|| None, false);
         let dots = self.view().map(dots_of).unwrap_or_default();
-        let Some(voters) = self.view().and_then(|store| store.untyped()?.g_set(crate::Document::VOTERS)) else {
+        let kept = self.dots_of_voters();
+        if kept.is_empty() {
             return self.retire_runs(&dots);
-        };
-        let mut kept = DotSet::new();
-        voters.visit(&mut |run, _| _ = kept.insert_dots(run));
+        }
         // A run lies in one field.
         dots.iter().filter(|run| !kept.contains(run.first())).map(|run| self.retire_runs(&[*run])).sum()
     }
@@ -169,7 +180,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// Removes the entries of consecutive dots.
     pub(crate) fn retire_run(&mut self, dots: DotRun) {
         match dots.len() {
-            1 => self.retire(dots.first()),
+            1 => self.scope_mut().retire(dots.first()),
             _ => self.scope_mut().ledger().retire_run(dots),
         }
     }

@@ -90,3 +90,15 @@ fn an_item_of_json_whose_value_was_removed_is_null_by_its_pointer_too() {
     assert_eq!(a.get("/list"), Some(Value::List(vec![Value::Null])));
     assert_eq!(a.get("/list/0"), Some(Value::Null));
 }
+
+#[test]
+fn retiring_each_dot_of_a_document_leaves_its_voters() {
+    let mut replica = crate::replica::Replica::<crdt_core::Document>::new(1);
+    let _ = replica.edit(|doc| {
+        doc.g_set(crdt_core::Document::VOTERS).insert(7);
+        doc.counter("n").add(1);
+    });
+    let live = replica.state.live();
+    let _ = replica.edit(|doc| live.iter().for_each(|dot| doc.retire(dot)));
+    assert!(replica.state.live_len() == 1 && replica.state.g_set(crdt_core::Document::VOTERS).is_some());
+}
