@@ -69,6 +69,22 @@ test("a relay that no longer owns a document stores no version of it", async (co
   assert.deepEqual([(await save("late")).status, database.sql("table crdt_versions")], [503, before]);
 });
 
+test("a lost row of versions is damage, also in the tables of an earlier release", async (context) => {
+  const database = postgres.create();
+  const relay = await startApi(context, `${API}[versions]\n${tableOf(database.url)}`, { embedded: true });
+  const save = (name) => relay.count(name).then(() => relay.call("POST", `documents/${name}/versions`, { body: "{}" }));
+  await save("old");
+  database.sql("drop table crdt_versioned; drop function crdt_note_versions cascade");
+  assert.equal((await relay.call("GET", "documents/old/versions")).status, 200);
+  await save("new");
+  database.sql("delete from crdt_versions");
+  for (const name of ["old", "new"]) {
+    assert.equal((await relay.call("GET", `documents/${name}/versions`)).code, "versions_damaged");
+    assert.equal((await relay.delete(name)).status, 204);
+  }
+  assert.equal(database.sql("select count(*) from crdt_versioned"), "0");
+});
+
 test("nobody takes over while a flush of the paused owner is under way", async (context) => {
   const database = postgres.create();
   const [owner, heir] = await startRelays(context, 2, tableOf(database.url, 2));

@@ -10,14 +10,16 @@ use crate::relay::storage::sqlite::rows::{seal, unseal};
 use crate::relay::storage::{Backend as _, Stored, damaged_versions};
 use crate::terms::{ScopeId, StorageFault};
 
-/// Relays take turns, as for the other tables.
+/// Relays take turns, as for the other tables. Those of an earlier release work as they are, if this role may not update them.
 const SET_UP: &str = concat!(
     "do $set_up$ begin
-    if to_regclass('crdt_versions') is not null then return; end if;
+    if to_regclass('crdt_versioned') is not null then return; end if;
     perform pg_advisory_xact_lock(hashtext('crdt_store'));
-    if exists (select from pg_tables where tablename = 'crdt_versions' and schemaname = current_schema()) then return; end if;\n",
+    if exists (select from pg_tables where tablename = 'crdt_versioned' and schemaname = current_schema()) then return; end if;\n",
     include_str!("versions.sql"),
-    "end $set_up$"
+    "exception when insufficient_privilege then
+    if to_regclass('crdt_versions') is null then raise; end if;
+    end $set_up$"
 );
 
 /// The same fence as in `crdt_flush`: while the lease is locked, nobody can take the document over.
@@ -26,14 +28,23 @@ const WRITE: &str = "
     insert into crdt_versions select document, $4 from crdt_owners join lease on relay = id where document = $3
     on conflict (document) do update set bytes = excluded.bytes returning true";
 
+const TABLES: &str = "select to_regclass('crdt_versions') is not null, to_regclass('crdt_versioned') is not null";
+const SIZE: &str = "
+    select (select length(bytes) from crdt_versions where document = $1), exists (select from crdt_versioned where document = $1)";
+
 impl Tables {
     pub(crate) fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
-        if column(&self.0.one("select to_regclass('crdt_versions') is null", Vec::new())?, 0)? {
-            return Ok(None);
-        }
-        let size = self.0.query("select length(bytes) from crdt_versions where document = $1", vec![id(document)])?;
-        let Some(size) = size.first() else { return Ok(None) };
-        let pool = self.0.for_bytes(column::<i32>(size, 0)?.unsigned_abs().into());
+        let tables = self.0.one(TABLES, Vec::new())?;
+        let sql = match (column(&tables, 0)?, column(&tables, 1)?) {
+            (false, false) => return Ok(None),
+            (true, false) => "select (select length(bytes) from crdt_versions where document = $1), false",
+            (_, true) => SIZE,
+        };
+        let row = self.0.one(sql, vec![id(document)])?;
+        let Some(size) = column::<Option<i32>>(&row, 0)? else {
+            return if column(&row, 1)? { Err(damaged_versions(document)) } else { Ok(None) };
+        };
+        let pool = self.0.for_bytes(size.unsigned_abs().into());
         let rows = pool.query("select bytes from crdt_versions where document = $1", vec![id(document)])?;
         let Some(row) = rows.first() else { return Ok(None) };
         let versions = unseal(&document.to_bytes(), column(row, 0)?).filter(|versions| !versions.is_empty());
