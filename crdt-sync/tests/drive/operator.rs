@@ -220,6 +220,13 @@ async fn sigterm_ends_it_in_order() {
     done(&["documents", "export", "board", file.to_str().unwrap(), "--config", config]);
     let exported = Causal::<Document>::decode(&std::fs::read(&file).unwrap()).unwrap();
     assert_eq!(exported.encode(), writer.read_causal(Causal::encode));
+    if cfg!(target_os = "linux") {
+        let check =
+            || Command::new("sha256sum").args(["-c", "board.crdt.sha256"]).current_dir(&folder).output().unwrap();
+        assert!(check().status.success());
+        std::fs::write(&file, "changed").unwrap();
+        assert!(!check().status.success());
+    }
     done(&["documents", "delete", "board", "--config", config]);
     assert_eq!(done(&["documents", "list", "--config", config]), "");
     assert!(!call(&["documents", "delete", "board", "--config", config]).status.success());

@@ -12,7 +12,8 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                                             makes this data folder that of the voter ID, which is gone for good
        crdt-relay documents COMMAND … [--config CONFIG.toml]
                   list                      lists id, size in bytes, time since the last change, and name
-                  export DOCUMENT FILE      writes a document to a new file, or to standard output if FILE is -
+                  export DOCUMENT FILE      writes a document to a new file and its checksum to FILE.sha256, or to standard
+                                            output if FILE is -
                   delete DOCUMENT           deletes a document
                   check [DOCUMENT]          checks one document, or all, for damage
                   rescue DOCUMENT           sets a damaged document aside, and starts an empty one that peers fill
@@ -22,6 +23,7 @@ usage: crdt-relay [CONFIG.toml]             runs the relay
                   restore FILE [DOCUMENT]   adds the documents of a backup that the relay lacks: one, or all
                   restore FILE DOCUMENT --as NAME
                                             adds one of them under another name
+                  restore FILE --deletions  deletes for good what was deleted for good when the backup was made
 
 DOCUMENT is the name or the id of a document.
 
@@ -40,6 +42,7 @@ pub(crate) fn grammar() -> Command {
     // The name of a document may begin with a hyphen.
     let [document, file] = ["document", "file"].map(|name| Arg::new(name).required(true).allow_hyphen_values(true));
     let name = Arg::new("as").long("as").allow_hyphen_values(true).requires("document");
+    let deletions = Arg::new("deletions").long("deletions").action(ArgAction::SetTrue).conflicts_with("document");
     let documents = Command::new("documents")
         .subcommand_required(true)
         .arg(config("config").long("config").allow_hyphen_values(true).global(true))
@@ -50,7 +53,7 @@ pub(crate) fn grammar() -> Command {
         .subcommand(Command::new("salvage").args([&document, &file]))
         .subcommand(Command::new("rebuild"))
         .subcommand(Command::new("backup").arg(&file))
-        .subcommand(Command::new("restore").args([file, document.clone().required(false), name]))
+        .subcommand(Command::new("restore").args([file, document.clone().required(false), name, deletions]))
         .subcommand(Command::new("check").arg(document.required(false)));
     let replace = Command::new("replace").arg(Arg::new("voter").required(true)).arg(config("config").long("config"));
     Command::new("crdt-relay")

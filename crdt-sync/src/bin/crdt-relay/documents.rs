@@ -3,11 +3,13 @@
 
 use std::error::Error;
 use std::io::Write as _;
+use std::path::Path;
 use std::time::SystemTime;
 
 use crdt_sync::drive::NodeError;
 use crdt_sync::relay::{BackedUp, KeptDocument, Rebuilt, RelayConfig, Restored};
 use crdt_sync::{Rescued, StorageError, StorageFault};
+use ring::digest::{SHA256, digest};
 
 use crate::output::say;
 
@@ -25,7 +27,7 @@ pub(crate) fn list(config: &RelayConfig) -> Outcome {
     Ok(())
 }
 
-/// Writes a document to a new file, or to the standard output.
+/// Writes a document to a new file with its checksum beside it, or to the standard output.
 pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     let bytes = find(config, called)?.export().map_err(|error| match error {
         NodeError::Store(error) => explained(&error),
@@ -36,6 +38,11 @@ pub(crate) fn export(config: &RelayConfig, called: &str, to: &str) -> Outcome {
     }
     let file = std::fs::File::create_new(to);
     file.and_then(|mut file| file.write_all(&bytes)).map_err(|error| format!("{to}: {error}"))?;
+    // The bytes have no place for it. This is the line that `sha256sum -c` reads.
+    let sum: String = digest(&SHA256, &bytes).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+    let name = Path::new(to).file_name().unwrap_or_default().display();
+    std::fs::write(format!("{to}.sha256"), format!("{sum}  {name}\n"))
+        .map_err(|error| format!("{to}.sha256: {error}"))?;
     say!("{} bytes written to {to}", bytes.len())?;
     Ok(())
 }
@@ -119,6 +126,10 @@ pub(crate) fn restore(config: &RelayConfig, from: &str, called: Option<&str>) ->
         say!("{deleted} documents were deleted for good, and stay so")?;
     }
     Ok(say!("{added} documents restored; {present} are there already, and were left as they are")?)
+}
+
+pub(crate) fn restore_deletions(config: &RelayConfig, from: &str) -> Outcome {
+    Ok(say!("{} documents deleted for good", config.restore_deletions(from).map_err(|error| explained(&error))?)?)
 }
 
 pub(crate) fn restore_as(config: &RelayConfig, from: &str, called: &str, name: &str) -> Outcome {

@@ -70,6 +70,7 @@ fn manage(command: &str, given: &ArgMatches) -> documents::Outcome {
         "rescue" => documents::rescue(&config, word("document")),
         "salvage" => documents::salvage(&config, word("document"), word("file")),
         "backup" => documents::backup(&config, word("file")),
+        "restore" if given.get_flag("deletions") => documents::restore_deletions(&config, word("file")),
         "restore" => match optional("as") {
             Some(name) => documents::restore_as(&config, word("file"), word("document"), name),
             None => documents::restore(&config, word("file"), optional("document")),

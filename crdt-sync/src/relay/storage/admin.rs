@@ -3,27 +3,24 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use crdt_core::{Causal, Document};
 
-use super::backup::whole;
-use super::claims::Claims;
 use super::content::{Content, Replay};
+use super::direct::{Direct, Reading, store_of};
 use super::entry::Entry;
 use super::files::{self, Files};
-use super::sqlite::tables::{Tables, Tails};
-use super::sqlite::{file, room};
-use super::{Stored, Trust};
+use super::folder::at;
+use super::sqlite::file;
+use super::sqlite::tables::Tables;
+use super::{Listed, Stored, Trust};
 use crate::drive::core::random::{fresh_id, fresh_seed};
 use crate::relay::config::{RelayConfig, RelayPostgres};
 use crate::replica::Replica;
 use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
-use crate::storage::{Loaded, RedbStorage, Rescued};
+use crate::storage::{RedbStorage, Rescued};
 use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
-
-/// A command can't be repeated once the document is gone, so it waits for a backup to end.
-const READERS_WAIT: Duration = Duration::from_secs(600);
 
 /// A document in a relay's data folder. You can use it while the relay runs, but changes to a document that the
 /// relay has open fail with [`StorageFault::InUse`].
@@ -48,55 +45,34 @@ impl RelayConfig {
     /// # Errors
     /// If the data folder can't be read.
     pub fn kept(&self) -> io::Result<Vec<KeptDocument>> {
-        let (mut kept, path) = (BTreeMap::new(), file::path_in(&self.data));
-        let listed: BTreeMap<_, _> = self.documents.keys().map(|name| (ScopeId::named(name), name.as_str())).collect();
-        let mut add = |id, claims: Option<Claims>, bytes, changed| {
-            let name = listed.get(&id).copied().or(claims.as_ref().and_then(Claims::name)).map(str::to_owned);
-            kept.insert(
-                id,
-                KeptDocument { id, name, bytes, changed, folder: self.data.clone(), postgres: self.postgres.clone() },
-            );
+        let (store, mut kept) = (self.store(), BTreeMap::new());
+        let named: BTreeMap<_, _> = self.documents.keys().map(|name| (ScopeId::named(name), name)).collect();
+        let mut add = |Listed { id, name, size_and_time }| {
+            let name = named.get(&id).map(|name| (*name).clone()).or((!name.is_empty()).then_some(name));
+            let (bytes, changed) = size_and_time.unzip();
+            let (folder, postgres) = (self.data.clone(), self.postgres.clone());
+            kept.insert(id, KeptDocument { id, name, bytes: bytes.unwrap_or(0), changed, folder, postgres });
         };
-        if let Some(postgres) = &self.postgres {
-            for one in postgres
-                .tables()
-                .and_then(|tables| tables.all())
-                .map_err(StorageError::from)
-                .map_err(io::Error::other)?
-            {
-                let (bytes, changed) = one.size_and_time.unzip();
-                add(
-                    one.id,
-                    Some(one.name).filter(|name| !name.is_empty()).map(Claims::named),
-                    bytes.unwrap_or(0),
-                    changed,
-                );
-            }
-            return Ok(newest_first(kept));
-        }
-        for id in files::list(&self.data)? {
+        for id in store.folder().map(files::list).transpose()?.unwrap_or_default() {
             match std::fs::metadata(Files::of(&self.data, id).store) {
-                Ok(about) => add(id, None, about.len(), about.modified().ok()),
+                Ok(about) => {
+                    add(Listed { id, name: String::new(), size_and_time: Some((about.len(), about.modified()?)) })
+                }
                 // The relay has migrated it meanwhile.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => return Err(error),
             }
         }
-        if file::exists(&path).map_err(at(&path)).map_err(io::Error::other)? {
-            // Even a reader may have to make a file, and whoever frees a full disk begins with this list.
-            let listed = room::with_reserve(&path, || {
-                look(&path, |store, tails| {
-                    for id in whole(store.documents())? {
-                        let claims = store.claims(id).ok().flatten().and_then(|bytes| Claims::decode(&bytes).ok());
-                        let (bytes, changed) = store.size_and_time(id, tails).unzip();
-                        add(id, claims, bytes.unwrap_or(0), changed);
-                    }
-                    Ok(())
-                })
-            });
-            listed.map_err(io::Error::other)?;
+        if store.exists().map_err(io::Error::other)? {
+            store.list().map_err(io::Error::other)?.into_iter().for_each(add);
         }
-        Ok(newest_first(kept))
+        let mut kept = Vec::from_iter(kept.into_values());
+        kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
+        Ok(kept)
+    }
+
+    pub(super) fn store(&self) -> Box<dyn Direct> {
+        store_of(&self.data, self.postgres.as_ref())
     }
 
     /// [Checks](KeptDocument::check) many documents of this data folder, and reads what they share only once.
@@ -104,51 +80,25 @@ impl RelayConfig {
     /// # Errors
     /// If what they share is damaged. Otherwise each document has a result, in the same order.
     pub fn check_documents(&self, documents: &[KeptDocument]) -> Result<Vec<Result<(), StorageError>>, StorageError> {
-        if let Some(postgres) = &self.postgres {
-            let tables = postgres.tables()?;
-            return Ok(documents.iter().map(|document| Ok(tables.check(document.id)?)).collect());
-        }
         // These first: one that the relay migrates meanwhile is in the store by then.
-        let of_files: Vec<_> = documents.iter().map(|document| document.own_file().map(RedbStorage::check)).collect();
-        if of_files.iter().all(Option::is_some) {
-            return Ok(of_files.into_iter().flatten().collect());
+        let mut results: Vec<_> =
+            documents.iter().map(|document| document.own_file().map(RedbStorage::check)).collect();
+        if results.iter().any(Option::is_none) {
+            let store = self.store();
+            store.check_newest()?;
+            store.read_with(&mut |from| {
+                for (document, result) in documents.iter().zip(&mut results) {
+                    result.get_or_insert_with(|| check(from, document.id).map_err(at(store.path())));
+                }
+                Ok(())
+            })?;
         }
-        let path = file::path_in(&self.data);
-        file::check_newest(&path).map_err(at(&path))?;
-        look(&path, |store, tails| {
-            let check =
-                |id| store.replay(id, tails).and(store.claims(id)).and(store.versions(id)).map(drop).map_err(at(&path));
-            Ok(documents
-                .iter()
-                .zip(of_files)
-                .map(|(document, own)| own.unwrap_or_else(|| check(document.id)))
-                .collect())
-        })
+        Ok(results.into_iter().flatten().collect())
     }
 }
 
-fn newest_first(kept: BTreeMap<ScopeId, KeptDocument>) -> Vec<KeptDocument> {
-    let mut kept = Vec::from_iter(kept.into_values());
-    kept.sort_by_key(|document| std::cmp::Reverse(document.changed));
-    kept
-}
-
-/// Makes an error name this file, unless it names one.
-pub(crate) fn at<E: Into<StorageError>>(path: &Path) -> impl Fn(E) -> StorageError {
-    move |error| match error.into() {
-        named if named.path().is_some() => named,
-        error => error.at(path),
-    }
-}
-
-/// Reads a store as it is at one moment.
-pub(crate) fn look<R>(
-    path: &Path,
-    f: impl FnOnce(&Tables<'_>, &Tails) -> Result<R, StorageError>,
-) -> Result<R, StorageError> {
-    let connection = file::connect(path).map_err(at(path))?;
-    let store = Tables::read(&connection).map_err(at(path))?;
-    f(&store, &whole(store.tails()).map_err(at(path))?).map_err(at(path))
+fn check(from: &dyn Reading, document: ScopeId) -> Stored<()> {
+    from.replay(document).and(from.claims(document)).and(from.versions(document)).map(drop)
 }
 
 impl KeptDocument {
@@ -163,12 +113,10 @@ impl KeptDocument {
     /// # Errors
     /// If it can't be read.
     pub fn export(&self) -> Result<Vec<u8>, NodeError> {
-        let (loaded, path) = match (&self.postgres, self.own_file()) {
-            (Some(postgres), _) => (self.load_from(postgres)?, super::repository::DATABASE.into()),
-            (None, Some(file)) => (RedbStorage::look(&file)?, file),
-            (None, None) => {
-                (look(&self.store(), |store, tails| Ok(store.replay(self.id, tails)?.loaded()))?, self.store())
-            }
+        let store = self.store();
+        let (loaded, path) = match self.own_file() {
+            Some(file) => (RedbStorage::look(&file)?, file),
+            None => (store.read(|from| Ok(from.replay(self.id)?.loaded()))?, store.path().to_owned()),
         };
         let opened = Replica::<Document>::open(loaded, Config::new(self.id), fresh_id(), fresh_seed(), Now::default());
         let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
@@ -180,17 +128,11 @@ impl KeptDocument {
     /// # Errors
     /// If it is damaged.
     pub fn check(&self) -> Result<(), StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.tables()?.check(self.id)?);
-        }
         if let Some(file) = self.own_file() {
             return RedbStorage::check(file);
         }
-        let path = self.store();
-        file::check_newest(&path).map_err(at(&path))?;
-        look(&path, |store, tails| {
-            Ok(store.replay(self.id, tails).and(store.claims(self.id)).and(store.versions(self.id)).map(drop)?)
-        })
+        self.store().check_newest()?;
+        self.store().read(|from| Ok(check(from, self.id)?))
     }
 
     /// Replaces a damaged document by an empty one, and keeps what is left of it in another file; see
@@ -199,26 +141,25 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or the new file can't be written.
     pub fn rescue(&self) -> Result<Option<Rescued>, StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.rescue(self.id, &self.folder)?);
-        }
         if let Some(file) = self.own_file() {
             return RedbStorage::rescue(file);
         }
-        self.change(|store, tails| {
+        let mut rescued = None;
+        self.store().change_with(self.id, &mut |store| {
             if let Err(StorageFault::Damaged(_)) = store.claims(self.id) {
                 // Clients claim them again.
-                store.set_claims(self.id, None)?;
+                store.drop_claims(self.id)?;
             }
-            match store.replay(self.id, tails) {
+            match store.replay(self.id) {
                 Err(StorageFault::Damaged(_)) => {}
-                read => return read.map(|_| None),
+                read => return read.map(drop),
             }
-            let remains = store.remains(self.id, tails)?;
-            store.remove(self.id, &self.store())?;
-            store.create(self.id, &Content::default().encode(), Trust::COPIED)?;
-            set_aside(&self.folder, self.id, &remains).map(Some)
-        })
+            let remains = store.remains(self.id)?;
+            store.replace(self.id, Content::default().encode(), false)?;
+            rescued = Some(set_aside(&self.folder, self.id, &remains)?);
+            Ok(())
+        })?;
+        Ok(rescued)
     }
 
     /// Adds to a rescued document the intact entries of the damaged file that nobody has sent since. Returns their
@@ -228,22 +169,18 @@ impl KeptDocument {
     /// # Errors
     /// If a relay has the document open, or the damaged file is missing or of another document.
     pub fn salvage(&self, damaged: &Path) -> Result<u64, StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.salvage(self.id, &self.intact(damaged).map_err(at(damaged))?)?);
-        }
         if let Some(file) = self.own_file() {
             return RedbStorage::salvage::<Document>(file, damaged);
         }
-        let found = self.intact(damaged).map_err(at(damaged))?;
-        self.change(|store, tails| {
-            let mut entries = store.replay(self.id, tails)?.content().encode();
-            let Some((batch, count)) = salvaged(&found, &replayed(&entries)?) else { return Ok(0) };
+        let (found, mut added) = (self.intact(damaged).map_err(at(damaged))?, 0);
+        self.store().change_with(self.id, &mut |store| {
+            let mut entries = store.replay(self.id)?.content().encode();
+            let Some((batch, count)) = salvaged(&found, &replayed(&entries)?.loaded()) else { return Ok(()) };
             entries.push(Entry::of(batch).encode());
-            let trust = store.head(self.id)?.map_or(Trust::COPIED, |head| store.state.trust(head.epoch));
-            store.remove(self.id, &self.store())?;
-            store.create(self.id, &entries, if trust == Trust::Newest { Trust::Doubted } else { trust })?;
-            Ok(count)
-        })
+            added = count;
+            store.replace(self.id, entries, true)
+        })?;
+        Ok(added)
     }
 
     /// Deletes the document from the data folder. A client that still has it and may write will upload it again, so
@@ -253,57 +190,16 @@ impl KeptDocument {
     /// If a relay has the document open, or a file can't be deleted. Also if a reader of the store, such as a backup, keeps the
     /// bytes in the files for ten minutes. They go with the next deletion then.
     pub fn delete(self) -> Result<(), StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.delete(self.id)?);
-        }
-        let had_file = self.own_file().map(RedbStorage::delete).transpose()?.is_some();
-        let (path, files) = (self.store(), Files::of(&self.folder, self.id));
-        if had_file && !path.exists() {
-            return Ok(files.delete_remains()?);
-        }
-        let remove = || {
-            self.change(|store, _| match store.head(self.id) {
-                Ok(None) if had_file => Ok(()),
-                _ => store
-                    .remove(self.id, &path)
-                    .and_then(|()| store.set_claims(self.id, None))
-                    .and_then(|()| store.set_versions(self.id, None))
-                    .and_then(|()| store.note_dropped(self.id)),
-            })
-        };
-        let mut is_removed = false;
-        room::with_reserve(&path, || {
-            if !is_removed {
-                remove()?;
-                is_removed = true;
-            }
-            files.delete_remains()?;
-            room::shrink(&path, READERS_WAIT).map_err(at(&path))
-        })
+        self.store().delete(self.id)
     }
 
-    fn load_from(&self, postgres: &RelayPostgres) -> Result<Loaded, StorageError> {
-        Ok(replayed(&postgres.tables()?.copy(self.id)?.entries)?)
-    }
-
-    fn store(&self) -> PathBuf {
-        file::path_in(&self.folder)
+    fn store(&self) -> Box<dyn Direct> {
+        store_of(&self.folder, self.postgres.as_ref())
     }
 
     /// The file of an earlier release, until the relay has migrated it.
     fn own_file(&self) -> Option<PathBuf> {
-        Some(Files::of(&self.folder, self.id)).filter(Files::is_unmigrated).map(|files| files.store)
-    }
-
-    fn change<R>(&self, f: impl FnOnce(&mut Tables<'_>, &Tails) -> Stored<R>) -> Result<R, StorageError> {
-        let path = self.store();
-        let changed = file::connect_to_write(&path).and_then(|connection| {
-            let mut store = Tables::write(&connection)?;
-            let tails = whole(store.tails())?;
-            let answer = f(&mut store, &tails)?;
-            store.commit().map(|()| answer)
-        });
-        changed.map_err(at(&path))
+        Some(Files::of(self.store().folder()?, self.id)).filter(Files::is_unmigrated).map(|files| files.store)
     }
 
     /// What a damaged file of either kind still has of this document.
@@ -316,14 +212,15 @@ impl KeptDocument {
         if let Ok(None) = store.head(self.id) {
             return Err(StorageFault::Foreign("it holds another scope".to_owned()));
         }
-        state_of(&replayed(&store.remains(self.id, &store.tails().0)?)?.rows.into_iter().collect())
+        state_of(&replayed(&store.remains(self.id, &store.tails().0)?)?.loaded().rows.into_iter().collect())
     }
 }
 
 /// Writes what is left of a document to a new file.
-pub(crate) fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
+fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -> Stored<Rescued> {
+    std::fs::create_dir_all(folder)?;
     let (entries, set_aside) =
-        (replayed(remains)?.live().len() as usize, free_name(&folder.join(document.to_string()))?);
+        (replayed(remains)?.loaded().live().len() as usize, free_name(&folder.join(document.to_string()))?);
     let (new, ()) = file::make(&set_aside, |connection| {
         let mut aside = Tables::write(connection)?;
         aside.create(document, remains, Trust::COPIED)?;
@@ -333,8 +230,8 @@ pub(crate) fn set_aside(folder: &Path, document: ScopeId, remains: &[Vec<u8>]) -
     Ok(Rescued { entries, set_aside })
 }
 
-pub(crate) fn replayed(entries: &[Vec<u8>]) -> Stored<Loaded> {
+pub(crate) fn replayed(entries: &[Vec<u8>]) -> Stored<Replay> {
     let mut replay = Replay::default();
     entries.iter().try_for_each(|entry| replay.take(entry))?;
-    Ok(replay.loaded())
+    Ok(replay)
 }

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::admin::{at, look, replayed};
+use super::Stored;
+use super::admin::replayed;
 use super::claims::Claims;
 use super::content::Content;
+use super::direct::{Added, Moved, Reading};
 use super::files::{self, Files};
+use super::folder::{at, look};
 use super::identity::{add_former_stores, all_stores};
 use super::sqlite::file;
-use super::sqlite::tables::{Tables, Tails};
-use super::{Stored, Trust};
+use super::sqlite::tables::Tables;
 use crate::relay::config::RelayConfig;
 use crate::storage::parts::{Unnamed, free_name};
 use crate::storage::{Loaded, RedbStorage};
@@ -55,16 +57,8 @@ pub struct Rebuilt {
     pub set_aside: PathBuf,
 }
 
-/// A document on its way from one store to another.
-#[derive(Clone)]
-pub(crate) struct Moved {
-    pub(crate) entries: Vec<Vec<u8>>,
-    pub(crate) claims: Option<Vec<u8>>,
-    pub(crate) versions: Option<Vec<u8>>,
-}
-
 /// Damaged versions move as no bytes. So they cost the document nothing, and are still told as damage where they arrive.
-pub(crate) fn or_damage(versions: Stored<Option<Vec<u8>>>) -> Stored<Option<Vec<u8>>> {
+fn or_damage(versions: Stored<Option<Vec<u8>>>) -> Stored<Option<Vec<u8>>> {
     match versions {
         Err(StorageFault::Damaged(_)) => Ok(Some(Vec::new())),
         versions => versions,
@@ -72,27 +66,19 @@ pub(crate) fn or_damage(versions: Stored<Option<Vec<u8>>>) -> Stored<Option<Vec<
 }
 
 impl Moved {
-    pub(crate) fn has_damaged_versions(&self) -> bool {
+    fn has_damaged_versions(&self) -> bool {
         self.versions.as_ref().is_some_and(Vec::is_empty)
     }
 
-    fn read(from: &Tables<'_>, tails: &Tails, document: ScopeId) -> Stored<Self> {
-        Ok(Self {
-            entries: from.replay(document, tails)?.content().encode(),
-            claims: from.claims(document)?,
-            versions: or_damage(from.versions(document))?,
-        })
+    fn read(from: &dyn Reading, document: ScopeId) -> Stored<Self> {
+        // These first, so that they have no edit that the entries lack.
+        let versions = or_damage(from.versions(document))?;
+        Ok(Self { entries: from.replay(document)?.content().encode(), claims: from.claims(document)?, versions })
     }
 
     fn of_files(files: &Files) -> Result<Self, StorageError> {
         let claims = files.whole_claims()?;
         Ok(Self { entries: Content::without_log(RedbStorage::look(&files.store)?).encode(), claims, versions: None })
-    }
-
-    pub(crate) fn write(&self, to: &mut Tables<'_>, document: ScopeId) -> Stored<()> {
-        to.create(document, &self.entries, Trust::COPIED)?;
-        to.set_versions(document, self.versions.as_deref())?;
-        to.set_claims(document, self.claims.as_deref())
     }
 }
 
@@ -119,46 +105,45 @@ impl RelayConfig {
     }
 
     fn copy_beside(&self, to: &Path) -> Result<(Unnamed, BackedUp), StorageError> {
-        let path = file::path_in(&self.data);
+        let store = self.store();
         if to.exists() {
             return Err(at(to)(io::Error::from(io::ErrorKind::AlreadyExists)));
-        }
-        if let Some(postgres) = &self.postgres {
-            return Ok(file::make(to, |connection| postgres.back_up(Tables::write(connection)?))?);
         }
         let made = file::make(to, |connection| {
             let (mut backup, mut unread, mut damaged_versions) =
                 (Tables::write(connection)?, BTreeMap::new(), Vec::new());
-            // These first: one that the relay migrates meanwhile is in the store by then.
-            for document in files::list(&self.data).map_err(at(&self.data))? {
-                match Moved::of_files(&Files::of(&self.data, document)) {
-                    Ok(copy) => copy.write(&mut backup, document)?,
-                    Err(error) => _ = unread.insert(document, error),
+            if let Some(folder) = store.folder() {
+                // These first: one that the relay migrates meanwhile is in the store by then.
+                for document in files::list(folder).map_err(at(folder))? {
+                    match Moved::of_files(&Files::of(folder, document)) {
+                        Ok(copy) => copy.write(&mut backup, document)?,
+                        Err(error) => _ = unread.insert(document, error),
+                    }
                 }
+                backup.set_origins(&all_stores(folder))?;
             }
-            if file::exists(&path).map_err(at(&path))? {
-                file::check_newest(&path).map_err(at(&path))?;
-                look(&path, |store, tails| {
-                    for document in whole(store.documents())? {
-                        unread.remove(&document);
-                        if backup.head(document)?.is_some() {
-                            backup.remove(document, to).map_err(at(to))?;
+            let mut copy_all = |from: &dyn Reading| {
+                for document in from.documents()? {
+                    unread.remove(&document);
+                    if backup.head(document)?.is_some() {
+                        backup.remove(document, to).map_err(at(to))?;
+                    }
+                    match Moved::read(from, document) {
+                        Ok(copy) => {
+                            damaged_versions.extend(copy.has_damaged_versions().then_some(document));
+                            copy.write(&mut backup, document).map_err(at(to))?;
                         }
-                        match Moved::read(store, tails, document) {
-                            Ok(copy) => {
-                                damaged_versions.extend(copy.has_damaged_versions().then_some(document));
-                                copy.write(&mut backup, document).map_err(at(to))?;
-                            }
-                            Err(fault) => _ = unread.insert(document, at(&path)(fault)),
+                        Err(fault) => {
+                            unread.extend(from.of_document(fault)?.map(|fault| (document, at(store.path())(fault))));
                         }
                     }
-                    for document in whole(store.tombstones())? {
-                        backup.tombstone(document, None).map_err(at(to))?;
-                    }
-                    Ok(())
-                })?;
+                }
+                from.tombstones()?.into_iter().try_for_each(|document| backup.tombstone(document, None)).map_err(at(to))
+            };
+            if store.exists()? {
+                store.check_newest()?;
+                store.read_with(&mut |from| copy_all(from).map_err(at(store.path())))?;
             }
-            backup.set_origins(&all_stores(&self.data))?;
             let count = backup.state.documents as usize;
             backup.commit()?;
             Ok::<_, StorageError>(BackedUp { written: count, left_out: unread, damaged_versions })
@@ -176,18 +161,40 @@ impl RelayConfig {
     /// If the backup is damaged or lacks that document, or the store can't be written. Each document is restored whole or not at
     /// all, so you can call this again. A damaged one does not stop the others.
     pub fn restore(&self, from: impl AsRef<Path>, only: Option<&str>) -> Result<Restored, StorageError> {
-        look(from.as_ref(), |backup, tails| {
-            let read = |document| Moved::read(backup, tails, document);
+        look(from.as_ref(), |backup| {
+            let read = |document| Moved::read(backup, document);
             if let Some(called) = only {
-                return self.add_documents([find(backup, called)?].into(), &[], read);
+                return self.add_documents(&[find(backup, called)?], &[], read);
             }
-            let (documents, origins) = (whole(backup.documents())?, backup.origins());
-            if let (Ok(origins), None) = (&origins, &self.postgres) {
-                add_former_stores(&self.data, origins.clone()).map_err(at(&self.data))?;
+            let (documents, origins) = (backup.documents()?, backup.tables.origins());
+            if let (Ok(origins), Some(folder)) = (&origins, self.store().folder()) {
+                add_former_stores(folder, origins.clone()).map_err(at(folder))?;
             }
-            let restored = self.add_documents(documents, &whole(backup.tombstones())?, read)?;
+            let restored = self.add_documents(&documents, &backup.tombstones()?, read)?;
             Ok(origins.map(|_| restored)?)
         })
+    }
+
+    /// Deletes for good each document that was deleted for good when a backup was made. Returns how many of them the store had.
+    ///
+    /// A store that went back in time has forgotten its later deletions. So make a backup before you put back an older dump or
+    /// folder, and call this with it before the relays start.
+    ///
+    /// # Errors
+    /// If the backup is damaged, the store can't be written, or a relay has such a document open. You can call this again.
+    pub fn restore_deletions(&self, from: impl AsRef<Path>) -> Result<usize, StorageError> {
+        let tombstones = look(from.as_ref(), |backup| Ok(backup.tombstones()?))?;
+        let deleted = BTreeSet::from_iter(&tombstones);
+        let revived = || {
+            let kept = self.kept().map_err(at(&self.data))?;
+            Ok::<_, StorageError>(Vec::from_iter(kept.into_iter().filter(|document| deleted.contains(&document.id))))
+        };
+        let found = revived()?;
+        let count = found.len();
+        found.into_iter().try_for_each(super::KeptDocument::delete)?;
+        self.add_documents(&[], &tombstones, |_| unreachable!("there is no document to read"))?;
+        // A client may have uploaded one before its tombstone was there.
+        if revived()?.is_empty() { Ok(count) } else { Err(StorageFault::InUse.into()) }
     }
 
     /// Adds one document of a backup under another name, with its data and its saved versions. The relay may run meanwhile.
@@ -200,61 +207,51 @@ impl RelayConfig {
     /// under its own id: it would take those edits in the copy for a sign that it has lost its store.
     pub fn restore_as(&self, from: impl AsRef<Path>, document: &str, name: &str) -> Result<Restored, StorageError> {
         let refuse = |why: &str| Err(io::Error::new(io::ErrorKind::InvalidInput, why).into());
-        look(from.as_ref(), |backup, tails| {
+        look(from.as_ref(), |backup| {
             let (original, copy) = (find(backup, document)?, ScopeId::named(name));
             if name.is_empty() || copy == original {
                 return refuse("the copy needs a name of its own");
             }
-            let Moved { entries, versions, .. } = Moved::read(backup, tails, original)?;
+            let Moved { entries, versions, .. } = Moved::read(backup, original)?;
             // All else is about the original: its writer, its vote, its peers and its idempotency keys.
-            let Loaded { rows, seen, received, frontier, .. } = replayed(&entries)?;
+            let Loaded { rows, seen, received, frontier, .. } = replayed(&entries)?.loaded();
             let voters = self.voters_by_document();
             if voters.values().chain(&self.later_voters).flat_map(|voters| voters.ids()).any(|id| seen.last(*id) > 0) {
                 return refuse("the document has edits that a voter made under its own id");
             }
             let entries = Content::without_log(Loaded { rows, seen, received, frontier, ..Loaded::default() }).encode();
             let moved = Moved { entries, claims: Some(Claims::named(name.to_owned()).encode()), versions };
-            self.add_documents([copy].into(), &[], |_| Ok(moved.clone()))
+            self.add_documents(&[copy], &[], |_| Ok(moved.clone()))
         })
     }
 
     fn add_documents(
         &self,
-        documents: BTreeSet<ScopeId>,
+        documents: &[ScopeId],
         tombstones: &[ScopeId],
         read: impl Fn(ScopeId) -> Stored<Moved>,
     ) -> Result<Restored, StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.restore(documents, tombstones, read)?);
+        let (store, mut restored, mut problem) = (self.store().open_to_add()?, Restored::default(), None);
+        // The trouble of one document does not stop the others.
+        let go_on = |error: StorageError| match error.fault() {
+            StorageFault::Damaged(_) | StorageFault::InUse => Ok(Some(error)),
+            _ => Err(error),
+        };
+        if !tombstones.is_empty()
+            && let Err(error) = store.add_tombstones(tombstones)
+        {
+            problem = go_on(error)?;
         }
-        let path = file::path_in(&self.data);
-        std::fs::create_dir_all(&self.data).map_err(at(&self.data))?;
-        let (connection, mut restored) = (file::connect_or_make(&path).map_err(at(&path))?, Restored::default());
-        if !tombstones.is_empty() {
-            add_tombstones(&connection, &self.data, tombstones).map_err(at(&path))?;
+        for &document in documents {
+            match read(document).map(|copy| store.add(document, copy)) {
+                Ok(Ok(Added::Now)) => restored.added += 1,
+                Ok(Ok(Added::IsPresent)) => restored.present += 1,
+                Ok(Ok(Added::IsDeleted)) => restored.deleted += 1,
+                Ok(Err(error)) => problem = go_on(error)?,
+                Err(unread) => problem = Some(unread.into()),
+            }
         }
-        let mut damage = None;
-        for document in documents {
-            let Ok(copy) = read(document).map_err(|fault| damage = Some(fault)) else { continue };
-            let start = std::time::Instant::now();
-            let mut add = || {
-                let mut store = Tables::write(&connection)?;
-                if Files::of(&self.data, document).is_unmigrated() || store.head(document)?.is_some() {
-                    restored.present += 1;
-                    return Ok(());
-                }
-                if store.has_tombstone(document)? {
-                    restored.deleted += 1;
-                    return Ok(());
-                }
-                restored.added += 1;
-                copy.write(&mut store, document).and_then(|()| store.commit())
-            };
-            add().map_err(at(&path))?;
-            // SQLite has no queue of writers. A running relay gets its turn only if the store is free when it looks.
-            std::thread::sleep(start.elapsed());
-        }
-        damage.map_or(Ok(restored), |fault| Err(fault.into()))
+        problem.map_or(Ok(restored), Err)
     }
 
     /// Checks the parts of the store that all documents share. [`KeptDocument::check`](super::KeptDocument::check) checks the rest.
@@ -262,16 +259,8 @@ impl RelayConfig {
     /// # Errors
     /// If they are damaged, or can't be read.
     pub fn check_store(&self) -> Result<(), StorageError> {
-        if let Some(postgres) = &self.postgres {
-            return Ok(postgres.tables().map(drop)?);
-        }
-        let path = file::path_in(&self.data);
-        if file::exists(&path).map_err(at(&path))? {
-            file::check_newest(&path).map_err(at(&path))?;
-            look(&path, |store, _| Ok(store.check_pages().and(store.tombstones().1)?))
-        } else {
-            Ok(())
-        }
+        let store = self.store();
+        if store.exists()? { store.check_newest().and_then(|()| store.check_shared()) } else { Ok(()) }
     }
 
     /// Replaces a damaged store by a new one with all documents that can be read, and keeps the damaged file under another name.
@@ -292,29 +281,9 @@ impl RelayConfig {
 }
 
 /// The document with this name or id.
-fn find(backup: &Tables<'_>, called: &str) -> Stored<ScopeId> {
-    let found =
-        whole(backup.documents())?.into_iter().find(|id| ScopeId::named(called) == *id || id.to_string() == called);
+fn find(backup: &dyn Reading, called: &str) -> Stored<ScopeId> {
+    let found = backup.documents()?.into_iter().find(|id| ScopeId::named(called) == *id || id.to_string() == called);
     Ok(found.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, format!("it has no document `{called}`")))?)
-}
-
-/// A document that the data folder has stays.
-fn add_tombstones(connection: &file::Connected, folder: &Path, documents: &[ScopeId]) -> Stored<()> {
-    let mut store = Tables::write(connection)?;
-    if !store.is_upgraded()? {
-        file::lock(&file::path_in(folder)).and_then(|_alone| store.upgrade())?;
-    }
-    for &document in documents {
-        if !Files::of(folder, document).is_unmigrated() && matches!(store.head(document), Ok(None)) {
-            store.tombstone(document, None)?;
-        }
-    }
-    store.commit()
-}
-
-/// What was found, if that is all.
-pub(crate) fn whole<T>((found, is_all): (T, Stored<()>)) -> Stored<T> {
-    is_all.map(|()| found)
 }
 
 fn rebuild(path: &Path) -> Stored<Rebuilt> {

@@ -5,8 +5,7 @@ use std::path::Path;
 
 use crdt_core::DotSet;
 
-use super::admin::look;
-use super::backup::whole;
+use super::folder::{look, whole};
 use super::repository::Repository;
 use super::sqlite::tables::{Tables, Tails};
 use super::sqlite::{Host, Sqlite, file};
@@ -69,7 +68,7 @@ impl Repository {
         &self,
         f: impl FnOnce(&Catalog<'_>) -> Result<R, StorageError>,
     ) -> Result<R, StorageError> {
-        look(&file::path_in(self.folder()), |store, tails| f(&Catalog { store, tails }))
+        look(&file::path_in(self.folder()), |moment| f(&Catalog { store: &moment.tables, tails: &moment.tails }))
     }
 
     /// With those that were deleted for good.

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
 
+import { ADMIN, API } from "../browser/http.mjs";
 import { chance } from "../chance.mjs";
 import { sleep, until } from "../wait.mjs";
 import { crdt, documents, enter, LONG, newest, put, schema, startRelays, visit } from "./help.mjs";
@@ -88,6 +89,20 @@ for (const [store, start, startOther] of STORES) {
       });
       await until(async () => (await documents(relay, "delete", "a")).status === 0 || sleep(200));
       assert.deepEqual([(await documents(relay, "list")).text, await visit(relay, "a")], ["", {}]);
+    });
+
+    test("a store that went back in time gets its later deletions from a backup", async (context) => {
+      const [[later], [earlier]] = [await start(context, API), await start(context, API)];
+      for (const name of ["gone", "stays"]) await visit(earlier, name, (doc) => put(doc, "key", 1));
+      const remove = (relay, method) => fetch(`${relay.url.replace("ws", "http")}/v1/documents/gone`, { method, headers: { authorization: `Bearer ${ADMIN}` } });
+      assert.equal((await remove(later, "DELETE")).status, 204);
+      await documents(later, "backup", `${later.config}.backup`);
+      await earlier.kill("SIGTERM");
+      for (const count of [1, 0]) {
+        assert.match((await documents(earlier, "restore", `${later.config}.backup`, "--deletions")).text, new RegExp(`^${count} documents deleted`));
+      }
+      await earlier.start();
+      assert.deepEqual([(await remove(earlier, "GET")).status, await visit(earlier, "stays")], [410, { key: 1 }]);
     });
 
     describe("versions", { concurrency: 3 }, () => testVersions(start, startOther));

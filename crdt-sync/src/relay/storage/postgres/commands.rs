@@ -1,43 +1,80 @@
-//! What `crdt-relay documents` does in the database. A command that changes a document owns it meanwhile, as a relay would.
+//! How commands reach the database. One that changes a document owns it meanwhile, as a relay would.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use crdt_core::{Causal, Document};
-
-use super::{Database, Postgres, Remains, Tables};
+use super::{Database, Postgres, Remains, Tables, Tenure};
 use crate::relay::config::RelayPostgres;
-use crate::relay::storage::admin::{replayed, set_aside};
-use crate::relay::storage::backup::{BackedUp, Moved, Restored, or_damage};
-use crate::relay::storage::content::Content;
-use crate::relay::storage::entry::Entry;
-use crate::relay::storage::{Backend as _, Stored, Trust, WriteMetadata, damaged_versions, sqlite, wait};
-use crate::storage::Rescued;
-use crate::storage::parts::salvaged;
+use crate::relay::storage::admin::replayed;
+use crate::relay::storage::content::Replay;
+use crate::relay::storage::direct::{Added, Adding, Changing, Direct, Moved, Outcome, Reading};
+use crate::relay::storage::repository::DATABASE;
+use crate::relay::storage::{Backend as _, Listed, Stored, Trust, WriteMetadata, wait};
 use crate::terms::{ScopeId, StorageFault};
 
-const FIRST: ScopeId = ScopeId::from_bytes([0; 16]);
-
-fn missing(document: ScopeId) -> StorageFault {
-    io::Error::new(io::ErrorKind::NotFound, format!("the database has no document {document}")).into()
+/// Each document is read at a moment of its own. Changes wait here until the command has succeeded.
+struct Session<'t> {
+    tables: &'t Tables,
+    entries: Option<Vec<Vec<u8>>>,
+    drops_claims: bool,
 }
 
-impl Tables {
-    /// A whole document, with its checksums verified.
-    pub(crate) fn copy(&self, document: ScopeId) -> Stored<Moved> {
-        // These first, so that they have no edit that the entries lack.
-        let versions = or_damage(self.versions(document))?;
-        let Remains { entries, damage } = self.remains(document)?.ok_or_else(|| missing(document))?;
-        damage.map_or(Ok(()), Err)?;
-        Ok(Moved { entries, claims: self.claims(document)?, versions })
+impl<'t> Session<'t> {
+    fn new(tables: &'t Tables) -> Self {
+        Self { tables, entries: None, drops_claims: false }
     }
 
-    pub(crate) fn check(&self, document: ScopeId) -> Stored<()> {
-        let copy = self.copy(document)?;
-        replayed(&copy.entries)?;
-        if copy.has_damaged_versions() { Err(damaged_versions(document)) } else { Ok(()) }
+    fn found(&self, document: ScopeId) -> Stored<Remains> {
+        let missing = || io::Error::new(io::ErrorKind::NotFound, format!("the database has no document {document}"));
+        Ok(self.tables.remains(document)?.ok_or_else(missing)?)
+    }
+}
+
+impl Reading for Session<'_> {
+    fn documents(&self) -> Stored<Vec<ScopeId>> {
+        Ok(self.tables.all()?.into_iter().map(|listed| listed.id).collect())
+    }
+
+    fn tombstones(&self) -> Stored<Vec<ScopeId>> {
+        self.tables.tombstones(ScopeId::from_bytes([0; 16]), usize::MAX)
+    }
+
+    fn replay(&self, document: ScopeId) -> Stored<Replay> {
+        let Remains { entries, damage } = self.found(document)?;
+        damage.map_or_else(|| replayed(&entries), Err)
+    }
+
+    fn remains(&self, document: ScopeId) -> Stored<Vec<Vec<u8>>> {
+        Ok(self.found(document)?.entries)
+    }
+
+    fn claims(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.tables.claims(document)
+    }
+
+    fn versions(&self, document: ScopeId) -> Stored<Option<Vec<u8>>> {
+        self.tables.versions(document)
+    }
+
+    fn of_document(&self, fault: StorageFault) -> Stored<Option<StorageFault>> {
+        match fault {
+            StorageFault::Damaged(_) | StorageFault::Foreign(_) => Ok(Some(fault)),
+            StorageFault::Io(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            fault => Err(fault),
+        }
+    }
+}
+
+impl Changing for Session<'_> {
+    fn replace(&mut self, _: ScopeId, entries: Vec<Vec<u8>>, _: bool) -> Stored<()> {
+        self.entries = Some(entries);
+        Ok(())
+    }
+
+    fn drop_claims(&mut self, document: ScopeId) -> Stored<()> {
+        (self.entries, self.drops_claims) = (Some(self.remains(document)?), true);
+        Ok(())
     }
 }
 
@@ -46,102 +83,90 @@ impl RelayPostgres {
         Ok(Database::new(self).map_err(io::Error::other)?)
     }
 
-    pub(crate) fn tables(&self) -> Stored<Tables> {
-        self.database()?.tables()
-    }
-
     fn backend(&self) -> Stored<Arc<Postgres>> {
         Postgres::open(&self.database()?)
     }
+}
 
-    /// Each document is read at a moment of its own.
-    pub(crate) fn back_up(&self, mut backup: sqlite::tables::Tables<'_>) -> Stored<BackedUp> {
-        let (tables, mut left_out, mut damaged_versions) = (self.tables()?, BTreeMap::new(), Vec::new());
-        for listed in tables.all()? {
-            match tables.copy(listed.id) {
-                Ok(copy) => {
-                    damaged_versions.extend(copy.has_damaged_versions().then_some(listed.id));
-                    copy.write(&mut backup, listed.id)?;
-                }
-                Err(damage @ StorageFault::Damaged(_)) => _ = left_out.insert(listed.id, damage.into()),
-                // It was deleted meanwhile.
-                Err(StorageFault::Io(error)) if error.kind() == io::ErrorKind::NotFound => {}
-                Err(fault) => return Err(fault),
-            }
-        }
-        tables.tombstones(FIRST, usize::MAX)?.into_iter().try_for_each(|document| backup.tombstone(document, None))?;
-        let written = backup.state.documents as usize;
-        backup.commit().map(|()| BackedUp { written, left_out, damaged_versions })
+impl Direct for RelayPostgres {
+    fn path(&self) -> &Path {
+        Path::new(DATABASE)
     }
 
-    pub(crate) fn restore(
-        &self,
-        documents: BTreeSet<ScopeId>,
-        tombstones: &[ScopeId],
-        read: impl Fn(ScopeId) -> Stored<Moved>,
-    ) -> Stored<Restored> {
+    fn folder(&self) -> Option<&Path> {
+        None
+    }
+
+    fn exists(&self) -> Outcome<bool> {
+        Ok(true)
+    }
+
+    fn list(&self) -> Outcome<Vec<Listed>> {
+        Ok(self.database()?.tables()?.all()?)
+    }
+
+    fn check_newest(&self) -> Outcome {
+        Ok(())
+    }
+
+    fn check_shared(&self) -> Outcome {
+        self.read_with(&mut |_| Ok(()))
+    }
+
+    fn read_with(&self, f: &mut dyn FnMut(&dyn Reading) -> Outcome) -> Outcome {
+        f(&Session::new(&self.database()?.tables()?))
+    }
+
+    fn change_with(&self, document: ScopeId, f: &mut dyn FnMut(&mut dyn Changing) -> Stored<()>) -> Outcome {
+        let tenure = self.backend()?.own(document)?;
+        let mut session = Session::new(&tenure.backend.tables);
+        f(&mut session)?;
+        let Some(entries) = session.entries.take() else { return Ok(()) };
+        Ok(tenure.replace(entries, if session.drops_claims { None } else { session.claims(document)? })?)
+    }
+
+    fn delete(&self, document: ScopeId) -> Outcome {
+        Ok(self.backend()?.own(document)?.delete()?)
+    }
+
+    fn open_to_add(&self) -> Outcome<Box<dyn Adding>> {
         self.database()?.set_up()?;
-        let (backend, mut restored, mut problem) = (self.backend()?, Restored::default(), None);
-        // Only the owner can be sure that a document is not there.
-        let own_if_absent = |document| {
-            let tenure = if backend.has(document)? { None } else { Some(backend.own(document)?) };
-            Stored::Ok(if backend.has(document)? { None } else { tenure })
-        };
-        let mut add = |document| {
-            if backend.tombstones(document, 1)? == [document] {
-                restored.deleted += 1;
-            } else if let Some(_tenure) = own_if_absent(document)? {
-                let Moved { entries, claims, versions } = read(document)?;
-                // These first: a second attempt leaves a document alone that is there.
-                versions.iter().try_for_each(|versions| backend.set_versions(document, versions))?;
-                wait(|done| {
-                    backend.create(document, entries, Trust::COPIED, WriteMetadata { claims, due: None }, done)
-                })?;
-                restored.added += 1;
-            } else {
-                restored.present += 1;
-            }
-            Ok(())
-        };
-        let tombstone = |&document| {
-            own_if_absent(document)?.map_or(Ok(()), |_tenure| wait(|done| backend.tombstone(document, None, done)))
-        };
-        for outcome in tombstones.iter().map(tombstone).chain(documents.into_iter().map(&mut add)) {
-            match outcome {
-                Err(of_one @ (StorageFault::Damaged(_) | StorageFault::InUse)) => problem = Some(of_one),
-                outcome => outcome?,
+        Ok(Box::new(Opened(self.backend()?)))
+    }
+}
+
+struct Opened(Arc<Postgres>);
+
+impl Opened {
+    /// Only the owner can be sure that a document is not there.
+    fn own_if_absent(&self, document: ScopeId) -> Stored<Option<Tenure>> {
+        let tenure = if self.0.has(document)? { None } else { Some(self.0.own(document)?) };
+        Ok(if self.0.has(document)? { None } else { tenure })
+    }
+}
+
+impl Adding for Opened {
+    fn add_tombstones(&self, documents: &[ScopeId]) -> Outcome {
+        let mut outcome = Ok(());
+        for &document in documents {
+            match self.own_if_absent(document) {
+                Ok(Some(_tenure)) => wait(|done| self.0.tombstone(document, None, done))?,
+                Ok(None) => {}
+                Err(of_one @ (StorageFault::Damaged(_) | StorageFault::InUse)) => outcome = Err(of_one.into()),
+                Err(fault) => return Err(fault.into()),
             }
         }
-        problem.map_or(Ok(restored), Err)
+        outcome
     }
 
-    pub(crate) fn rescue(&self, document: ScopeId, folder: &Path) -> Stored<Option<Rescued>> {
-        let tenure = self.backend()?.own(document)?;
-        let tables = &tenure.backend.tables;
-        let Remains { entries, damage } = tables.remains(document)?.ok_or_else(|| missing(document))?;
-        let claims = match tables.claims(document) {
-            // Clients claim them again.
-            Err(StorageFault::Damaged(_)) if damage.is_none() => return tenure.replace(entries, None).map(|()| None),
-            Err(StorageFault::Damaged(_)) => None,
-            claims => claims?,
-        };
-        if damage.is_none() {
-            return Ok(None);
+    fn add(&self, document: ScopeId, Moved { entries, claims, versions }: Moved) -> Outcome<Added> {
+        if self.0.tombstones(document, 1)? == [document] {
+            return Ok(Added::IsDeleted);
         }
-        std::fs::create_dir_all(folder)?;
-        let rescued = set_aside(folder, document, &entries)?;
-        tenure.replace(Content::default().encode(), claims).map(|()| Some(rescued))
-    }
-
-    pub(crate) fn salvage(&self, document: ScopeId, found: &Causal<Document>) -> Stored<u64> {
-        let tenure = self.backend()?.own(document)?;
-        let Moved { mut entries, claims, .. } = tenure.backend.tables.copy(document)?;
-        let Some((batch, count)) = salvaged(found, &replayed(&entries)?) else { return Ok(0) };
-        entries.push(Entry::of(batch).encode());
-        tenure.replace(entries, claims).map(|()| count)
-    }
-
-    pub(crate) fn delete(&self, document: ScopeId) -> Stored<()> {
-        self.backend()?.own(document)?.delete()
+        let Some(_tenure) = self.own_if_absent(document)? else { return Ok(Added::IsPresent) };
+        // These first: a second attempt leaves a document alone that is there.
+        versions.iter().try_for_each(|versions| self.0.set_versions(document, versions))?;
+        wait(|done| self.0.create(document, entries, Trust::COPIED, WriteMetadata { claims, due: None }, done))?;
+        Ok(Added::Now)
     }
 }
