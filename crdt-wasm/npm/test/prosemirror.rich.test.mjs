@@ -314,7 +314,8 @@ test("an attribute is judged by where the schema puts it", () => {
     [(value) => ["div", { "data-value": value }], "ynnyy"],
     [undefined, "ynnyy"],
     [(value) => ["div", { online: value }], "nnnny"],
-    [(value) => ["iframe", { srcdoc: value }], "nnnnn"],
+    [(value) => ["iframe", { srcdoc: value }], "ynnyy"],
+    [(value) => ["iframe", { srcdoc: `<p>${value}` }], "nnnnn"],
     [(value) => ["a", { href: "javascript:void(0)", onclick: "return false" }, value], "yyyyy"],
     [(value) => ["a", { href: `javascript:show(${value})` }], "nnnnn"],
   ];
@@ -337,6 +338,23 @@ test("no name of an attribute decides, and a node view gets no script, whatever 
     };
     const [asText, asData] = [(value) => ["div", value], (value) => ["div", { "data-value": value }, value]];
     assert.deepEqual([await kept(asText, {}), await kept(asData, {}), await kept(asText, { nodeViews: { card() {} } })], ["yyy", "nyy", "nyy"], name);
+  }
+});
+
+test("HTML stays under any name, unless it reaches a frame or a node view may copy it to an element", async () => {
+  const values = ["plain words", "<script>a()</script>"];
+  for (const [name, nested] of ["srcdoc", "innerHTML", "outerHTML", "html"].flatMap((key) => [[key, false], [key, true]])) {
+    const [key, wrap] = nested ? ["props", (value) => ({ [name]: value })] : [name, (value) => value];
+    const kept = async (toDOM, props = {}) => {
+      const card = { attrs: { [key]: { default: null } }, toDOM: ({ attrs }) => toDOM(nested ? attrs.props?.[name] : attrs[name]) };
+      const doc = replica(1);
+      doc.root.body.assign(values.map((value) => ({ content: [{ embed: { type: "card", [key]: wrap(value) } }] })));
+      const view = await editor(doc, new Schema({ nodes: { doc: { content: "(p | card)+" }, p: { content: "text*" }, text: {}, card } }), [new Plugin({ props })]);
+      return view.state.doc.children.map(({ attrs }) => (attrs[key] ? "y" : "n")).join("");
+    };
+    const uses = [(value) => ["pre", `${value}`], (value) => ["div", { "data-value": value }], () => ["div"], (value) => ["iframe", { srcdoc: value }]];
+    assert.deepEqual(await Promise.all(uses.map((toDOM) => kept(toDOM))), ["yy", "yy", "yy", "yn"], name);
+    assert.equal(await kept(uses[0], { nodeViews: { card() {} } }), name === "html" ? "yy" : "yn", name);
   }
 });
 

@@ -2,7 +2,7 @@
 import type { Value } from "../../base/values.js";
 import { type Attrs, type Block, type Inline, NONE, only, without } from "../../fields/rich/blocks.js";
 import { pathOf, type Wrapper } from "../rich/attrs.js";
-import { isHarmless, isSafeUrl } from "../rich/safety.js";
+import { isHarmless, isSafeUrl, makesTags } from "../rich/safety.js";
 
 /** One step of a delta. */
 export interface Op {
@@ -20,8 +20,9 @@ export const LINE_KEYS = ["type", "path", "level", "language", "textAlign", CHEC
 const INDENT_MAX = 8;
 
 const present = (attrs: Record<string, unknown>) => only(attrs as Attrs, (_, value) => value !== undefined && value !== null);
+const isInert = (name: string, value: unknown) => isHarmless(value) && !makesTags(name, value);
 /** Quill makes a URL of its `link`. What other formats do cannot be seen. */
-const safe = (formats: Record<string, unknown>) => only(present(formats), (name, value) => (name === "link" ? isSafeUrl(value) : isHarmless(name, value)));
+const safe = (formats: Record<string, unknown>) => only(present(formats), (name, value) => (name === "link" ? isSafeUrl(value) : isInert(name, value)));
 const isWithin = (value: unknown, most: number) => Number.isInteger(value) && (value as number) >= 1 && (value as number) <= most;
 
 export function storedLine({ header, blockquote, list, indent, align, "code-block": code, ...others }: Attrs): Attrs {
@@ -83,8 +84,8 @@ function inert(type: unknown, value: Value | undefined): Value | undefined {
 export function shownEmbed(embed: Attrs): [type: string, value: Value, formats: Attrs] | undefined {
   const { type } = embed;
   const value = inert(type, hasSource(type) ? embed.src : embed.value);
-  const fits = typeof type === "string" && value !== undefined && (hasSource(type) ? isSafeUrl(value) : isHarmless(type, value));
-  return fits ? [type, value, only(embed, (key, own) => OF_EMBEDS.includes(key) && (typeof own === "string" || isHarmless(key, own)))] : undefined;
+  const fits = typeof type === "string" && value !== undefined && (hasSource(type) ? isSafeUrl(value) : isInert(type, value));
+  return fits ? [type, value, only(embed, (key, own) => OF_EMBEDS.includes(key) && (typeof own === "string" || isInert(key, own)))] : undefined;
 }
 
 /** A whole delta of Quill or Yjs as plain data, for `assign` and `createSeed`. A last "\n" only ends its line. */

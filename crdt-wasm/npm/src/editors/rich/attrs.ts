@@ -4,7 +4,7 @@ import type { Value } from "../../base/values.js";
 import { type Attrs, equal, get, NONE, without } from "../../fields/rich/blocks.js";
 import type { Dialect } from "../../fields/rich/draft.js";
 import { IDS } from "../../fields/rich/lines.js";
-import { isHarmless, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
+import { isHarmless, makesTags, PROBE, rendersSafely, showsAsText, withoutHandlers } from "./safety.js";
 
 /** `new` always opens a wrapper. `first` joins one of its type. `more` also joins one of another type with the same content. */
 export type Wrapper = readonly [type: string, how: "new" | "first" | "more"];
@@ -71,6 +71,9 @@ const [viewed, trusted] = [new WeakSet<object>(), new WeakSet<object>()];
 export const noteViews = ({ nodes, marks }: Schema, views: object): boolean =>
   Object.keys(views).flatMap((name) => nodes[name] ?? marks[name] ?? []).filter((type) => viewed.add(type) && trusted.delete(type)).length > 0;
 
+/** What `toDOM` makes of it can be judged, unless a node view takes its place. */
+const trust = (type: object) => !viewed.has(type) && trusted.add(type);
+
 /** A node without content, or a mark. Attributes that are unsafe, or that the schema refuses, get their defaults. A mark with a script goes. */
 export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, prefix = ""): ReturnType<T["create"]> | undefined {
   const attrs: Record<string, Value> = {};
@@ -81,7 +84,7 @@ export function created<T extends NodeType | MarkType>(type: T, stored: Attrs, p
     if (equal(value, NULL)) attrs[name] = null;
     else if (value !== null && fits) attrs[name] = value;
   }
-  const doubtful = Object.keys(attrs).filter((name) => !isHarmless(name, attrs[name]));
+  const doubtful = Object.keys(attrs).filter((name) => !isHarmless(attrs[name]) || (makesTags(name, attrs[name]) && !trust(type)));
   const harmless = { ...attrs, ...Object.fromEntries(doubtful.map((name) => [name, ""])) };
   for (const name of doubtful) {
     if (typeof attrs[name] === "string" && isText(type, name, harmless)) trusted.add(type);

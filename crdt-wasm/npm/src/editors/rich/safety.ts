@@ -2,14 +2,21 @@
 import { equal } from "../../fields/rich/blocks.js";
 
 const SCRIPT = /^(?:(?:java|vb|live)script:|data:(?!(?:image\/(?:png|gif|jpe?g|webp|avif|bmp)|(?:audio|video)\/[a-z\d]+)[;,])[a-z]+\/[^,]*,)/i;
-/** The DOM's own names for what it parses as HTML. No value can tell that use, as the same string is a harmless sample of code elsewhere. */
+/** The DOM's own names for what it parses as HTML. */
 const MARKUP = /^(?:srcdoc|(?:inner|outer)html)$/i;
 
 /** Whether no part of a value is the URL of a script. */
 export const isSafeUrl = (value: unknown): boolean => allText(value, hasNoScript);
 
 /** Whether a value could do nothing as a URL, wherever it goes. */
-export const isHarmless = (name: string, value: unknown): boolean => !MARKUP.test(name) && allText(value, (text) => hasNoScript(text) || isWords(text));
+export const isHarmless = (value: unknown): boolean => allText(value, (text) => hasNoScript(text) || isWords(text));
+
+/**
+ * Whether code that copies a value to an element under its name would make tags of it. This is only for node views and Quill's
+ * formats, which cannot be tried out. The value alone does not tell: the same string is a formula or a sample of code elsewhere.
+ */
+export const makesTags = (name: string, value: unknown): boolean =>
+  MARKUP.test(name) ? !allText(value, (text) => !text.includes("<")) : typeof value === "object" && Object.entries(value ?? {}).some((entry) => makesTags(...entry));
 
 // Browsers skip control characters in URLs.
 const hasNoScript = (text: string) => /^data:image\/(?:png|jpeg);/.test(text) || !SCRIPT.test(text.replace(/[^!-\uffff]/g, ""));
@@ -19,7 +26,7 @@ function allText(value: unknown, passes: (text: string) => boolean): boolean {
   if (typeof value !== "object" || value === null) return true;
   if (value instanceof Uint8Array || Object.hasOwn(value, "toString")) return false;
   // In an attribute of the page, an array becomes its items with commas.
-  return Object.entries(value).every(([name, inner]) => !MARKUP.test(name) && allText(inner, passes)) && (!Array.isArray(value) || passes(value.join()));
+  return Object.values(value).every((inner) => allText(inner, passes)) && (!Array.isArray(value) || passes(value.join()));
 }
 
 /** Two words in a row are a syntax error, and then no part of a script runs. Keywords do not count, nor what follows a quote, a slash or a brace. */
@@ -62,7 +69,7 @@ export function rendersSafely(attrs: object, toDOM: (attrs: object) => unknown):
     partsOf(toDOM(tried)).every(([name, value]) => {
       if (name === "<") return typeof value === "string" && /^(?:\S+ )?[a-z][\w.:-]*$/i.test(value) && !/(?:^|[ :])script$/i.test(value);
       // Nothing tells a handler from an attribute such as `online`. But one word calls nothing.
-      const isSafe = /^on/i.test(name) ? /^[\w-]*$/.test(`${value}`) : !/^srcdoc$/i.test(name) && (!/(?:^|[ :])(?:href|src|(?:form)?action|data|to|from|values)$/i.test(name) || isSafeUrl(value));
+      const isSafe = /^on/i.test(name) ? /^[\w-]*$/.test(`${value}`) : !(/^srcdoc$/i.test(name) && `${value}`.includes("<")) && (!/(?:^|[ :])(?:href|src|(?:form)?action|data|to|from|values)$/i.test(name) || isSafeUrl(value));
       // What comes out of any strings is the schema's own, such as `href: "javascript:void(0)"`.
       return isSafe || partsOf(toDOM(withStrings(attrs, () => "0"))).some((own) => equal(own, [name, value]));
     });
