@@ -395,6 +395,20 @@ fn marks_that_are_assigned_to_one_block_cost_their_number() {
     growth::is_even("marks", 2_000, cost).unwrap();
 }
 
+#[cfg(feature = "markdown")]
+#[test]
+fn embeds_and_splices_that_are_assigned_to_one_block_cost_their_number() {
+    let cost = |count: u64| {
+        let mut rich = Replica::<crdt_core::RichText>::new(1);
+        let markdown = |word: &str| String::from_iter((0..count).map(|nth| format!("![a](b) **{nth}** {word} ")));
+        let mut assign = |markdown: String| done(rich.edit(|body| body.assign_markdown(None, &markdown).unwrap()));
+        let took = timed(|| ["one", "two"].map(|word| assign(markdown(word)))).1;
+        assert_eq!(rich.state.main().passage(..).embeds.len() as u64, count);
+        took
+    };
+    growth::is_even("embeds", 500, cost).unwrap();
+}
+
 /// The key grows with the entries, so whatever reads it once for each entry costs the square.
 #[test]
 fn a_long_key_is_not_read_for_each_entry_under_it() {

@@ -120,11 +120,12 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
 fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) {
     let text = flow.text();
     let (from, to) = (text.index_at_utf16(from), text.index_at_utf16(to.max(from)));
-    let passage = flow.excerpt(from..to);
+    let (passage, expands_beyond) = flow.excerpt(from..to);
     let Range { start, end } = passage.range;
     out.u32(text.utf16_at(start));
     out.u32(text.utf16_at(from));
     out.u32(text.utf16_at(end));
+    out.u8(expands_beyond.into());
     out.bytes(passage.text.as_bytes());
     for things in [passage.blocks, passage.embeds] {
         out.u32(things.len());

@@ -1,7 +1,7 @@
 //! Text with marks, blocks, embeds and tables.
 //!
 //! ```text
-//! id.rs         names flows, rows and columns      window.rs   finds the styles of some blocks
+//! id.rs         names flows, rows and columns      window.rs   finds the styles of a range
 //! style.rs      a mark or an attribute             paint.rs    decides which of them show
 //! intervals.rs  the index of styles                edit.rs     writes, corrects and sweeps
 //! flow.rs       a text with its styles             table.rs    rows, columns and cells
@@ -99,8 +99,8 @@ pub const EMBED: char = '\u{fffc}';
 /// **Changes.** A [`Change`](crate::Change) has the id of the flow as the last key of its path, the splices of the flow's
 /// text, and the [revisions](Self::revision) before and after. [`changed_since`](Self::changed_since) says which blocks to draw again.
 ///
-/// **Cost.** That of a `Text`, and one entry for each mark and attribute. An edit also reads the blocks that it touches, and
-/// removes the marks there that show nowhere.
+/// **Cost.** That of a `Text`, and one entry for each mark and attribute. An edit also reads the marks at its place, and
+/// removes those that show nowhere any more.
 ///
 /// **Source.** Litt, Lim, Kleppmann, van Hardenberg, *Peritext*, 2022. Marks here name places, so they need no tombstones.
 #[derive(Clone, Default)]

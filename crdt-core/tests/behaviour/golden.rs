@@ -3,8 +3,8 @@
 //! Each file holds one encoding, in hexadecimal. What it holds must decode, encode to itself, and be what a fixed
 //! history gives today. `digests.txt` holds the two digests of the states. wasm32 reads the same files.
 //!
-//! Which places a writer chooses in a text or list, and which edits for plain data, is no part of the format. Where a history gives others today, its
-//! bytes are in `tests/golden/places/`. The file in `v1/` stays, and must still decode and encode to itself.
+//! Which places a writer chooses in a text or list, which ranks for marks, and which edits for plain data, is no part of the format.
+//! Where a history gives others today, its bytes are in `tests/golden/places/`. The file in `v1/` stays, and must still decode and encode to itself.
 //!
 //! **To add** a case, write it here and run
 //!

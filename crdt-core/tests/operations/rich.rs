@@ -1,4 +1,4 @@
-//! A rich text grows by blocks, as an edit costs the blocks that it touches.
+//! A rich text grows by blocks, as an undo costs the blocks that it touches.
 
 use crdt_core::types::rich_text::{Expand, FlowEdit, Table};
 use crdt_core::{Edit, RichText, Value};

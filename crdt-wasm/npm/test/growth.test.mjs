@@ -75,34 +75,95 @@ test("where nobody listens, a list of some hundred items is not read anew after 
   assert.ok(many <= FLAT * few, `${few} to ${many}`);
 });
 
-test("a key in an editor costs as much in a long block as in a short one, here and for others", async () => {
+/** What costs more than it may at ten times the size. */
+function grownOf(few, many, factor) {
+  const lines = Array.from(many, ([what, count]) => [`${what}: ${few.get(what)} to ${count}`, count > 0 && count <= factor * few.get(what)]);
+  if (only) lines.forEach(([line]) => console.log(line));
+  return lines.flatMap(([line, isFine]) => (isFine ? [] : line));
+}
+
+/** Presses keys in one of two editors, and counts what each costs there and in the other. The first one only warms up. */
+async function costsOfKeys(place, fill, keys) {
   // Not before the meter has started its wasm.
-  const [{ editor, holding, replica }, { schema }] = [await import("./rich/editor.mjs"), await import("./rich/pairs.mjs")];
-  const KEYS = { letter: (tr, at) => tr.insertText("x", at), Enter: (tr, at) => tr.split(at), join: (tr, at) => tr.join(at + 1), backspace: (tr, at) => tr.delete(at, at + 1) };
-  const costs = async (type, line, count) => {
-    const block = schema.node(type, null, [schema.text("first ", type === "paragraph" ? [schema.mark("strong")] : []), schema.text(line.repeat(count))]);
-    const base = holding(9, schema.node("doc", null, [schema.node("heading", null, schema.text("title")), block]));
-    const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
-    const [at, sent, counts] = [block.nodeSize >> 1, [], new Map()];
-    here.doc.onDelta((delta) => sent.push(delta));
-    for (const [key, press] of [["letter", KEYS.letter], ...Object.entries(KEYS)]) {
-      takeBlocks();
-      takeInstructions();
-      for (const [where, act] of [["here", () => here.dispatch(press(here.state.tr, at))], ["there", () => there.doc.merge(sent.pop())]]) {
-        await Promise.resolve(void act());
-        counts.set(`${type}, ${key} ${where}: instructions`, takeInstructions()).set(`${type}, ${key} ${where}: blocks of JavaScript`, takeBlocks());
-      }
-    }
-    assert.ok(there.state.doc.eq(here.state.doc) && here.state.doc.nodeSize === block.nodeSize + 10);
-    return counts;
-  };
-  const grown = [];
-  for (const [type, line] of [["paragraph", "One line of a long paragraph goes on. "], ["code_block", "total = total + price(item, count);\n"]]) {
-    const [few, many] = [await costs(type, line, 200), await costs(type, line, 2_000)];
-    for (const [what, count] of many) {
-      if (only) console.log(`${what}: ${few.get(what)} to ${count}`);
-      if (!(count > 0 && count <= FLAT * few.get(what))) grown.push(`${what}: ${few.get(what)} to ${count}`);
+  const [{ editor, replica }, { schema }, { blocksOf }] = await Promise.all([import("./rich/editor.mjs"), import("./rich/pairs.mjs"), import("crdt-wasm/prosemirror-rich")]);
+  const base = replica(9);
+  base.edit(() => fill(base.root.body));
+  const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
+  const [{ doc }, sent, counts] = [here.state, [], new Map()];
+  // ProseMirror goes through the children of a block whenever it is to cut, compare or search them.
+  const withProseMirror = doc.lastChild.childCount < 10;
+  here.doc.onDelta((delta) => sent.push(delta));
+  for (const [key, press] of [Object.entries(keys)[0], ...Object.entries(keys)]) {
+    takeBlocks();
+    takeInstructions();
+    for (const [where, act] of [["here", () => here.dispatch(press(here.state.tr, doc))], ["there", () => there.doc.merge(sent.pop())]]) {
+      await Promise.resolve(void act());
+      counts.set(`${place}, ${key} ${where}: instructions`, takeInstructions()).set(`${place}, ${key} ${where}: blocks of JavaScript`, takeBlocks(withProseMirror));
     }
   }
+  assert.ok(there.state.doc.eq(here.state.doc) && !here.state.doc.eq(doc));
+  assert.deepEqual(blocksOf(here.state.doc), replica(3, there.doc).root.body.snapshot());
+  return counts;
+}
+
+const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
+
+test("a key in an editor costs as much in a long block as in a short one, here and for others", async () => {
+  const keysAt = (at) => ({
+    letter: (tr, doc) => tr.insertText("x", at(doc)),
+    Enter: (tr, doc) => tr.split(at(doc)),
+    join: (tr, doc) => tr.join(at(doc) + 1),
+    backspace: (tr, doc) => tr.delete(at(doc), at(doc) + 1),
+  });
+  const [middle, end] = [keysAt(({ nodeSize }) => nodeSize >> 1), keysAt(({ content }) => content.size - 1)];
+  const italic = (tr, doc) => tr.insert(doc.nodeSize >> 1, doc.type.schema.text("x", [doc.type.schema.mark("em")]));
+  const block = (type, content) => (body) => body.assign([{ attrs: { type: "heading" }, content: "title" }, { attrs: type ? { type } : {}, content }]);
+  const words = (count) => times(count, () => [{ text: "plain " }, { text: "bold ", marks: { strong: true } }]).flat();
+  const typed = (type, count) => (body) => {
+    block(type, "ab".repeat(count))(body);
+    times(count, (nth) => body.insert(7 + 3 * nth, "x"));
+  };
+  const switched = (count) => (body) => times(count, (nth) => body.insert(body.length, "some words ", { strong: nth % 2 ? true : null }));
+  const PLACES = {
+    paragraph: [(count) => block("", [...words(1), { text: "One line of a long paragraph goes on. ".repeat(count) }]), middle],
+    "code block": [(count) => block("code_block", "total = total + price(item, count);\u2028".repeat(count)), middle],
+    "marked runs": [(count) => block("", words(count)), { ...middle, italic }],
+    "the end of marked runs": [(count) => block("", words(count)), end],
+    "typed runs": [(count) => typed("", count), middle],
+    "typed code": [(count) => typed("code_block", count), middle],
+    embeds: [(count) => block("", times(count, () => [{ text: "word" }, { embed: { type: "hard_break" } }]).flat()), middle],
+    "bold switched on and off": [switched, { letter: middle.letter, backspace: middle.backspace }],
+    "the end of that": [switched, end],
+  };
+  const grown = [];
+  for (const [place, [fill, keys]] of Object.entries(PLACES)) grown.push(...grownOf(await costsOfKeys(place, fill(100), keys), await costsOfKeys(place, fill(1_000), keys), FLAT));
   assert.deepEqual(grown, []);
+});
+
+test("the first letter of a cell reads no more of a long table than of a short one", async () => {
+  let column = 0;
+  const costs = async (rows) => {
+    const fill = (body) => body.assign([{ content: [{ rows: times(rows, (row) => ({ cells: times(4, () => ({ blocks: row ? "words" : "" })) })) }] }]);
+    // From the right, so that the positions stay.
+    column = 4;
+    const counts = await costsOfKeys("table", fill, { letter: (tr) => tr.insertText("x", 4 * column--) });
+    return new Map([...counts].filter(([what]) => what.endsWith("instructions")));
+  };
+  assert.deepEqual(grownOf(await costs(50), await costs(500), FLAT), []);
+});
+
+test("to assign many embeds, marks or splices to one block costs their number", () => {
+  const costs = (count) => {
+    const [{ body }, counts] = [createDoc({ schema: { body: t.richText() } }).root, new Map()];
+    for (const [what, word] of [["embeds and marks", "one"], ["splices", "two"]]) {
+      const content = times(count, (nth) => [{ embed: { type: "image" } }, { text: ` w${nth} `, marks: { bold: true } }, { text: ` ${word} ` }]).flat();
+      takeBlocks();
+      takeInstructions();
+      body.assign([{ content }]);
+      counts.set(`${what}: instructions`, takeInstructions()).set(`${what}: blocks of JavaScript`, takeBlocks());
+      assert.equal(body.snapshot()[0].content.length, 3 * count);
+    }
+    return counts;
+  };
+  assert.deepEqual(grownOf(costs(10), costs(100), LINEAR), []);
 });

@@ -14,7 +14,7 @@ use super::links::{Links, NO_INLINE, Token, block_attributes, changes, link_firs
 use super::paint::is_shown;
 use super::style::{GONE, TABLE};
 use super::table::SPAN;
-use super::window::Window;
+use super::window::{WHOLE, Window};
 use super::{Axis, Expand, Flow, FlowEdit, FlowId, Passage, RichText};
 use crate::plain::{Snapshot, rising, sources};
 use crate::{Edit, EditError, Value};
@@ -288,7 +288,8 @@ impl FlowEdit<'_, '_> {
     /// do not overlap.
     fn format_all(&mut self, strokes: &[(Range<usize>, &str, Value)]) {
         let all = strokes[0].0.start..strokes.iter().map(|(range, ..)| range.end).max().unwrap_or(0);
-        let window = Window::new(self.view(), all.clone());
+        let window = Window::new(self.view(), all, WHOLE);
+        let all = window.range.clone();
         // Of rivals, the winner comes last.
         let ranks = window.marks.iter().map(|mark| (mark.held.style.key.clone(), mark.held.style.rank.checked_add(1)));
         let (mut ranks, shown, mut new) = (BTreeMap::from_iter(ranks), window.shown_marks(), Vec::new());

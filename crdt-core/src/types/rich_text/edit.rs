@@ -10,7 +10,7 @@ use super::paint::{Stroke, fields, is_shown, style_at};
 use super::parts::split;
 use super::store::{Part, RichTextEntry};
 use super::style::{Held, Shape, Style};
-use super::window::Window;
+use super::window::{WHOLE, Window};
 use super::{EMBED, Expand, Flow, FlowId, Rewrite, RichText};
 use crate::nested::Nested as _;
 use crate::sort::Sort as _;
@@ -131,7 +131,7 @@ impl FlowEdit<'_, '_> {
     }
 
     /// New text can fall on either side of a mark's end whose character is gone. A `\n` stops a mark that expands. And very deep
-    /// text is replaced by a copy. So this notes how the blocks should look, edits the text, and then corrects what differs.
+    /// text is replaced by a copy. So this notes how its surroundings should look, edits the text, and then corrects what differs.
     fn replace(&mut self, old: Range<usize>, text: &str) {
         if self.view().styles.is_empty() {
             return self.replace_text(old, text);
@@ -140,7 +140,13 @@ impl FlowEdit<'_, '_> {
         let moved = |at: usize| at + len - old.len();
         let copied = self.text().copied_by(old.start, len);
         let end = copied.end.max(old.end);
-        let before = Window::new(self.view(), copied.start..end);
+        let (mut before, splits) = (Window::new(self.view(), copied.start..end, 1), text.contains('\n'));
+        let strays = before.strays(&old);
+        let overhang = if splits || !before.breaks.is_empty() { before.overhang } else { 0 };
+        let margin = if strays.is_empty() { 1 + overhang } else { WHOLE };
+        if margin > 1 {
+            before = Window::new(self.view(), copied.start..end, margin);
+        }
         let wanted = wanted(&before, &old, text);
         let (mut tables, mut carried) = (Vec::<String>::new(), Vec::new());
         for &(behind, held) in &before.attributes {
@@ -150,24 +156,26 @@ impl FlowEdit<'_, '_> {
                 carried.push((if behind > old.start { moved(behind) } else { behind } - 1, held.style.clone()));
             }
         }
-        let (start, changed) = (before.range.start, copied.start..moved(end));
+        let (start, affected) = (before.blocks.start, before.affected_by(&old));
         let has_embeds = before.attributes.last().is_some_and(|(behind, _)| *behind > start);
         let is_plain = before.marks.is_empty() && before.loose.is_empty() && before.breaks.is_empty() && !has_embeds;
 
-        let (strays, adopted) = (before.strays(&old), if text.contains('\n') { before.adopted() } else { Vec::new() });
-        self.replace_text(old, text);
+        let adopted = if splits { before.adopted() } else { Vec::new() };
+        self.replace_text(old.clone(), text);
         self.retire(strays);
         adopted.into_iter().for_each(|(name, value)| self.set(Some(start), &name, value, None));
         if is_plain || self.edit.next_dot(1).is_none() {
             return;
         }
         carried.into_iter().for_each(|(at, style)| self.put(style, &[at]));
-        for ((range, style), is_wanted) in Window::new(self.view(), changed.clone()).corrections(&wanted) {
+        for ((range, style), is_wanted) in
+            Window::new(self.view(), copied.start..moved(end), margin).corrections(&wanted)
+        {
             let (value, expand) =
                 if is_wanted { (style.value.clone(), style.shape.expand()) } else { (Value::Null, Expand::After) };
             self.put_mark(range, &style.key, value, expand);
         }
-        self.sweep(changed);
+        self.sweep(affected.start..moved(affected.end));
         self.edit.remove_tables(tables);
     }
 
@@ -178,17 +186,18 @@ impl FlowEdit<'_, '_> {
     }
 
     fn paint(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
-        let window = Window::new(self.view(), range.clone());
+        let window = Window::new(self.view(), range.clone(), 1);
         let (range, marks) = (window.trimmed(range), window.shown_marks());
         let next = marks.iter().find(|mark| mark.key == key && range.start < mark.range.end);
         if !is_shown(next, &range, key, &value) && !range.is_empty() {
-            self.put_mark(range.clone(), key, value, expand);
-            self.sweep(range);
+            let affected = window.affected_by(&range);
+            self.put_mark(range, key, value, expand);
+            self.sweep(affected);
         }
     }
 
     fn put_mark(&mut self, range: Range<usize>, key: &str, value: Value, expand: Expand) {
-        let window = Window::new(self.view(), range.clone());
+        let window = Window::new(self.view(), range.clone(), 1);
         let rivals = window.marks.iter().map(|mark| mark.held).filter(|held| held.style.key == key).into_vec();
         let rank = rank_above(&rivals);
         // A peer may claim the highest rank. That must not freeze the text.
@@ -209,7 +218,7 @@ impl FlowEdit<'_, '_> {
     /// Sets an attribute of what ends at a position, or of the flow.
     pub(super) fn set(&mut self, behind: Option<usize>, key: &str, value: Value, how: Option<Rewrite>) {
         let flow = self.view();
-        let (mut rivals, mut shown, mut originals) = match behind.map(|at| (at, Window::new(flow, at..at))) {
+        let (mut rivals, mut shown, mut originals) = match behind.map(|at| (at, Window::new(flow, at..at, 0))) {
             Some((at, window)) => (window.attributes_at(at).into_vec(), window.shown_at(at), window.originals_at(at)),
             None => (flow.own_styles(), flow.own_styles().iter().map(|held| &*held.style).into_vec(), Vec::new()),
         };
@@ -265,10 +274,10 @@ impl FlowEdit<'_, '_> {
         dots.into_iter().for_each(|dot| self.edit.retire(dot));
     }
 
-    /// Removes the styles in some blocks that no reader sees. An undo puts them back.
+    /// Removes the styles within a range that no reader sees. An undo puts them back.
     pub(super) fn sweep(&mut self, range: Range<usize>) {
         let flow = self.view();
-        let window = Window::new(flow, range.clone());
+        let window = Window::new(flow, range.clone(), 0);
         let mut unseen = window.unseen(&|_| false);
         if unseen.is_empty() {
             return;
@@ -284,7 +293,7 @@ impl FlowEdit<'_, '_> {
             }
         }
         if !waiting.is_empty() {
-            unseen = Window::new(self.view(), range).unseen(&|held| waiting.contains(held.dot));
+            unseen = Window::new(self.view(), range, 0).unseen(&|held| waiting.contains(held.dot));
         }
         self.retire(unseen);
     }

@@ -124,7 +124,7 @@ impl<'a> Window<'a> {
 
     /// What the first block here shows of originals. A new `\n` may come between it and them.
     pub(super) fn adopted(&self) -> Vec<(String, Value)> {
-        let shown = super::paint::fields(self.shown_at(self.range.start));
+        let shown = super::paint::fields(self.shown_at(self.blocks.start));
         let names = self.originals.iter().map(|(_, held)| held.style.name());
         names.map(|name| (name.into(), shown.get(name).cloned().unwrap_or(Value::Null))).into_vec()
     }
@@ -153,7 +153,7 @@ impl Flow {
     /// it would join two blocks, or give one the attributes of the other.
     pub(super) fn is_relied_on(&self, index: usize, writer: ReplicaId) -> bool {
         let epoch_at = |behind: usize| {
-            let window = Window::new(self, behind..behind);
+            let window = Window::new(self, behind..behind, 0);
             let mut own = window.attributes_at(behind);
             own.find(|held| held.style.is_from_first() && held.style.key == GONE).map(|held| held.style.rank)
         };

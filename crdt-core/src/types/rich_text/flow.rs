@@ -8,7 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::FlowId;
-use super::intervals::{Interval, Intervals};
+use super::intervals::{Intervals, Styles, compare};
 use super::style::{Held, Shape, Style};
 use super::window::Window;
 use crate::nested::Nested as _;
@@ -23,7 +23,8 @@ pub struct Flow {
     pub(super) id: FlowId,
     pub(super) text: Text,
     pub(super) styles: Slab<Held>,
-    pub(super) index: Intervals,
+    /// By [`Class`](super::style::Class).
+    pub(super) index: [Intervals; 3],
 }
 
 /// Whole blocks of a [`Flow`]. Positions count characters from the start of the flow.
@@ -70,14 +71,17 @@ impl Flow {
     /// Returns the blocks that a range touches: at least one. A position beyond the end counts as the end.
     #[must_use]
     pub fn passage(&self, range: impl RangeBounds<usize>) -> Passage<'_> {
-        self.excerpt(self.blocks_around(self.clamped(&range)))
+        self.excerpt(self.blocks_around(self.clamped(&range))).0
     }
 
-    /// Like [`passage`](Self::passage), but its text is only that of the range. For views that have the rest of these blocks.
+    /// Like [`passage`](Self::passage), but its text, embeds and marks are only those of the range. For views that have the rest of
+    /// these blocks. It also says whether a `\n` that comes or goes in the range can change marks behind it.
     #[doc(hidden)]
     #[must_use]
-    pub fn excerpt(&self, range: Range<usize>) -> Passage<'_> {
-        Window::new(self, self.clamped(&range)).into_passage(&self.text)
+    pub fn excerpt(&self, range: Range<usize>) -> (Passage<'_>, bool) {
+        let window = Window::new(self, self.clamped(&range), 0);
+        let expands_beyond = window.overhang > 0;
+        (window.into_passage(&self.text), expands_beyond)
     }
 
     /// Iterates over the dots under which characters were first written. An undo does not change them.
@@ -116,7 +120,7 @@ impl Flow {
                 || is_relied_on
             {
                 used.insert(order.dot(place));
-                Window::new(self, start..start).attributes_at(start).for_each(|held| _ = used.insert(held.dot));
+                Window::new(self, start..start, 0).attributes_at(start).for_each(|held| _ = used.insert(held.dot));
             }
         }
     }
@@ -150,14 +154,17 @@ impl Flow {
             order.hold(branch);
             *place = Some(Point { branch, index: name.index });
         }
-        let slot = self.styles.insert(Held { dot, style, places });
-        self.index.insert(order, interval(self.styles.get(slot), slot));
+        let last = places[1].or(places[0]);
+        let (bound, class) = (if compare(order, last, places[2]).is_lt() { places[2] } else { last }, style.class());
+        let slot = self.styles.insert(Held { dot, style, places, bound });
+        self.index[class as usize].insert(&Styles { order, all: &self.styles }, slot);
         slot
     }
 
     pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
-        let (order, held) = (self.text.places_mut(), self.styles.remove(slot));
-        self.index.remove(order, interval(&held, slot));
+        let (order, class) = (self.text.places_mut(), self.styles.get(slot).style.class());
+        self.index[class as usize].remove(&Styles { order, all: &self.styles }, slot);
+        let held = self.styles.remove(slot);
         held.places.iter().flatten().for_each(|place| order.release(place.branch));
         held.style
     }
@@ -170,10 +177,6 @@ impl Flow {
             + self.styles.heap_bytes()
             + self.styles.iter().map(|(_, held)| each(&held.style)).sum::<usize>()
     }
-}
-
-fn interval(held: &Held, slot: u32) -> Interval {
-    Interval { first: held.first(), last: held.last(), slot }
 }
 
 /// Flows are equal if they read the same.

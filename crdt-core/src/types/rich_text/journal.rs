@@ -1,4 +1,4 @@
-//! Where the latest entries came and went, so that a view reads only those blocks again. It is no part of the value.
+//! Where the latest entries came and went, so that a view reads only those ranges again. It is no part of the value.
 
 use core::ops::Range;
 
@@ -22,16 +22,18 @@ pub(super) struct Journal {
 struct Note {
     before: u64,
     flow: FlowId,
-    /// The first and the last place, or none for the start of the flow.
-    ends: Option<[Name; 2]>,
+    /// The first and the last place, and the one before which a mark stops expanding. None stand for the start of the flow.
+    places: Vec<Name>,
+    /// Whether it is a mark that expands to the end of its block.
+    is_open: bool,
 }
 
 impl Journal {
-    pub(super) fn note(&mut self, dots: DotRun, flow: FlowId, ends: Option<[Name; 2]>) {
+    pub(super) fn note(&mut self, dots: DotRun, flow: FlowId, places: Vec<Name>, is_open: bool) {
         if self.notes.len() == NOTES_MAX {
             self.notes.pop_front();
         }
-        self.notes.push_back(Note { before: self.revision, flow, ends });
+        self.notes.push_back(Note { before: self.revision, flow, places, is_open });
         self.count(dots);
     }
 
@@ -45,7 +47,7 @@ impl Journal {
     }
 
     pub(super) fn heap_bytes(&self) -> usize {
-        self.notes.capacity() * size_of::<Note>()
+        self.notes.capacity() * (size_of::<Note>() + 3 * size_of::<Name>())
     }
 }
 
@@ -65,15 +67,28 @@ impl RichText {
         let first =
             if revision == *now { notes.len() } else { notes.iter().rposition(|note| note.before == revision)? };
         let range = |note: &Note| {
-            let (text, ends) = (self.flow(&note.flow)?.text(), note.ends.as_ref()?);
-            let (start, end) = (text.resolve(&Anchor::before(&ends[0])), text.resolve(&Anchor::behind(&ends[1])));
-            Some(start.min(end)..end)
+            let (text, first) = (self.flow(&note.flow)?.text(), note.places.first()?);
+            let end = text.resolve(&Anchor::behind(note.places.get(1).unwrap_or(first)));
+            Some(text.resolve(&Anchor::before(first)).min(end)..end)
         };
-        let (mut ranges, mut searched) = (Vec::new(), None);
+        let (mut ranges, mut searched, mut far) = (Vec::new(), None, 0);
+        notes.iter().skip(first).for_each(|note| far = range(note).map_or(far, |range| range.end.max(far)));
         for note in notes.iter().skip(first) {
-            ranges.push((&note.flow, range(note).unwrap_or(0..0)));
+            let Range { start, mut end } = range(note).unwrap_or(0..0);
+            if let Some(flow) = self.flow(&note.flow) {
+                let len = flow.text.len();
+                let next = note
+                    .places
+                    .get(2)
+                    .map_or(if note.is_open { len } else { 0 }, |next| flow.text.resolve(&Anchor::before(next)));
+                // A mark has expanded up to a `\n`. None behind the farthest change is new.
+                if end < next {
+                    end = next.min(flow.blocks_around(0..far.min(len)).end);
+                }
+            }
+            ranges.push((&note.flow, start..end));
             // An attribute of the first line may show on a block that has left it.
-            if note.ends.is_none()
+            if note.places.is_empty()
                 && searched.replace(&note.flow) != Some(&note.flow)
                 && let Some(flow) = self.flow(&note.flow)
             {

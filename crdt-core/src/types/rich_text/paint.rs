@@ -111,6 +111,19 @@ impl<'a> Window<'a> {
         self.trimmed(one.end..next.start).is_empty()
     }
 
+    /// Where styles may show nowhere any more once a range is removed or painted over: the window, and the marks that win only
+    /// there for a stretch.
+    pub(super) fn affected_by(&self, range: &Range<usize>) -> Range<usize> {
+        let mut all = self.range.clone();
+        for (stretch, index) in self.winners(&|_| true) {
+            if range.start <= stretch.start && stretch.end <= range.end {
+                let whole = &self.marks[index].whole;
+                all = all.start.min(whole.start)..all.end.max(whole.end);
+            }
+        }
+        all
+    }
+
     /// The styles without which a reader sees the same. Those that `wait` stay, as their characters may still arrive.
     pub(super) fn unseen(&self, waits: &dyn Fn(&Held) -> bool) -> Vec<Dot> {
         let winners = self.winners(&|_| true);
@@ -141,18 +154,18 @@ impl<'a> Window<'a> {
 
     pub(super) fn into_passage(self, text: &Text) -> Passage<'a> {
         let at = |behind: usize| fields(self.shown_at(behind));
-        let starts = core::iter::once(self.range.start).chain(self.breaks.iter().map(|at| at + 1));
+        let starts = core::iter::once(self.blocks.start).chain(self.breaks.iter().map(|at| at + 1));
         let blocks = starts.map(|start| (start, at(start))).into_vec();
-        let (mut embeds, mut done) = (Vec::new(), 0);
+        let (mut embeds, mut done) = (Vec::new(), self.range.start);
         for &(behind, _) in &self.attributes {
-            if done < behind && text.slice(behind - 1..behind).starts_with(EMBED) {
+            if done < behind && behind <= self.range.end && text.slice(behind - 1..behind).starts_with(EMBED) {
                 let fields = at(behind);
                 if !fields.is_empty() {
                     embeds.push((behind - 1, fields));
                 }
             }
-            done = behind;
+            done = done.max(behind);
         }
-        Passage { marks: self.shown_marks(), range: self.range, text: self.text, blocks, embeds }
+        Passage { marks: self.shown_marks(), range: self.blocks, text: self.text, blocks, embeds }
     }
 }

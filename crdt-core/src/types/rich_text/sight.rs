@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::style::{Held, IDS, Shape, Style};
-use super::window::Window;
+use super::window::{WHOLE, Window};
 use super::{Axis, Flow, FlowId, RichText};
 use crate::nested::Nested as _;
 use crate::types::sequence::Name;
@@ -15,7 +15,7 @@ impl Flow {
     fn window_at(&self, names: &[Name]) -> Window<'_> {
         let at = |name: Option<&Name>| name.map_or(0, |name| self.text.resolve(&Anchor::behind(name)));
         let (one, other) = (at(names.first()), at(names.get(1).or(names.first())));
-        Window::new(self, one.min(other)..one.max(other))
+        Window::new(self, one.min(other)..one.max(other), WHOLE)
     }
 
     /// The styles of the blocks at some places, and those of the whole flow.

@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::style::Style;
+use super::style::{Shape, Style};
 use super::{Flow, FlowId, RichText, bytes};
 use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
@@ -58,17 +58,15 @@ impl RichText {
     /// Tells the journal of entries that have just come, or are about to go.
     fn note(&mut self, dots: DotRun, (slot, place): (u32, u32)) -> (u32, u32) {
         let flow = self.at(slot);
-        let ends = match place.checked_sub(STYLES).map(|style| flow.styles.get(style)) {
-            Some(held) => {
-                held.first().zip(held.last()).map(|(first, last)| [first, last].map(|end| flow.order().name(end)))
-            }
-            None => Some([dots.first(), dots.last()].map(|dot| {
-                let own = flow.order().branch(place);
-                let (branch, index) = own.place(own.index_of(dot).unwrap_or(0));
-                Name { branch: branch.clone(), index }
-            })),
+        let held = place.checked_sub(STYLES).map(|style| flow.styles.get(style));
+        let name = |dot: Dot| {
+            let own = flow.order().branch(place);
+            let (branch, index) = own.place(own.index_of(dot).unwrap_or(0));
+            Name { branch: branch.clone(), index }
         };
-        self.journal.note(dots, flow.id.clone(), ends);
+        let places = held.map_or_else(|| alloc::vec![name(dots.first()), name(dots.last())], |held| flow.names(held));
+        let is_open = held.is_some_and(|held| held.style.shape == Shape::Open);
+        self.journal.note(dots, flow.id.clone(), places, is_open);
         (slot, place)
     }
 

@@ -63,14 +63,31 @@ impl Shape {
 #[derive(PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Style {
     pub(super) key: String,
-    /// Above that of each rival that the writer saw.
+    /// Above that of each rival that the writer saw at its places.
     pub(super) rank: u64,
     /// Null hides the marks below it. To cut these instead would not do: two concurrent cuts would undo each other.
     pub(super) value: Value,
     pub(super) shape: Shape,
 }
 
+/// Each class of styles has an index of its own, so that a search for one passes no others.
+#[derive(Clone, Copy)]
+pub(super) enum Class {
+    Mark,
+    Attribute,
+    /// The empty key, which tells where the originals of a block's attributes are; see `first.rs`.
+    Marker,
+}
+
 impl Style {
+    pub(super) fn class(&self) -> Class {
+        match self.shape {
+            Shape::Fixed | Shape::Open | Shape::Bounded => Class::Mark,
+            Shape::Element if self.key.is_empty() => Class::Marker,
+            _ => Class::Attribute,
+        }
+    }
+
     /// The table that it gives a place.
     pub(super) fn table(&self) -> Option<&String> {
         match &self.value {
@@ -104,6 +121,8 @@ pub(super) struct Held {
     pub(super) style: Arc<Style>,
     /// As many as its shape has. The characters there may be gone.
     pub(super) places: [Option<Point>; 3],
+    /// The last place, or the third one if that is later.
+    pub(super) bound: Option<Point>,
 }
 
 impl Held {

@@ -79,15 +79,17 @@ impl Table {
     }
 
     fn position(&self, flow: &Flow) -> Option<(usize, usize)> {
-        let find = |axis: usize| {
-            self.tracks[axis].binary_search_by(|track| track.as_str().cmp(flow.id.parts()[axis + 1])).ok()
-        };
+        let parts = flow.id.parts();
+        let find = |axis: usize| self.tracks[axis].binary_search_by(|track| track.as_str().cmp(parts[axis + 1])).ok();
         find(0).zip(find(1))
     }
 
     fn merge_cells(&mut self, flows: &[&Flow]) {
         let width = self.tracks[1].len();
         self.spans = alloc::vec![Some((1, 1)); self.tracks[0].len() * width];
+        if flows.iter().all(|flow| flow.own_styles().iter().all(|held| held.style.name() != SPAN)) {
+            return;
+        }
         let cells = flows.iter().filter_map(|flow| Some((self.position(flow)?, *flow))).into_vec();
         let mut is_taken = alloc::vec![false; self.spans.len()];
         cells.iter().for_each(|((row, column), flow)| is_taken[row * width + column] = !flow.text.is_empty());
@@ -122,15 +124,20 @@ impl RichText {
     pub fn table(&self, id: &str) -> Table {
         let (flows, mut table) = (self.flows_of(id), Table { id: id.into(), ..Table::default() });
         for axis in [1, 0] {
-            let is_shown = |flow: &&&Flow| {
-                !flow.text.is_empty() || flow.id.parts()[2 - axis].is_empty() && flow.attributes().get(HERE).is_some()
-            };
-            let mut tracks = flows.iter().filter(is_shown).map(|flow| flow.id.parts()[axis + 1]).into_vec();
-            tracks.order();
-            tracks.dedup();
             let most = if axis == 1 { Table::COLUMNS_MAX } else { Table::CELLS_MAX / table.tracks[1].len().max(1) };
-            table.tracks[axis] =
-                tracks.into_iter().filter(|track| !track.is_empty()).take(most).map(String::from).into_vec();
+            let tracks = &mut table.tracks[axis];
+            for flow in &flows {
+                let parts = flow.id.parts();
+                let track = parts[axis + 1];
+                // Rows come in order, and columns are few.
+                if !track.is_empty()
+                    && let Err(at) = tracks.binary_search_by(|other| other.as_str().cmp(track))
+                    && (!flow.text.is_empty() || parts[2 - axis].is_empty() && flow.attributes().get(HERE).is_some())
+                {
+                    tracks.insert(at, track.into());
+                    tracks.truncate(most);
+                }
+            }
         }
         table.merge_cells(&flows);
         table

@@ -1,4 +1,4 @@
-//! Some whole blocks, with the styles that reach into them. No mark expands past its block, so nothing else matters there.
+//! A range of a flow, with the styles that reach into it and the attributes of its blocks. It costs what is in the range.
 
 use core::ops::Range;
 
@@ -6,14 +6,22 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Flow;
-use super::intervals::compare;
-use super::style::{Held, Shape};
+use super::intervals::{Search, Styles, compare};
+use super::style::{Class, Held, Shape};
 use crate::sort::Sort as _;
 use crate::types::sequence::Point;
 
+/// The margin that takes in the whole of the first and the last block.
+pub(super) const WHOLE: usize = usize::MAX;
+
 pub(super) struct Window<'a> {
+    /// What was asked for, with the margins.
     pub(super) range: Range<usize>,
-    /// Only what was asked for. The rest of the first and the last block is not read.
+    /// From the start of the first block to the end of the last one.
+    pub(super) blocks: Range<usize>,
+    /// How far marks that end in the range or before it would expand beyond it, if no `\n` in it were in their way.
+    pub(super) overhang: usize,
+    /// Without the margins.
     pub(super) text: String,
     /// The positions of `\n` in the range.
     pub(super) breaks: Vec<usize>,
@@ -29,14 +37,16 @@ pub(super) struct Window<'a> {
 
 pub(super) struct Placed<'a> {
     pub(super) held: &'a Held,
-    /// What it covers of the window, and whether that is all that it covers.
+    /// What it covers of the window, and of its blocks.
     pub(super) range: Range<usize>,
+    pub(super) whole: Range<usize>,
+    /// Whether it covers nothing outside of the window.
     pub(super) is_inside: bool,
 }
 
 impl<'a> Window<'a> {
-    /// The blocks that a range of the flow touches.
-    pub(super) fn new(flow: &'a Flow, range: Range<usize>) -> Self {
+    /// A range, and on each side up to so many more characters of its blocks.
+    pub(super) fn new(flow: &'a Flow, range: Range<usize>, margin: usize) -> Self {
         let (text, mut breaks) = (flow.text.slice(range.clone()), Vec::new());
         // A search for bytes is far quicker than a walk over the characters of a long block.
         for (at, character) in (range.start..).zip(if text.as_bytes().contains(&b'\n') { &text } else { "" }.chars()) {
@@ -44,10 +54,22 @@ impl<'a> Window<'a> {
                 breaks.push(at);
             }
         }
-        let range = flow.blocks_around(range);
-        let styles = flow.styles_in(&range);
+        let blocks = flow.blocks_around(range.clone());
+        let range =
+            range.start.saturating_sub(margin).max(blocks.start)..range.end.saturating_add(margin).min(blocks.end);
+        let mut styles = Vec::new();
+        flow.find(Class::Marker, blocks.start, &blocks, &mut styles);
+        // The originals of a block's attributes may be anywhere in it.
+        let attributed = if styles.is_empty() { &range } else { &blocks };
+        if blocks.start < attributed.start {
+            flow.find(Class::Attribute, blocks.start, &(blocks.start..blocks.start), &mut styles);
+        }
+        flow.find(Class::Attribute, attributed.start, attributed, &mut styles);
+        flow.find(Class::Mark, blocks.start, &range, &mut styles);
         let mut window = Self {
             range,
+            blocks,
+            overhang: 0,
             text,
             breaks,
             marks: Vec::new(),
@@ -75,20 +97,32 @@ impl<'a> Window<'a> {
         if shape == Shape::Element {
             return if start < end { self.attributes.push((end, held)) } else { self.loose.push(held) };
         }
-        let is_inside = start + 1 >= self.range.start && end <= self.range.end;
+        // It may begin at the `\n` before a block.
+        let begins_inside = start + usize::from(self.range.start == self.blocks.start) >= self.range.start;
+        let ends_inside = end <= self.range.end;
         if compare(order, held.first(), held.last()).is_gt() {
             // No writer makes such a mark.
             end = 0;
         } else if shape != Shape::Fixed {
             let block_end = self.end_of_block(end);
-            end = end.max(held.places[2].map_or(block_end, |next| order.index_of(next).min(block_end)));
+            let next = held.places[2].map_or(usize::MAX, |next| order.index_of(next));
+            if ends_inside {
+                self.overhang = self.overhang.max(next.min(self.blocks.end).saturating_sub(self.range.end));
+            }
+            end = end.max(next.min(block_end));
         }
         let range = self.trimmed(start.max(self.range.start)..end.min(self.range.end));
-        self.marks.push(Placed { held, range, is_inside });
+        let whole = start.max(self.blocks.start)..end.min(self.blocks.end);
+        self.marks.push(Placed {
+            held,
+            range,
+            whole,
+            is_inside: begins_inside && ends_inside && end <= self.range.end,
+        });
     }
 
     pub(super) fn end_of_block(&self, at: usize) -> usize {
-        self.breaks.get(self.breaks_before(at)).copied().unwrap_or(self.range.end)
+        self.breaks.get(self.breaks_before(at)).copied().unwrap_or(self.blocks.end)
     }
 
     fn breaks_before(&self, at: usize) -> usize {
@@ -128,15 +162,19 @@ impl Flow {
         self.text.places().map_or(0..0, |order| order.lines_around(range))
     }
 
-    /// The styles that name a place from the character before a range up to the one behind it, or reach over that.
-    fn styles_in(&self, range: &Range<usize>) -> Vec<&Held> {
-        let mut styles = Vec::new();
-        if !self.styles.is_empty() {
+    /// Adds the styles that name a place from the character before a range up to the one behind it, or reach over that. Marks may
+    /// expand there from the position `floor` on.
+    fn find<'a>(&'a self, class: Class, floor: usize, range: &Range<usize>, found: &mut Vec<&'a Held>) {
+        let index = &self.index[class as usize];
+        if !index.is_empty() {
             let order = self.order();
-            let from = range.start.checked_sub(1).and_then(|before| order.point_at(before));
-            self.index.visit(order, from, order.point_at(range.end), &mut |slot| styles.push(self.styles.get(slot)));
+            let before = |at: usize| order.point_at(at.checked_sub(1)?);
+            let (styles, until) = (Styles { order, all: &self.styles }, order.point_at(range.end));
+            index.search(
+                &mut Search { styles, floor: before(floor), from: before(range.start), until, top: None, found },
+                None,
+            );
         }
-        styles
     }
 
     /// The attributes of the whole flow.
@@ -146,7 +184,8 @@ impl Flow {
 
     /// Those of a shape without places.
     pub(super) fn styles_of(&self, shape: Shape) -> Vec<&Held> {
-        let mut styles = self.styles_in(&(0..0));
+        let mut styles = Vec::new();
+        self.find(Class::Attribute, 0, &(0..0), &mut styles);
         styles.retain(|held| held.style.shape == shape);
         styles
     }

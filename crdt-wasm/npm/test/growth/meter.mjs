@@ -31,10 +31,10 @@ export function takeInstructions() {
 }
 
 /** The blocks of JavaScript since the last call. The check of the stack is left out: its many fixed steps would hide others. */
-export function takeBlocks() {
+export function takeBlocks(withLibraries = true) {
   let count = 0;
   engine.post("Profiler.takePreciseCoverage", (_, { result }) => {
-    const scripts = result.filter(({ url }) => url.includes("/dist/") && !url.endsWith("/room.js"));
+    const scripts = result.filter(({ url }) => url.includes("/dist/") && !url.endsWith("/room.js") && (withLibraries || !url.includes("/node_modules/prosemirror-")));
     for (const { ranges } of scripts.flatMap(({ functions }) => functions)) for (const range of ranges) count += range.count;
   });
   return count;

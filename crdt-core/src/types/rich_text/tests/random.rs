@@ -67,9 +67,23 @@ fn blocks(text: &RichText) -> BTreeMap<Option<Dot>, (usize, Vec<Letter>)> {
     each.into_iter().map(|block| (flow.origins(block.0.saturating_sub(1)..block.0).next(), block)).collect()
 }
 
+/// Each character by its origin. Checks that it reads the same alone and in the whole.
+fn letters(text: &RichText) -> Vec<(Dot, Letter)> {
+    let flow = text.main();
+    let letters = Vec::from_iter(flow.origins(..).zip(specified(flow).into_iter().skip(1)));
+    for (at, (_, letter)) in letters.iter().enumerate() {
+        let marks = flow.excerpt(at..at + 1).0.marks;
+        assert_eq!(
+            BTreeMap::from_iter(marks.iter().map(|mark| (String::from(mark.key), mark.value.clone()))),
+            letter.marks
+        );
+    }
+    letters
+}
+
 /// Merges, and checks that the splices and the journal tell all that changed.
 fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
-    let (revision, before) = (state.revision(), blocks(state));
+    let (revision, before, old_letters) = (state.revision(), blocks(state), BTreeMap::from_iter(letters(state)));
     let mut text: Vec<char> = state.main().text().chars().collect();
     for splice in
         state.merge_changes(&Delta::decode(&delta.encode()).unwrap()).into_iter().flat_map(|change| change.splices)
@@ -77,15 +91,37 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
         text.splice(splice.at.len..splice.at.len + splice.removed.len, splice.text.chars());
     }
     assert!(state.main().text().chars().eq(text));
-    let told: Vec<_> = state
-        .changed_since(revision)
-        .unwrap()
-        .into_iter()
-        .map(|(_, range)| state.main().passage(range).range)
-        .collect();
+    let ranges = Vec::from_iter(state.changed_since(revision).unwrap().into_iter().map(|(_, range)| range));
+    let told = Vec::from_iter(ranges.iter().map(|range| state.main().excerpt(range.clone())));
     for (id, (start, letters)) in blocks(state) {
-        let is_told = told.iter().any(|range| range.start <= start && start <= range.end);
+        let is_told = told.iter().any(|(Passage { range, .. }, _)| range.start <= start && start <= range.end);
         assert!(is_told || before.get(&id).is_some_and(|(_, old)| *old == letters));
+    }
+    for (at, (id, letter)) in letters(state).into_iter().enumerate() {
+        let mut all = ranges.iter().zip(&told);
+        let is_told = all.any(|(range, (blocks, goes_on))| {
+            range.start <= at && at < if *goes_on { blocks.range.end } else { range.end }
+        });
+        assert!(is_told || old_letters.get(&id).is_some_and(|old| old.marks == letter.marks));
+    }
+}
+
+#[test]
+fn piles_of_marks_follow_the_specification() {
+    for seed in seeds(20) {
+        let (mut chance, rest) = (Chance::new(seed), ["", "\nend", "end"][seed as usize % 3]);
+        let mut state = written(|text| {
+            text.main().insert(0, rest);
+            for at in 0..40 {
+                text.main().insert(at, ["x", "\n"][usize::from(chance.below(20) == 0)]);
+                let value = [Value::Null, 1.into(), 2.into()][chance.below(3)].clone();
+                text.main().mark(at..=at, "a", value, Expand::After);
+            }
+        });
+        for id in 3..20 {
+            let (delta, ()) = state.clone().edit(&mut writer(id), |text| edit(text, &mut chance));
+            merge(&mut state, &delta);
+        }
     }
 }
 
@@ -189,7 +225,7 @@ fn the_ends_of_long_blocks_are_found() {
         for at in [start.saturating_sub(1), start, chance.below(row.len() + 1)] {
             let first = row[..at].iter().rposition(|it| *it == '\n').map_or(0, |found| found + 1);
             let last = row[at..].iter().position(|it| *it == '\n').map_or(row.len(), |found| at + found);
-            assert_eq!(state.main().excerpt(at..at).range, first..last, "round {round}");
+            assert_eq!(state.main().excerpt(at..at).0.range, first..last, "round {round}");
         }
     }
     assert!(row.len() > 64 * 512, "the rope has several blocks");

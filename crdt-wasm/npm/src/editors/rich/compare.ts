@@ -1,18 +1,22 @@
 // From an edit in ProseMirror to a draft. The steps say which characters stay, and only the blocks that differ are looked at.
-import type { Node } from "prosemirror-model";
+import { Fragment, type Node } from "prosemirror-model";
 import type { Transaction } from "prosemirror-state";
 import { match } from "../../fields/plain/compare.js";
-import { type Attrs, changesOf, commonEnds, EMBED, equal, NONE } from "../../fields/rich/blocks.js";
+import { type Attrs, cached, changesOf, commonEnds, EMBED, equal, NONE } from "../../fields/rich/blocks.js";
 import { alignReplacedBlocks, type Draft, type GridDraft, mayContinue, type Token } from "../../fields/rich/draft.js";
-import type { Flow } from "../../fields/rich/lines.js";
+import type { Flow, Table } from "../../fields/rich/lines.js";
 import { shownMarkup } from "./attrs.js";
-import { flowAttrsOf, gridOf, isTable, type Leaf, leavesOf, type Located, rowOf } from "./flatten.js";
+import { childrenOf, flowAttrsOf, gridOf, isTable, type Leaf, leavesOf, type Located, rowOf } from "./flatten.js";
+import { handOverOf } from "./handover.js";
 import { flows, Renderer, sources } from "./render.js";
-import { type Level, levelsOf, same, type Twins } from "./steps.js";
+import { type Level, levelsOf, same, sizeOf, type Twins } from "./steps.js";
 import { isRepaired, Structure } from "./structure.js";
 import { type Placed, storedTokens, tokensOf } from "./tokens.js";
 
 const endOf = ({ node, pos }: Leaf) => pos + node.nodeSize;
+
+const spanned = new WeakMap<object, boolean>();
+const hasSpan = (row: Table["cells"][number]) => cached(spanned, row, () => row.some((cell) => !cell || "span" in cell.flow.attrs));
 
 /** The attributes that a row or cell shows, with the type that it stores. */
 const shownAttrs = (node: Node, { type, header }: Attrs): Attrs => ({ ...flowAttrsOf(node), ...(node.type.spec.tableRole && { type: type ?? null, header: header ?? null }) });
@@ -43,14 +47,14 @@ export class Comparison {
 
   /** Compares an edited document with the rendered one. If one cell holds all changes, and text that keeps it there, only that. */
   draft(old: Node, doc: Node, known: Twins | undefined): Draft {
-    const levels = levelsOf(old, doc, 0, known);
+    const levels = levelsOf(old, doc, 0, true, known);
     const holdsAll = ({ rendered, shown, start }: Level) => flows.get(rendered)?.id && start <= this.#from && this.#to <= start + rendered.content.size && shown.textContent;
     const { rendered, shown, start } = (this.#root && old.sameMarkup(doc) && levels.filter(holdsAll).pop()) || levels[0]!;
     return this.#flow(rendered, shown, start, start, levels.at(-1));
   }
 
   /** The content of a document or cell began at `was`, and begins at `is`. */
-  #flow(old: Node, node: Node, was: number, is: number, changed = levelsOf(old, node, was).pop()!): Draft {
+  #flow(old: Node, node: Node, was: number, is: number, changed = levelsOf(old, node, was, true).pop()!): Draft {
     const base = flows.get(old)!;
     const [before, after] = this.#around(old, node, was, is, changed);
     const structure = new Structure(before, after, this.#mapping);
@@ -69,8 +73,9 @@ export class Comparison {
     if (olds[0]?.id === 0 && news.length === 0) news.push({ ...olds[0], leaf: { ...olds[0].leaf, attrs: NONE, around: [] } });
     for (const token of news) if (token.char === EMBED && isTable(token.node.type)) token.grid = () => this.#grid(token);
     this.#align(olds, news);
-    const handovers = structure.complete(olds, news, before[head - 1], pins);
-    return { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, handovers, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
+    for (const token of news) if (token.grid && token.old) this.#keepRows(token.old, token);
+    const handOver = handOverOf(base.id, news, structure.complete(olds, news, before[head - 1], pins));
+    return { base, root: this.#root, from: first < 0 ? to : first, to, olds, news, handOver, attrs: [shownAttrs(old, base.attrs), flowAttrsOf(node)] };
   }
 
   /** The leaves that differ, with a whole line before them and behind them. */
@@ -130,6 +135,20 @@ export class Comparison {
     alignReplacedBlocks(olds, news);
     // A mark that the schema hid must not come to light.
     for (const { old, marks, leaf } of news) if (old?.stored && (old.leaf.node.type !== leaf.node.type || !equal(old.marks, marks))) old.marks = old.stored;
+  }
+
+  /** Leaves of a table only the rows that the steps have touched, and one on each side. A merged cell could reach beyond those. */
+  #keepRows(old: Placed, token: Placed): void {
+    const [table, olds, news] = [old.table!, childrenOf(old.node), childrenOf(token.node)];
+    if (!this.#root || old.id! < 0 || old.node.isInline || olds.length !== table.cells.length || table.cells.some(hasSpan)) return;
+    const rowAt = (pos: number) => old.node.childAfter(Math.max(0, Math.min(pos - old.pos, old.node.content.size))).index;
+    const [head, tail] = [Math.max(0, rowAt(this.#from) - 1), Math.max(0, olds.length - rowAt(this.#to) - 2)];
+    const isKept = (row: Node, at: number) => (at < head ? same(row, news[at]!) : at < olds.length - tail || same(row, news[at + news.length - olds.length]!));
+    if (head + tail >= Math.min(olds.length, news.length) || !olds.every(isKept)) return;
+    const rows = <T>(all: readonly T[]) => all.slice(head, all.length - tail);
+    const skipped = sizeOf(olds, head);
+    old.table = { ...table, tracks: [rows(table.tracks[0]), table.tracks[1]], attrs: [rows(table.attrs[0]), table.attrs[1]], cells: rows(table.cells) };
+    for (const side of [old, token]) Object.assign(side, { node: side.node.copy(Fragment.from(rows(childrenOf(side.node)))), pos: side.pos + skipped });
   }
 
   #grid({ node, pos, old }: Placed): GridDraft {

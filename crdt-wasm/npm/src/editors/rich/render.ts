@@ -1,7 +1,7 @@
 // From a moment of a rich text to a valid document of ProseMirror. What does not fit the schema is repaired in the view alone.
 import { Fragment, type Node, type NodeType, type Schema } from "prosemirror-model";
 import { CrdtError } from "../../base/errors.js";
-import { type Attrs, cached, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
+import { type Attrs, cached, NONE, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
 import { type Cell, type Flow, isShown, type Line, lineOf, type Run, spansOf, type Table } from "../../fields/rich/lines.js";
 import { created, noteViews, paragraphOf, shownMarks, shownMarkup } from "./attrs.js";
 import { isTable, nextTypes, usualType } from "./flatten.js";
@@ -16,6 +16,8 @@ export interface Source {
   readonly isFirst: boolean;
   /** What it shows, each with its offset in the line. */
   readonly pieces: readonly Piece[];
+  /** Whether it shows all of the line, each code unit at one position. Then one piece without marks stands for all. */
+  readonly isPlain?: boolean;
 }
 
 export interface Piece extends Run {
@@ -25,6 +27,9 @@ export interface Piece extends Run {
 
 /** How many positions it takes in the editor. */
 export const widthOf = ({ node, text }: Piece): number => node?.nodeSize ?? text.length;
+
+const arePlain = (pieces: readonly Piece[], length: number) =>
+  pieces.every(({ node }) => !node || (node.isInline && node.isLeaf)) && pieces.reduce((sum, piece) => sum + widthOf(piece), 0) === length;
 
 /** The moment of a flow that was rendered last. */
 interface Layout {
@@ -51,6 +56,8 @@ export class Renderer {
   readonly #nodes = new WeakMap<object, Node>();
   readonly #layouts = new WeakMap<object, Layout>();
   readonly #leaves = new WeakMap<Line, Node[]>();
+  /** What the runs of a plain line have become. Nothing in it leads to that line, which would keep all earlier ones in memory. */
+  readonly #contents = new WeakMap<readonly Run[], readonly [NodeType, Fragment]>();
 
   /** @throws `SCHEMA` if it has no place for text. */
   static of(schema: Schema): Renderer {
@@ -88,7 +95,7 @@ export class Renderer {
     const [line] = flow.lines as [Line];
     const node =
       typeof content === "number"
-        ? (this.#textblock({ flow: flow.id, line, isFirst: true, pieces: this.#piecesOf(line) }, empty.type, true, empty) ?? empty.type.createAndFill(empty.attrs)!)
+        ? (this.#textblock({ flow: flow.id, line, isFirst: true, pieces: this.#piecesOf(line.runs) }, empty.type, true, empty) ?? empty.type.createAndFill(empty.attrs)!)
         : empty.type.create(empty.attrs, content, empty.marks);
     flows.set(node, flow);
     return node;
@@ -142,7 +149,7 @@ export class Renderer {
     return detour(leaf) || (leaf.isTextblock && this.#textblocks.some((type) => detour(this.#textblock(source, type, true))));
   }
 
-  #piecesOf({ runs }: Line): Piece[] {
+  #piecesOf(runs: readonly Run[]): Piece[] {
     const pieces: Piece[] = [];
     let at = 0;
     for (const run of runs) {
@@ -157,6 +164,8 @@ export class Renderer {
   }
 
   #leavesOf(flow: string, line: Line): Node[] {
+    const edited = this.#edited(flow, line);
+    if (edited) return [edited];
     const [leaves, inline] = [[] as Node[], [] as Piece[]];
     const sourceOf = (pieces: Piece[]) => ({ flow, line, isFirst: leaves.length === 0, pieces });
     const endText = () => {
@@ -165,7 +174,7 @@ export class Renderer {
       for (const type of this.#textblocks) leaf ??= this.#textblock(source, type, true);
       if (leaf) leaves.push(leaf);
     };
-    for (const piece of this.#piecesOf(line)) {
+    for (const piece of this.#piecesOf(line.runs)) {
       if (!piece.node?.isBlock) {
         inline.push(piece);
         continue;
@@ -178,6 +187,20 @@ export class Renderer {
     return leaves;
   }
 
+  /** Makes only what is new in a line, if all of it is plain. */
+  #edited(flow: string, line: Line): Node | undefined {
+    const type = this.#typeOf(line.attrs) ?? this.#textblocks[0]!;
+    if (!line.parts || !type.isTextblock) return undefined;
+    const [before, head, middle, behind, tail] = line.parts;
+    const known = (runs: readonly Run[]) => (runs.length === 0 ? Fragment.empty : this.#contents.get(runs)?.[0] === type && this.#contents.get(runs)![1]);
+    const [start, end] = [known(before), known(behind)];
+    if (!start || !end) return undefined;
+    const pieces = this.#piecesOf(middle);
+    if (!arePlain(pieces, line.text.length - head - end.size + tail)) return undefined;
+    const [empty, content] = [shownMarkup(type, line.attrs), start.cut(0, head).append(this.#contentOf(pieces, type)).append(end.cut(tail))];
+    return empty && type.validContent(content) ? this.#leaf(empty, content, { flow, line, isFirst: true, pieces, isPlain: true }) : undefined;
+  }
+
   #typeOf({ type }: Attrs): NodeType | undefined {
     return typeof type === "string" ? this.#schema.nodes[type] : undefined;
   }
@@ -185,17 +208,23 @@ export class Renderer {
   /** `isLoose` hides the embeds if they do not fit. */
   #textblock(source: Source, type: NodeType | null | undefined, isLoose = false, empty = type?.isTextblock && shownMarkup(type, source.line.attrs)): Node | undefined {
     if (!type || !empty) return undefined;
-    let { pieces } = source;
-    const content = this.#fits(pieces, type) ?? (isLoose ? this.#fits((pieces = pieces.filter(({ node }) => !node)), type) : undefined);
-    const node = content && type.create(empty.attrs, content, empty.marks);
-    if (node) sources.set(node, { ...source, pieces });
-    return node;
+    const all = source.isPlain ? this.#piecesOf(source.line.runs) : source.pieces;
+    for (const pieces of isLoose ? [all, all.filter(({ node }) => !node)] : [all]) {
+      const content = this.#contentOf(pieces, type);
+      if (type.validContent(content)) return this.#leaf(empty, content, { ...source, pieces, isPlain: arePlain(pieces, source.line.text.length) });
+    }
+    return undefined;
   }
 
-  #fits(pieces: readonly Piece[], type: NodeType): Fragment | undefined {
-    const children = pieces.map(({ text, marks, node }) => (node ? marked(node, type) : this.#schema.text(text.replaceAll("\u2028", "\n"), shownMarks(marks, this.#schema, type))));
-    const content = Fragment.fromArray(children);
-    return type.validContent(content) ? content : undefined;
+  #contentOf(pieces: readonly Piece[], type: NodeType): Fragment {
+    return Fragment.fromArray(pieces.map(({ text, marks, node }) => (node ? marked(node, type) : this.#schema.text(text.replaceAll("\u2028", "\n"), shownMarks(marks, this.#schema, type)))));
+  }
+
+  #leaf({ type, attrs, marks }: Node, content: Fragment, source: Source): Node {
+    const [node, { runs, text }] = [type.create(attrs, content, marks), source.line];
+    if (source.isPlain) this.#contents.set(runs, [type, content]);
+    sources.set(node, source.isPlain && text ? { ...source, pieces: [{ text, marks: NONE, at: 0 }] } : source);
+    return node;
   }
 
   #embed(run: Run): Node | undefined {

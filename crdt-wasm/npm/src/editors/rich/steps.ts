@@ -2,10 +2,10 @@
 import type { Node } from "prosemirror-model";
 import type { EditorState, Transaction } from "prosemirror-state";
 import { commonEnds, equal, sharedEnds } from "../../fields/rich/blocks.js";
-import { cut, overlaps, type Span } from "../../fields/rich/spans.js";
+import { cut, type Ids, overlaps, type Span } from "../../fields/rich/spans.js";
 import { storedMarks } from "./attrs.js";
 import { childrenOf } from "./flatten.js";
-import { sources, widthOf } from "./render.js";
+import { flows, type Source, sources, widthOf } from "./render.js";
 
 /** For a rendered node, an equal one of an editor. So no block is compared twice. */
 const twins = new WeakMap<Node, Node>();
@@ -23,7 +23,7 @@ function unknownChildren(rendered: Node, shown: Node, known?: Twins): [ours: Nod
   return [ours.slice(head, ours.length - tail), theirs.slice(head, theirs.length - tail), head, [ourOld[head], theirOld[head]]];
 }
 
-function sizeOf(nodes: readonly Node[], count = nodes.length): number {
+export function sizeOf(nodes: readonly Node[], count = nodes.length): number {
   let size = 0;
   for (let at = 0; at < count; at++) size += nodes[at]!.nodeSize;
   return size;
@@ -58,13 +58,35 @@ export interface Level {
   readonly to: number;
 }
 
-/** From the outside, for as long as one child holds all differences. Plugins highlight code only if a step has all of its block. */
-export function levelsOf(rendered: Node, shown: Node, start: number, known?: Twins): Level[] {
-  const [ours, theirs, skipped, inner] = unknownChildren(rendered, shown, known);
+/** How many positions at the start and at the end of a rendered text block are known to be those of an earlier one. */
+function keptOf(old: Source | undefined, now: Source | undefined): [head: number, tail: number] {
+  if (!old?.isPlain || !now?.isPlain || !now.line.parts) return [0, 0];
+  const [{ runs, text }, [before, head, , behind, tail]] = [old.line, now.line.parts];
+  return [before === runs ? head : 0, behind === runs ? text.length - tail : 0];
+}
+
+/** As {@link unknownChildren} for text blocks, with the size of what stands before them. */
+function unknownText(rendered: Node, shown: Node, [old, twin]: Twins = [undefined, undefined]): [ours: readonly Node[], theirs: readonly Node[], size: number, inner?: Twins] {
+  const [head, tail] = twin === shown && old?.type === shown.type ? keptOf(sources.get(old), sources.get(rendered)) : [0, 0];
+  const { size } = rendered.content;
+  const [first, last] = [rendered.childBefore(head), rendered.childAfter(size - tail)];
+  const rest = size - last.offset - (last.node?.nodeSize ?? 0);
+  const [ours, theirs] = [rendered, shown].map(({ content }) => content.cut(first.offset, content.size - rest).content);
+  return [ours!, theirs!, first.offset];
+}
+
+/**
+ * From the outside, for as long as one child holds all differences. Plugins highlight code only if a step has all of its block.
+ * With `isRough`, it also stops at other text blocks, unless they may have cells.
+ */
+export function levelsOf(rendered: Node, shown: Node, start: number, isRough: boolean, known?: Twins): Level[] {
+  const [ours, theirs, skipped, inner] = rendered.inlineContent ? unknownText(rendered, shown, known) : unknownChildren(rendered, shown, known);
   const [head, tail] = commonEnds(ours, theirs, (one, other) => same(one, other, inner));
-  const [nodes, other, from] = [ours.slice(head, ours.length - tail), theirs[head]!, start + sizeOf(childrenOf(rendered), skipped + head)];
-  const goesOn = nodes.length === 1 && ours.length === theirs.length && !other.isLeaf && !other.type.spec.code && other.sameMarkup(nodes[0]!);
-  return [{ rendered, shown, start, nodes, from, to: from + sizeOf(nodes) }, ...(goesOn ? levelsOf(nodes[0]!, other, from + 1, inner) : [])];
+  const from = start + (rendered.inlineContent ? skipped + sizeOf(ours, head) : sizeOf(childrenOf(rendered), skipped + head));
+  const [nodes, other] = [ours.slice(head, ours.length - tail), theirs[head]!];
+  const isOnly = nodes.length === 1 && ours.length === theirs.length && other.sameMarkup(nodes[0]!);
+  const goesOn = isOnly && !other.isLeaf && !other.type.spec.code && !(isRough && other.isTextblock && sources.get(nodes[0]!)?.isPlain && !flows.has(nodes[0]!));
+  return [{ rendered, shown, start, nodes, from, to: from + sizeOf(nodes) }, ...(goesOn ? levelsOf(nodes[0]!, other, from + 1, isRough, inner) : [])];
 }
 
 /**
@@ -72,7 +94,7 @@ export function levelsOf(rendered: Node, shown: Node, start: number, known?: Twi
  * stays. So decorations and positions hold, whatever has happened to the blocks around them.
  */
 export function stepsTo({ tr, doc }: EditorState, target: Node, before: Node | undefined, known: Twins | undefined): Transaction {
-  const { nodes, from, to } = levelsOf(target, doc, 0, known).pop()!;
+  const { nodes, from, to } = levelsOf(target, doc, 0, false, known).pop()!;
   const end = to + doc.nodeSize - target.nodeSize;
   const [step] = tr.replaceWith(from, end, nodes.map((node) => twins.get(node) ?? node)).steps;
   if (step) {
@@ -93,31 +115,54 @@ export function changedRange({ content }: Node, after: Node): [start: number, ol
   return [start, a - Math.min(start, a, b), b - Math.min(start, a, b)];
 }
 
-/** The ids in a range of a rendered document, and the nodes that begin and end at each position. */
+/** Ids that no character has. They stand for the start and the end of a text block where these are known to stay. */
+const [HEAD, TAIL] = [2 ** 52, 2 ** 52 + 2 ** 32];
+
+/** The leaves in a range of a rendered document, their ids, and the nodes that begin and end at each position. */
 function contentOf(doc: Node, from: number, to: number) {
-  const [spans, starts, ends] = [[] as Span[][], new Map<number, Node>(), new Map<number, Node>()];
+  const [leaves, starts, ends] = [[] as [Source, Node, pos: number][], new Map<number, Node>(), new Map<number, Node>()];
   const visit = (node: Node, pos: number) => {
-    if (node.isText) return;
+    if (node.isText) return false;
     starts.set(pos, node);
     if (!node.isLeaf) ends.set(pos + node.nodeSize - 1, node);
-    const source = sources.get(node);
-    if (node.inlineContent && pos++ >= from && source?.isFirst && source.line.id) spans.push([[source.line.id, pos - 1, 1]]);
-    for (const piece of source?.pieces ?? []) {
-      spans.push(cut(source!.line.spans, piece.at + Math.max(0, from - pos), piece.at + Math.min(piece.text.length, to - pos), pos - piece.at));
-      pos += widthOf(piece);
-    }
+    if (sources.has(node)) leaves.push([sources.get(node)!, node, pos]);
+    return !sources.get(node)?.isPlain;
   };
   visit(doc, -1);
   doc.nodesBetween(from, to, visit);
-  return { spans: spans.flat(), starts, ends };
+  const spansOf = (head: number, tail: number) =>
+    leaves.flatMap(([{ line, pieces, isFirst, isPlain }, node, pos], nth) => {
+      const spans: Span[][] = node.inlineContent && pos++ >= from && isFirst && line.id ? [[[line.id, 1, pos - 1]]] : [];
+      const [start, end] = [nth ? 0 : head, nth < leaves.length - 1 ? 0 : tail];
+      const ids: readonly Ids[] = start + end > 0 ? [[HEAD, start], ...cut(line.spans, start, line.text.length - end), [TAIL, end]] : line.spans;
+      const add = (at: number, length: number, width = length) => {
+        const skipped = Math.max(0, from - pos);
+        spans.push(cut(ids, at + skipped, at + Math.min(length, to - pos), pos + skipped));
+        pos += width;
+      };
+      if (isPlain) {
+        // An embed has a span of its own, as it may have been replaced.
+        const first = pos;
+        node.nodesBetween(start, line.text.length - end, (child, at) => {
+          if (child.isText) return;
+          visit(child, first + at);
+          add(pos - first, first + at - pos);
+          add(at, 1);
+        });
+        add(pos - first, first + line.text.length - pos);
+      } else for (const piece of pieces) add(piece.at, piece.text.length, widthOf(piece));
+      return spans.flat();
+    });
+  return { first: leaves[0]?.[0], last: leaves.at(-1)?.[0], spansOf, starts, ends };
 }
 
 /** As a `StepMap` takes them: the start of each, its old size and its new one. */
 function changedRanges(before: Node, after: Node, from: number, oldEnd: number, newEnd: number): number[] {
   const [old, now, ranges] = [contentOf(before, from, oldEnd), contentOf(after, from, newEnd), [] as number[]];
   const stays = (side: "starts" | "ends", was: number, is: number) => now[side].has(is) && old[side].get(was)?.sameMarkup(now[side].get(is)!);
+  const [[head], [, tail]] = [keptOf(old.first, now.first), keptOf(old.last, now.last)];
   let [gone, fresh] = [from, from];
-  for (const [nextOld, nextNew, length] of [...overlaps(old.spans, now.spans), [oldEnd, newEnd, 0] as const]) {
+  for (const [nextOld, nextNew, length] of [...overlaps(old.spansOf(head, tail), now.spansOf(head, tail)), [oldEnd, newEnd, 0] as const]) {
     if (length > 0 && old.starts.has(nextOld) && !stays("starts", nextOld, nextNew)) continue;
     let [was, is] = [nextOld, nextNew];
     const isShared = (one: number, other: number, mayStart = true) => gone < was && fresh < is && (stays("ends", one, other) || (mayStart && stays("starts", one, other)));

@@ -1,7 +1,8 @@
 // Keeps the latest moment of a rich text, and reads only the ranges again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
 import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, withPart } from "./blocks.js";
-import { type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
+import { BLANK, extended, type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
+import type { Ids } from "./spans.js";
 import { END, QUESTION, type Stored } from "./stored.js";
 
 /** Arrays beside the lines spare a walk over all of them. */
@@ -16,13 +17,17 @@ export interface IndexedFlow extends Flow {
 type Range = readonly [from: number, to: number];
 
 const tableOfFlow = (id: string) => id.split("/", 1)[0]!;
-const isHolder = (line: Line) => line.runs.some((run) => tableIdOf(run) !== undefined);
+const isHolder = (line: Line) => line.isHolder;
 const sameItems = <T>(one: readonly T[], other: readonly T[], same: (a: T, b: T) => boolean = Object.is) =>
-  one.length === other.length && one.every((item, at) => same(item, other[at] as T));
+  one === other || (one.length === other.length && one.every((item, at) => same(item, other[at] as T)));
 const sameRun = (one: Run, other: Run) => one.text === other.text && equal(one.marks, other.marks) && equal(one.embed, other.embed);
+const sameIds = (one: Ids, other: Ids) => one[0] === other[0] && one[1] === other[1];
 
 const isEmpty = ({ lines }: Flow) => lines.length === 1 && lines[0]!.text === "";
 const gridOf = ({ tracks, cells }: Table) => ({ tracks, spans: cells.map((row) => row.map((cell) => [cell?.rowspan ?? 0, cell?.colspan ?? 0] as const)) });
+
+/** The row and the column that the id of a flow names. */
+const placeOf = ({ tracks }: Table, id: string) => tracks.map((all, axis) => all.indexOf(id.split("/")[axis + 1]!)) as [number, number];
 
 function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly Line[]): IndexedFlow {
   const olds = flow.lines.slice(from, to);
@@ -64,13 +69,13 @@ export class Cache {
       const [id, range] = [from.blockText(), [from.u32(), from.u32()] as const];
       if (!changes.get(id)?.push(range)) changes.set(id, [range]);
     }
-    // Most edits in a cell leave all tables, rows and spans as they are.
+    // Most edits in a cell leave all tables, rows and spans as they are. So does the first letter of one that is shown.
     let isReshaped = !isKnown;
     for (const [id, ranges] of changes) {
       const old = this.#flows.get(id);
       const flow = old && this.#reread(old, ranges);
       if (flow) this.#flows.set(id, flow);
-      isReshaped ||= !old || !flow || old.holders !== flow.holders || old.attrs !== flow.attrs || isEmpty(old) !== isEmpty(flow);
+      isReshaped ||= !old || !flow || old.holders !== flow.holders || old.attrs !== flow.attrs || (isEmpty(old) !== isEmpty(flow) && !(isEmpty(old) && this.#isShown(id)));
     }
     if (isReshaped || changes.size > Number(changes.has(""))) this.#placeTables([...changes.keys()], isReshaped);
     const main = this.flow("");
@@ -93,17 +98,21 @@ export class Cache {
       const first = range[0];
       let last = range[1];
       while ((ranges.at(-1)?.[0] ?? Infinity) <= last) last = Math.max(last, ranges.pop()![1]);
-      const { end, lines, replaces: [from, to] } = this.#stored.passage(flow.id, first, last, flow);
-      const next = ranges.at(-1)?.[0] ?? Infinity;
-      if (next <= end) {
+      const { lines, head, rest, end, next, expands } = this.#stored.passage(flow.id, first, last);
+      const from = lines[0]!.id && flow.starts.indexOf(lines[0]!.id);
+      const [to, later] = [next === undefined ? flow.starts.length : flow.starts.indexOf(next, from), ranges.at(-1)?.[0] ?? Infinity];
+      if (later <= end || (expands && lines.length + to - from > 2)) {
         // The rest of the last line has changed, too. The range doubles at least, so nothing is read more than a few times.
-        ranges.push([first, Math.max(next, 2 * last - first)]);
+        ranges.push([first, later <= end ? Math.max(later, 2 * last - first) : end]);
         continue;
       }
       const olds = new Map(flow.lines.slice(from, to).map((line) => [line.id, line]));
-      const kept = (line: Line, old = olds.get(line.id)) =>
-        old && sameItems(old.runs, line.runs, sameRun) && sameItems(old.spans, line.spans, sameItems) && equal(old.attrs, line.attrs) ? old : line;
-      flow = replaced(flow, from, to, lines.map((line) => kept(line)));
+      const whole = lines.map((part, nth) => {
+        const [before = BLANK, behind = BLANK] = [nth ? BLANK : flow.lines[from], nth < lines.length - 1 ? BLANK : flow.lines[to - 1]];
+        const [line, old] = [extended(part, before, nth ? 0 : head, behind, behind.text.length && behind.text.length - rest), olds.get(part.id)];
+        return old?.text === line.text && equal(old.attrs, line.attrs) && sameItems(old.runs, line.runs, sameRun) && sameItems(old.spans, line.spans, sameIds) ? old : line;
+      });
+      flow = replaced(flow, from, to, whole);
     }
     return flow;
   }
@@ -151,14 +160,20 @@ export class Cache {
       const old = strays.get(table.id);
       const id = old?.id ?? (this.#lastStray -= 2);
       const run = { text: EMBED, marks: NONE, embed: { type: "table", table: table.id }, table };
-      this.#strays.set(table.id, old?.runs[0]?.table === table ? old : lineOf(id, NONE, [run], [[id + 1, 0, 1]]));
+      this.#strays.set(table.id, old?.runs[0]?.table === table ? old : lineOf(id, NONE, [run], [[id + 1, 1]]));
     }
     for (const [id, [old]] of before) this.#forget(old, this.#tables.get(id)?.[0]);
   }
 
+  #isShown(id: string): unknown {
+    const table = this.#tables.get(tableOfFlow(id))?.[0];
+    const [row, column] = table ? placeOf(table, id) : [];
+    return table?.cells[row!]?.[column!];
+  }
+
   /** A table with the present text of one flow, if that is among its cells. */
   #withCell(table: Table, id: string): Table {
-    const [row, column] = table.tracks.map((tracks, axis) => tracks.indexOf(id.split("/")[axis + 1]!)) as [number, number];
+    const [row, column] = placeOf(table, id);
     const [cell, flow] = [table.cells[row]?.[column], this.#flows.get(id)!];
     if (cell?.flow.id !== id || cell.flow === flow) return table;
     return { ...table, cells: withPart(table.cells, row, row + 1, [withPart(table.cells[row]!, column, column + 1, [{ ...cell, flow }])]) };
@@ -168,17 +183,19 @@ export class Cache {
     if (tracks.some(({ length }) => length === 0)) return undefined;
     const olds = new Map(old?.cells.flat().map((cell) => [cell?.flow, cell]));
     let isOuter = false;
-    const cells = spans.map((all, row) =>
-      all.map(([rowspan, colspan], column) => {
+    const attrsOf = (axis: 0 | 1) => tracks[axis].map((track) => this.flow(trackId(id, axis, track)).attrs);
+    const [attrs, oldRows] = [[attrsOf(0), attrsOf(1)] as const, new Map(old?.tracks[0].map((track, row) => [track, row]))];
+    const cells = spans.map((all, row) => {
+      const was = oldRows.get(tracks[0][row]!)!;
+      const own = all.map(([rowspan, colspan], column) => {
         if (rowspan === 0) return null;
         const flow = read(flowId(id, tracks[0][row], tracks[1][column]));
         const cell = olds.get(flow);
         isOuter ||= flow.holders.length > 0;
         return cell?.rowspan === rowspan && cell.colspan === colspan ? cell : { flow, rowspan, colspan };
-      }),
-    );
-    const attrsOf = (axis: 0 | 1) => tracks[axis].map((track) => this.flow(trackId(id, axis, track)).attrs);
-    const attrs = [attrsOf(0), attrsOf(1)] as const;
+      });
+      return old?.attrs[0][was] === attrs[0][row] && sameItems(old!.cells[was]!, own) ? old!.cells[was]! : own;
+    });
     const isSame = old && sameItems(old.cells, cells, sameItems) && equal([old.tracks, old.attrs], [tracks, attrs]);
     return [isSame ? old : { id, tracks, attrs, cells }, isOuter];
   }

@@ -2,7 +2,8 @@
 import { splicesBetween } from "../plain/compare.js";
 import { type Attrs, EMBED, NONE, without } from "./blocks.js";
 import { type ByAxis, type Flow, IDS, isShown, type Line, lineOf, type Run, type Table } from "./lines.js";
-import { idsOf, type Span } from "./spans.js";
+import { idsOf, type Ids } from "./spans.js";
+import type { Stored } from "./stored.js";
 
 /** A character, an embed, or the "\n" that starts a line. The first line has one, too. */
 export interface Token {
@@ -11,14 +12,16 @@ export interface Token {
   marks: Attrs;
   /** Of a stored one. */
   id?: number | undefined;
+  /** Its offset in its line, which a draft with a `root` has for all but a "\n". */
+  at?: number;
   table?: Table | undefined;
   /** Of a wanted one: the stored one that it goes on from, and the table that it shall be. */
   old?: this | undefined;
   grid?: (() => GridDraft) | undefined;
 }
 
-/** A line that starts a flow or a wrapper stays, and holds another block. These attributes belong to the blocks, not to the line. */
-export type Handover = readonly [line: Token, block: Token, keys: readonly string[]];
+/** Where each token stands once the text is written. Those that others have removed are missing. */
+export type Offsets = Map<Token, number>;
 
 export interface Draft {
   readonly base: Flow;
@@ -30,8 +33,8 @@ export interface Draft {
   readonly attrs?: readonly [before: Attrs, after: Attrs];
   /** The main text that the base is part of. A draft has it only if that is the present one. */
   readonly root?: Flow | undefined;
-  /** Only an editor knows these. */
-  readonly handovers?: readonly Handover[];
+  /** Only an editor knows which blocks change lines. This runs before the text is written, and its result afterwards. */
+  readonly handOver?: (stored: Stored, places: ReadonlyMap<number | undefined, number>) => (offsets: Offsets) => void;
 }
 
 export interface GridDraft {
@@ -70,7 +73,7 @@ export function tokensOf(lines: readonly Line[]): Token[] {
 
 /** The opposite of {@link tokensOf}. */
 export function linesOf(tokens: readonly Token[]): Line[] {
-  const lines: [id: number, attrs: Attrs, runs: Run[], spans: Span[]][] = [];
+  const lines: [id: number, attrs: Attrs, runs: Run[], spans: Ids[]][] = [];
   for (const { char, attrs, marks, id = NaN, table } of tokens) {
     if (char === "\n") {
       lines.push([id, attrs, [], []]);
@@ -80,7 +83,7 @@ export function linesOf(tokens: readonly Token[]): Line[] {
     const [embed, last] = [char === EMBED && attrs !== NONE ? attrs : undefined, runs.at(-1)];
     const before = !embed && !last?.embed && last?.marks === marks ? runs.pop()!.text : "";
     runs.push({ text: before + char, marks, embed, table });
-    for (const own of [id, -id].slice(0, char.length)) spans.push([own, spans.length, 1]);
+    for (const own of [id, -id].slice(0, char.length)) spans.push([own, 1]);
   }
   return lines.map((line) => lineOf(...line));
 }

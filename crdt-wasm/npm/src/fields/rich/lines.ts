@@ -1,8 +1,9 @@
 // A rich text at one moment. Nothing here ever changes, and later moments share what stays. Each character has an id, so any two
 // moments can be compared exactly, and an edit of an old one still hits the characters that its user saw.
 import { compose, type Splice } from "../splice.js";
-import { type Attrs, type Block, cached, type Inline, NONE, sharedEnds, type TableRow, without } from "./blocks.js";
-import { cut, overlaps, type Span } from "./spans.js";
+import { type Attrs, type Block, cached, equal, type Inline, NONE, sharedEnds, type TableRow, without } from "./blocks.js";
+import { cut, type Ids, IDS_KIND, overlaps, type Span } from "./spans.js";
+import { type Kind, spliced } from "./stretches.js";
 
 /** Characters with equal marks, or one embed. */
 export interface Run {
@@ -24,12 +25,18 @@ export interface Line {
   readonly id: number;
   /** Those of its block, {@link IDS} and {@link GONE}. */
   readonly attrs: Attrs;
-  readonly spans: readonly Span[];
+  readonly spans: readonly Ids[];
   readonly text: string;
   readonly runs: readonly Run[];
   /** Nothing if it is {@link GONE}. */
   readonly block: Block | undefined;
+  /** Whether it has the embed of a table. */
+  readonly isHolder: boolean;
+  readonly parts?: Parts;
 }
+
+/** What the runs of an edited line were made of: older ones up to an offset, new ones, and older ones from an offset on. */
+export type Parts = readonly [before: readonly Run[], head: number, middle: readonly Run[], behind: readonly Run[], tail: number];
 
 /** The main text, or that of a cell. */
 export interface Flow {
@@ -66,15 +73,35 @@ export const isShown = (run: Run): boolean => run.table !== undefined || tableId
 
 const { freeze } = Object;
 
-export function lineOf(id: number, attrs: Attrs, runs: readonly Run[], spans: readonly Span[]): Line {
-  const block = freeze({ attrs: IDS in attrs || GONE in attrs ? without(attrs, IDS, GONE) : attrs, content: freeze(runs.filter(isShown).map(inlineOf)) });
-  return { id, attrs, spans, runs, block: runs.length > 0 || !(GONE in attrs) ? block : undefined, text: runs.map(({ text }) => text).join("") };
+export const RUNS_KIND: Kind<Run> = {
+  size: ({ embed, text }) => (embed ? 1 : text.length),
+  cut: (run, from, to) => (run.embed ? run : freeze({ ...run, text: run.text.slice(from, to) })),
+  join: (one, next) => !one.embed && !next.embed && equal(one.marks, next.marks) && freeze({ ...one, text: one.text + next.text }),
+};
+
+/** The text and the content are only given for a line without tables. */
+export function lineOf(id: number, attrs: Attrs, runs: readonly Run[], spans: readonly Ids[], text?: string, content?: readonly Inline[]): Line {
+  const block = freeze({ attrs: IDS in attrs || GONE in attrs ? without(attrs, IDS, GONE) : attrs, content: freeze(content ?? runs.filter(isShown).map(inlineOf)) });
+  const isHolder = !content && runs.some((run) => tableIdOf(run) !== undefined);
+  return { id, attrs, spans, runs, isHolder, block: runs.length > 0 || !(GONE in attrs) ? block : undefined, text: text ?? runs.map((run) => run.text).join("") };
+}
+
+export const BLANK = lineOf(0, NONE, [], []);
+
+/** A line with the start of an older one before its text, and the end of an older one behind that. */
+export function extended(line: Line, before: Line, head: number, behind: Line, tail: number): Line {
+  if (head === 0 && tail === behind.text.length) return line;
+  const all = <T>(kind: Kind<T>, of: (part: Line) => readonly T[]) => spliced(kind, of(before), head, of(line), of(behind), tail);
+  const content = before.isHolder || line.isHolder || behind.isHolder ? undefined : all(RUNS_KIND, ({ block }) => (block?.content ?? []) as Run[]);
+  const text = before.text.slice(0, head) + line.text + behind.text.slice(tail);
+  const whole = lineOf(line.id, line.attrs, all(RUNS_KIND, ({ runs }) => runs), all(IDS_KIND, ({ spans }) => spans), text, content as Inline[] | undefined);
+  return { ...whole, parts: [before.runs, head, line.runs, behind.runs, tail] };
 }
 
 /** The blocks of some lines: at least one. */
 export function plainBlocks(all: readonly Line["block"][]): readonly Block[] {
   const blocks = all.filter(Boolean) as Block[];
-  return freeze(blocks.length > 0 ? blocks : [lineOf(0, NONE, [], []).block!]);
+  return freeze(blocks.length > 0 ? blocks : [BLANK.block!]);
 }
 
 function inlineOf({ text, marks, embed, table }: Run): Inline {
@@ -125,7 +152,7 @@ export function* changedLines(before: readonly Line[], after: readonly Line[]): 
 /** Those of some lines, each with its "\n". The first of these is at `start`. */
 export function spansOf(lines: readonly Line[], start: number): Span[] {
   return lines.flatMap(({ id, spans, text }) => {
-    const own: Span[] = [[id, start, 1], ...cut(spans, 0, text.length, start + 1)];
+    const own: Span[] = [[id, 1, start], ...cut(spans, 0, text.length, start + 1)];
     start += text.length + 1;
     return own;
   });

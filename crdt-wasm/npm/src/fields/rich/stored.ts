@@ -5,30 +5,28 @@ import { readValue, type Value } from "../../base/values.js";
 import { answerOf, seam } from "../../seam/wasm.js";
 import type { Base } from "../base.js";
 import { type Attrs, NONE, TABLE_LIMITS } from "./blocks.js";
-import { type ByAxis, type Line, lineOf, type Run } from "./lines.js";
-import { cut, joined, type Span } from "./spans.js";
+import { type ByAxis, type Line, lineOf, type Run, RUNS_KIND } from "./lines.js";
+import { cut, type Ids } from "./spans.js";
+import { joined } from "./stretches.js";
 
-export const ACTION = { splice: 0, mark: 1, expandingMark: 2, block: 3, embed: 4, flow: 5, table: 6, insertTracks: 8, removeTracks: 10 } as const;
-/** The actions by which editors set attributes of blocks; see `Rewrite` in crdt-core. */
-export const REWRITE = { changed: 12, renewed: 13, fromNext: 14, original: 15, fromFirst: 16 } as const;
+export const ACTION = { splice: 0, mark: 1, expandingMark: 2, block: 3, embed: 4, flow: 5, table: 6, insertTracks: 8, removeTracks: 10, rewrite: 12 } as const;
 export const QUESTION = { length: 0, passage: 1, changes: 2, table: 3, filledTables: 4, attrs: 5, anchor: 6, resolve: 7, text: 8 } as const;
 
 /** The greatest position that the seam takes. */
 export const END = 2 ** 32 - 1;
 const NO_BYTES: Uint8Array = new Uint8Array();
 
-/** Whole lines, where they begin and end, and the indexes of the known lines that they replace. */
+/** A range as lines. The first one lacks what stands before the range, and the last one what stands behind it. */
 export interface Passage {
-  readonly start: number;
-  readonly end: number;
   readonly lines: Line[];
-  readonly replaces: readonly [from: number, to: number];
-}
-
-/** Lines that were read before, with their ids. */
-interface Known {
-  readonly lines: readonly Line[];
-  readonly starts: readonly number[];
+  /** How many code units these two lack. */
+  readonly head: number;
+  readonly rest: number;
+  /** Where the last one ends, and the id of the line behind it. */
+  readonly end: number;
+  readonly next: number | undefined;
+  /** Whether a "\n" that has come or gone in the range can have changed marks in the rest of the last line. */
+  readonly expands: boolean;
 }
 
 const list = <T>(from: Reader, read: () => T): T[] => Array.from({ length: from.u32() }, read);
@@ -57,7 +55,7 @@ export class Stored {
     try {
       this.field.edit((doc, handle) => seam.rich_edit(doc, handle, action, id ? utf8(id) : NO_BYTES, at, count, payload), () => this.#whyNot(action, id, at + count));
     } catch (error) {
-      throw action >= ACTION.table && action < REWRITE.changed && CrdtError.is(error) && error.code === "TOO_LARGE" ? this.field.refusal(error.code, TABLE_LIMITS) : error;
+      throw action >= ACTION.table && action < ACTION.rewrite && CrdtError.is(error) && error.code === "TOO_LARGE" ? this.field.refusal(error.code, TABLE_LIMITS) : error;
     }
   }
 
@@ -72,9 +70,7 @@ export class Stored {
   /** @returns its id. */
   insertTable(id: string, at: number, rows: number, columns: number): string {
     this.edit(ACTION.table, id, at, 0, payloadOf(rows, columns));
-    const { start, lines } = this.passage(id, at, at);
-    let end = start;
-    return lines[0]!.runs.find(({ text }) => (end += text.length) > at)!.embed!.table as string;
+    return this.passage(id, at, at + 1).lines[0]!.runs[0]!.embed!.table as string;
   }
 
   attrs(id: string): Attrs {
@@ -88,21 +84,13 @@ export class Stored {
     return { tracks, spans: tracks[0].map(() => tracks[1].map(() => [from.u32(), from.u32()])) };
   }
 
-  /** Only the characters in a range are read. The rest of its first and last line comes from the known ones, or is blank. */
-  passage(id: string, first: number, last: number, known: Known = { lines: [], starts: [] }): Passage {
+  passage(id: string, first: number, last: number): Passage {
     const from = this.ask(QUESTION.passage, id, first, last);
-    const [start, head, end, middle] = [from.u32(), from.u32(), from.u32(), from.blockText()];
-    const placed = () => list(from, () => [from.u32() - start, readValue(from) as Attrs] as const);
+    const [top, start, end, expands, text] = [from.u32(), from.u32(), from.u32(), from.byte() > 0, from.blockText()];
+    const placed = () => list(from, () => [Math.max(0, from.u32() - start), readValue(from) as Attrs] as const);
     const [blocks, embeds, cuts] = [placed(), new Map(placed()), readCuts(from, start)];
     const spansOf = spanReader(from);
-    const [own, inner, next] = [start && spansOf("\n")[0]![0], spansOf(middle), spansOf("\n")[0]];
-    const top = start && known.starts.indexOf(own);
-    const bottom = next ? known.starts.indexOf(next[0], top) : known.starts.length;
-    const [before, behind] = [known.lines[top], known.lines[bottom - 1]];
-    const [kept, shift] = [head - start, end - start - (behind?.text.length ?? 0)];
-    const rest = kept + middle.length - shift;
-    const text = ((before?.text ?? "").slice(0, kept).padEnd(kept) + middle + (behind?.text.slice(rest) ?? "")).padEnd(end - start);
-    const spans = joined(cut(before?.spans ?? [], 0, kept), cut(inner, 0, END, kept), cut(behind?.spans ?? [], rest, END, shift));
+    const [own, spans, next] = [top && spansOf("\n")[0]![0], spansOf(text), spansOf("\n")[0]?.[0]];
     for (const at of embeds.keys()) cuts.push([at], [at + 1]);
     // From the back, and what ends before what begins.
     cuts.sort((one, other) => other[0] - one[0] || other.length - one.length);
@@ -119,9 +107,9 @@ export class Stored {
         if (cuts.length < left) marks = open.shown();
         runs.push({ text: text.slice(at, to), marks, embed: embeds.get(at) });
       }
-      return lineOf(line ? cut(spans, begin - 1, begin)[0]![0] : own, attrs, runs, cut(spans, begin, stop, -begin));
+      return lineOf(line ? cut(spans, begin - 1, begin)[0]![0] : own, attrs, joined(RUNS_KIND, runs), cut(spans, begin, stop));
     });
-    return { start, end, lines, replaces: [top, bottom] };
+    return { lines, head: start - top, rest: end - start - text.length, end, next, expands };
   }
 
   #whyNot(action: number, id: string, at: number): string {
@@ -171,18 +159,17 @@ function readCuts(from: Reader, start: number): Cut[] {
 }
 
 /** Makes a function that reads the ids of the next piece of text. */
-function spanReader(from: Reader): (text: string) => Span[] {
+function spanReader(from: Reader): (text: string) => Ids[] {
   let [id, left] = [0, 0];
   return (text) => {
-    const spans: Span[] = [];
-    let at = 0;
-    for (const { length } of text.split(/[\udc00-\udfff]/)) {
-      if (at > 0) spans.push([1 - id, at++, 1]);
-      for (const end = at + length; at < end && (left > 0 || !from.done); ) {
+    const spans: Ids[] = [];
+    for (let { length } of text.split(/[\udc00-\udfff]/)) {
+      if (spans.length > 0) spans.push([1 - id, 1]);
+      while (length > 0 && (left > 0 || !from.done)) {
         if (left === 0) [id, left] = [from.float(), from.u32()];
-        const count = Math.min(left, end - at);
-        spans.push([id, at, count]);
-        [id, at, left] = [id + count, at + count, left - count];
+        const count = Math.min(left, length);
+        spans.push([id, count]);
+        [id, length, left] = [id + count, length - count, left - count];
       }
     }
     return spans;

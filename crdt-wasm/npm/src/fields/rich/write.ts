@@ -4,23 +4,17 @@ import type { Value } from "../../base/values.js";
 import { rising } from "../plain/compare.js";
 import { Spot } from "../spot.js";
 import { checkedAttrs } from "./assign.js";
-import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, get, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
+import { type Attrs, CELLS_MAX, changesOf, COLUMNS_MAX, equal, NONE, only, sumOf, TABLE_LIMITS, without } from "./blocks.js";
 import type { Cache } from "./cache.js";
-import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Token, tokensOf } from "./draft.js";
-import { type Cell, type Flow, flowId, lineOf, spansOf, type Table, trackId } from "./lines.js";
-import { cut, idsOf, overlaps } from "./spans.js";
-import { ACTION, REWRITE, type Stored } from "./stored.js";
-
-/** Where each token stands once the text is written. Those that others have removed are missing. */
-type Offsets = Map<Token, number>;
-
-/** The attributes that belong to some blocks. */
-type Keys = Map<Token, readonly string[]>;
+import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Offsets, type Token, tokensOf } from "./draft.js";
+import { BLANK, type Cell, type Flow, flowId, spansOf, type Table, trackId } from "./lines.js";
+import { idsOf, overlaps } from "./spans.js";
+import { ACTION, type Stored } from "./stored.js";
 
 /** The sets have the offset of each "\n" behind a "\r", and of each behind a later line that is gone. */
 type Found = [places: Map<number | undefined, number>, returns: Set<number>, hidden: Set<number>, end: number];
 
-const EMPTY_CELL: Flow = { id: flowId(""), identity: {}, attrs: NONE, lines: [lineOf(0, NONE, [], [])] };
+const EMPTY_CELL: Flow = { id: flowId(""), identity: {}, attrs: NONE, lines: [BLANK] };
 
 export class Writing {
   constructor(
@@ -34,17 +28,16 @@ export class Writing {
     const { base, from, to, news, attrs = [NONE, NONE] } = draft;
     this.#check(draft);
     const found = this.#find(draft);
-    const [moved, arrived] = this.#handOver(draft, found[0]);
+    const handedOver = draft.handOver ? draft.handOver(this.stored, found[0]) : keepFirstLine(draft);
     const strays = this.#adoptStrays(draft);
     const offsets = this.#text(draft, found);
-    for (const [token, keys] of moved) this.#rewrite(REWRITE.fromFirst, base.id, offsets.get(token), token, keys);
-    for (const [block, keys] of arrived) this.#giveStart(base.id, offsets.get(block)!, block, keys);
+    handedOver?.(offsets);
     const inherited = this.#readInserted(base.id, offsets);
     this.#marks(base.id, offsets, inherited);
     for (const [token, at] of offsets) {
       const had = token.old?.attrs ?? NONE;
       const changes = changesOf(had, strays.has(token) ? { ...token.attrs, table: token.table!.id } : token.attrs);
-      if (token.char === "\n") this.stored.set(draft.handovers ? REWRITE.changed : ACTION.block, base.id, at + 1, 0, changes);
+      if (token.char === "\n") this.stored.set(draft.handOver ? ACTION.rewrite : ACTION.block, base.id, at + 1, 0, changes);
       else this.stored.set(ACTION.embed, base.id, at, 0, changes);
     }
     const changes = changesOf(...attrs);
@@ -54,32 +47,6 @@ export class Writing {
       for (const [token, table] of tables) token.table = table();
       return { id: base.id, identity: base.identity, attrs: { ...base.attrs, ...Object.fromEntries(changes) }, lines: base.lines.slice(0, from).concat(linesOf(news), base.lines.slice(to)) };
     };
-  }
-
-  /** No character starts the first line, so it always stays the first. @returns the blocks that leave it, and new ones that take it. */
-  #handOver({ base, olds, news, handovers = olds[0]?.id === 0 ? [[olds[0], news[0]!, []]] : [] }: Draft, places: Found[0]): [Keys, Keys] {
-    const [moved, arrived]: [Keys, Keys] = [new Map(), new Map()];
-    for (const [line, block, keys] of handovers) {
-      const [leaving, source] = [news.find(({ old }) => old === line), places.get(block.old?.id)];
-      if (leaving === block || !places.has(line.id)) continue;
-      if (leaving && source === undefined && keys.length > 0) arrived.set(block, keys);
-      if (leaving || block.old) this.#rewrite(source === undefined && !arrived.has(block) ? REWRITE.renewed : REWRITE.fromNext, base.id, places.get(line.id), block, keys);
-      if (keys.length > 0) this.#rewrite(REWRITE.original, base.id, source, block, ["", ...keys]);
-      if (leaving) moved.set(Object.assign(leaving, { old: undefined }), keys);
-      block.old = line;
-    }
-    return [moved, arrived];
-  }
-
-  /** Another new block may come first once both are merged. So this one keeps its attributes on a "\n" of its own, which is removed at once. */
-  #giveStart(id: string, at: number, block: Token, keys: readonly string[]): void {
-    this.stored.edit(ACTION.splice, id, at + 1, 0, utf8("\n"));
-    this.#rewrite(REWRITE.original, id, at + 1, block, ["", ...keys]);
-    this.stored.edit(ACTION.splice, id, at + 1, 1);
-  }
-
-  #rewrite(action: number, id: string, at: number | undefined, { attrs }: Token, keys: readonly string[]): void {
-    if (at !== undefined) this.stored.set(action, id, at + 1, 0, keys.map((key) => [key, get(attrs, key)]));
   }
 
   /** An edit cannot be taken back halfway. So what is too large, such as a pasted image, is refused before the text changes. */
@@ -121,7 +88,7 @@ export class Writing {
   }
 
   /** Where the characters of a draft's lines stand now, and where those lines end. */
-  #find({ base, from, to, olds }: Draft): Found {
+  #find({ base, root, from, to, olds }: Draft): Found {
     const { lines, starts, sizes } = this.cache.flow(base.id);
     let [first, last] = [-1, -1];
     for (let at = Math.min(from, to - 1); first < 0; at--) first = at > 0 ? starts.indexOf(base.lines[at]!.id) : 0;
@@ -129,13 +96,18 @@ export class Writing {
     // What ends the lines before them may go with their first "\n".
     while (first > 0 && !lines[--first]!.block);
     let offset = sumOf(sizes, 0, first) - 1;
-    const present = overlaps(olds.map(({ id = NaN }, at) => [id, at, 1]), spansOf(lines.slice(first, last), offset));
+    const [near, isPresent] = [lines.slice(first, last), root && lines === base.lines];
+    const present = isPresent ? [] : overlaps(olds.map(({ id = NaN }, at) => [id, 1, at]), spansOf(near, offset));
     const [places, returns, hidden] = [new Map(present.map(([at, place]) => [olds[at]!.id, place])), new Set<number>(), new Set<number>()];
-    for (const { id, text, block } of lines.slice(first, last)) {
+    const breaks = new Map<number | undefined, number>();
+    for (const { id, text, block } of near) {
+      breaks.set(id, offset);
       offset += text.length + 1;
       if (text.endsWith("\r")) returns.add(offset);
       if (id && !block) hidden.add(offset);
     }
+    let start = 0;
+    if (isPresent) for (const { id, at } of olds) places.set(id, at === undefined ? (start = breaks.get(id)!) : start + 1 + at);
     return [places, returns, hidden, offset];
   }
 
@@ -188,22 +160,16 @@ export class Writing {
     let last = 0;
     for (const [token, at] of offsets) if (!token.old) fresh.set((last = at), token);
     if (fresh.size === 0) return inherited;
-    const first = fresh.keys().next().value!;
-    const passage = this.stored.passage(id, first, last + fresh.get(last)!.char.length);
-    let { start } = passage;
-    for (const line of passage.lines) {
-      if (fresh.has(start - 1)) fresh.get(start - 1)!.id = line.id;
-      let at = 0;
+    let at = fresh.keys().next().value! - 1;
+    for (const line of this.stored.passage(id, at + 1, last + fresh.get(last)!.char.length).lines) {
+      if (fresh.has(at)) fresh.get(at)!.id = line.id;
+      const [start, ids] = [++at, idsOf(line.spans)];
       for (const run of line.runs) {
-        const [from, to] = [Math.max(at, first - start), Math.min((at += run.text.length), last + 1 - start)];
-        if (from >= to) continue;
         const marks = only(run.marks, this.dialect.knows);
-        idsOf(cut(line.spans, from, to)).forEach((unit, nth) => {
-          const token = fresh.get(start + from + nth);
-          if (token) inherited.set(Object.assign(token, { id: unit }), marks);
-        });
+        for (const end = at + run.text.length; at < end; at++) {
+          if (fresh.has(at)) inherited.set(Object.assign(fresh.get(at)!, { id: ids[at - start] }), marks);
+        }
       }
-      start += at + 1;
     }
     return inherited;
   }
@@ -269,7 +235,7 @@ export class Writing {
     const gone = new Set(olds);
     for (const id of ids) gone.delete(id!);
     const read = () => this.stored.grid(base.id).tracks[axis];
-    for (let now = read(), end = now.length, start = end; end > 0; end = --start) {
+    for (let now = gone.size > 0 ? read() : [], end = now.length, start = end; end > 0; end = --start) {
       while (gone.has(now[start - 1]!)) start--;
       if (start < end) this.stored.edit(ACTION.removeTracks + axis, base.id, start, end - start);
     }
@@ -282,6 +248,13 @@ export class Writing {
     }
     return ids as string[];
   }
+}
+
+/** No character starts the first line, so it always stays the first. */
+function keepFirstLine({ olds: [line], news }: Draft): undefined {
+  if (line?.id !== 0) return;
+  for (const token of news) if (token.old === line) token.old = undefined;
+  news[0]!.old = line;
 }
 
 /** Tracks keep their order. Between those that are recognised, old ones are used before new ones are made. */

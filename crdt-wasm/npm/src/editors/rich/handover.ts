@@ -1,0 +1,43 @@
+// Moves the attributes of blocks that change lines; see `first.rs` in crdt-core.
+import { utf8 } from "../../base/bytes.js";
+import { get } from "../../fields/rich/blocks.js";
+import type { Draft, Token } from "../../fields/rich/draft.js";
+import { ACTION } from "../../fields/rich/stored.js";
+
+/** A line that starts a flow or a wrapper stays, and holds another block. These attributes belong to the blocks, not to the line. */
+export type Handover = readonly [line: Token, block: Token, keys: readonly string[]];
+
+/** The attributes that belong to some blocks. */
+type Keys = Map<Token, readonly string[]>;
+
+/** The other actions by which editors set attributes of blocks; see `Rewrite` in crdt-core. */
+const REWRITE = { renewed: 13, fromNext: 14, original: 15, fromFirst: 16 } as const;
+
+export const handOverOf =
+  (flow: string, news: readonly Token[], handovers: readonly Handover[]): NonNullable<Draft["handOver"]> =>
+  (stored, places) => {
+    const rewrite = (action: number, at: number | undefined, { attrs }: Token, keys: readonly string[]) => {
+      if (at !== undefined) stored.set(action, flow, at + 1, 0, keys.map((key) => [key, get(attrs, key)]));
+    };
+    // The blocks that leave their lines, and new ones that take them.
+    const [moved, arrived]: [Keys, Keys] = [new Map(), new Map()];
+    for (const [line, block, keys] of handovers) {
+      const [leaving, source] = [news.find(({ old }) => old === line), places.get(block.old?.id)];
+      if (leaving === block || !places.has(line.id)) continue;
+      if (leaving && source === undefined && keys.length > 0) arrived.set(block, keys);
+      if (leaving || block.old) rewrite(source === undefined && !arrived.has(block) ? REWRITE.renewed : REWRITE.fromNext, places.get(line.id), block, keys);
+      if (keys.length > 0) rewrite(REWRITE.original, source, block, ["", ...keys]);
+      if (leaving) moved.set(Object.assign(leaving, { old: undefined }), keys);
+      block.old = line;
+    }
+    return (offsets) => {
+      for (const [token, keys] of moved) rewrite(REWRITE.fromFirst, offsets.get(token), token, keys);
+      // Another new block may come first once both are merged. So each keeps its attributes on a "\n" of its own, which is removed at once.
+      for (const [block, keys] of arrived) {
+        const at = offsets.get(block)! + 1;
+        stored.edit(ACTION.splice, flow, at, 0, utf8("\n"));
+        rewrite(REWRITE.original, at, block, ["", ...keys]);
+        stored.edit(ACTION.splice, flow, at, 1);
+      }
+    };
+  };
