@@ -193,17 +193,23 @@ impl<T: Total> Totals<T> {
     /// Changes a replica's total that stands alone.
     #[inline]
     pub(super) fn change_alone<R>(&mut self, replica: ReplicaId, f: impl FnOnce(&mut T) -> R) -> R {
+        let (row, sum) = self.alone_mut(replica);
+        change(row, sum, f)
+    }
+
+    /// A replica's row that stands alone, and the sum. All of the search is out of line, so that an increment can be inlined.
+    #[inline]
+    fn alone_mut(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
         // A counter that one replica counts for takes no search.
-        if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (replica, 0)) {
-            return change(last, &mut self.sum, f);
+        if self.rows.last().is_some_and(|last| last.key() == (replica, 0)) {
+            return (self.rows.last_mut().expect("it was just read"), &mut self.sum);
         }
-        let at = self.find_alone(replica);
-        change(self.rows.get_mut(at).expect("the row is there now"), &mut self.sum, f)
+        self.find_alone(replica)
     }
 
     #[cold]
     #[inline(never)]
-    fn find_alone(&mut self, replica: ReplicaId) -> At {
+    fn find_alone(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
         let mut at = self.position(replica, 0);
         // A row without a dot is the only one of its replica.
         if self.rows.get(at).is_none_or(|row| row.key() != (replica, 0)) {
@@ -212,7 +218,7 @@ impl<T: Total> Totals<T> {
             self.insert(Row { replica, counter: 0, total });
             at = self.position(replica, 0);
         }
-        at
+        (self.rows.get_mut(at).expect("the row is there now"), &mut self.sum)
     }
 
     fn insert(&mut self, row: Row<T>) {
@@ -322,11 +328,8 @@ impl<T: Total> Totals<T> {
     }
 
     fn join_alone(&mut self, row: &Row<T>) -> bool {
-        if let Some(last) = self.rows.last_mut().filter(|last| last.key() == (row.replica, 0)) {
-            return join(last, &mut self.sum, &row.total);
-        }
-        let at = self.find_alone(row.replica);
-        join(self.rows.get_mut(at).expect("the row is there now"), &mut self.sum, &row.total)
+        let (mine, sum) = self.alone_mut(row.replica);
+        join(mine, sum, &row.total)
     }
 
     pub(super) fn graft(&mut self, dot: Dot, total: T) {
