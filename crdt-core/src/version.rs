@@ -62,11 +62,7 @@ impl VersionVector {
     /// If `count` is above [`COUNTER_MAX`].
     pub fn raise(&mut self, replica: ReplicaId, count: u64) -> bool {
         assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
-        if count <= self.get(replica) {
-            return false;
-        }
-        self.entries.insert(replica, count);
-        true
+        count > 0 && keep_greater(self.entries.entry(replica).or_default(), count)
     }
 
     /// Iterates over the entries above 0, ordered by replica.
@@ -83,14 +79,36 @@ impl VersionVector {
     /// Compares two versions by causal order.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Causality {
-        let covers = |left: &Self, right: &Self| right.iter().all(|(replica, count)| count <= left.get(replica));
-        match (covers(self, other), covers(other, self)) {
+        match self.cover_each_other(other) {
             (true, true) => Causality::Equal,
             (false, true) => Causality::Before,
             (true, false) => Causality::After,
             (false, false) => Causality::Concurrent,
         }
     }
+
+    /// Whether this version has seen all that the other has, and whether the other has seen all of this one.
+    fn cover_each_other(&self, other: &Self) -> (bool, bool) {
+        let covers = |left: &Self, right: &Self| right.iter().all(|(replica, count)| count <= left.get(replica));
+        match self.entries.len().cmp(&other.entries.len()) {
+            Ordering::Less => (false, covers(other, self)),
+            Ordering::Greater => (covers(self, other), false),
+            // Only if both have the same replicas can one cover the other, and that takes no search.
+            Ordering::Equal => (self.iter().zip(other.iter()))
+                .try_fold((true, true), |(here, there), ((replica, mine), (same, theirs))| {
+                    let (here, there) = (here && mine >= theirs, there && theirs >= mine);
+                    (replica == same && (here || there)).then_some((here, there))
+                })
+                .unwrap_or_default(),
+        }
+    }
+}
+
+/// Returns whether `mine` grew.
+fn keep_greater(mine: &mut u64, theirs: u64) -> bool {
+    let grew = theirs > *mine;
+    *mine = theirs.max(*mine);
+    grew
 }
 
 impl PartialOrd for VersionVector {
@@ -116,7 +134,13 @@ impl FromIterator<(ReplicaId, u64)> for VersionVector {
 
 impl Merge<&VersionVector> for VersionVector {
     fn merge(&mut self, other: &VersionVector) -> bool {
-        other.iter().fold(false, |grew, (replica, count)| self.raise(replica, count) | grew)
+        let (mut theirs, mut grew) = (other.iter().peekable(), false);
+        // Mostly both have the same replicas. As far as they do, it takes no search.
+        for (replica, mine) in &mut self.entries {
+            let Some((_, count)) = theirs.next_if(|(same, _)| same == replica) else { break };
+            grew |= keep_greater(mine, count);
+        }
+        theirs.fold(grew, |grew, (replica, count)| self.raise(replica, count) | grew)
     }
 }
 
@@ -129,5 +153,24 @@ impl Merge for VersionVector {
 impl fmt::Debug for VersionVector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_map().entries(self.iter()).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_small_versions_compare_and_merge_entry_by_entry() {
+        let ids = [1, 2, 3, 4].map(ReplicaId::from_u128);
+        let counts = |number: u64| [1, 3, 9, 27].map(|digit| number / digit % 3);
+        let version = |counts: [u64; 4]| VersionVector::from_iter(ids.into_iter().zip(counts));
+        for (left, right) in (0..81).flat_map(|left| (0..81).map(move |right| (counts(left), counts(right)))) {
+            let most: [u64; 4] = core::array::from_fn(|at| left[at].max(right[at]));
+            let (mut mine, theirs) = (version(left), version(right));
+            assert_eq!((mine >= theirs, mine <= theirs), (left == most, right == most), "{left:?} {right:?}");
+            assert_eq!(mine.merge(&theirs), left != most);
+            assert_eq!(mine, version(most));
+        }
     }
 }
