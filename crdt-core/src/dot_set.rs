@@ -113,7 +113,8 @@ impl DotSet {
     }
 
     /// Adds a dot. Returns true if it was missing.
-    #[inline]
+    #[cfg_attr(crdt_small, inline)]
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub fn insert(&mut self, dot: Dot) -> bool {
         self.rows.entry(dot.replica()).insert(Run { first: dot.counter(), last: dot.counter() })
     }

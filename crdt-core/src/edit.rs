@@ -512,6 +512,9 @@ impl<S: DotStore> Ledger for Transaction<'_, S> {
         if self.refused.is_some() {
             return None;
         }
+        if len == 1 && cfg!(not(crdt_small)) {
+            return self.writer.next_dot(&self.state.seen);
+        }
         self.writer.next_run(&self.state.seen, len).map(|dots| dots.first())
     }
 

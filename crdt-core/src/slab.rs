@@ -26,6 +26,10 @@ impl<T> Default for Slab<T> {
 }
 
 impl<T> Slab<T> {
+    pub(crate) fn of(item: T) -> Self {
+        Self { slots: SmallVec::from_buf([Slot::Full(item)]), free: NONE, len: 1 }
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.len as usize
     }

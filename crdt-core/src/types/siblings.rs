@@ -21,6 +21,10 @@ impl<T> Default for Siblings<T> {
 }
 
 impl<T> Siblings<T> {
+    pub(crate) fn of(dot: Dot, entry: T) -> Self {
+        Self { entries: Slab::of((dot, entry)) }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }

@@ -108,25 +108,32 @@ impl<T: Element> LwwRegister<T> {
     ///
     /// # Panics
     /// If the value is too long or nested too deeply; see [`EditError::TooLarge`](crate::EditError::TooLarge).
+    #[inline]
     pub fn write_alone(&mut self, stamp: Timestamp, replica: ReplicaId, value: impl Into<T>) -> Self {
         let value = value.into();
         assert!(value.weigh(DEPTH_MAX - 1).is_some(), "{}", crate::EditError::TooLarge);
-        let mut delta = Self::default();
-        delta.siblings.insert(Dot::known(replica, 1), (stamp, value));
-        self.merge(&delta);
-        delta
+        self.keep_later(stamp, replica, &value);
+        Self::alone(stamp, replica, value)
+    }
+
+    fn alone(stamp: Timestamp, replica: ReplicaId, value: T) -> Self {
+        Self { siblings: Siblings::of(Dot::known(replica, 1), (stamp, value)) }
+    }
+
+    /// Takes a write that ranks above all here, and then stands alone. Returns whether it did.
+    #[inline]
+    fn keep_later(&mut self, stamp: Timestamp, replica: ReplicaId, value: &T) -> bool {
+        let is_later = Some((stamp, replica, value)) > self.rank();
+        if is_later {
+            *self = Self::alone(stamp, replica, value.clone());
+        }
+        is_later
     }
 }
 
 impl<T: Element> Merge<&LwwRegister<T>> for LwwRegister<T> {
     fn merge(&mut self, other: &Self) -> bool {
-        let Some((stamp, replica, value)) = other.rank().filter(|theirs| Some(*theirs) > self.rank()) else {
-            return false;
-        };
-        let mut siblings = Siblings::default();
-        siblings.insert(Dot::known(replica, 1), (stamp, value.clone()));
-        self.siblings = siblings;
-        true
+        other.rank().is_some_and(|(stamp, replica, value)| self.keep_later(stamp, replica, value))
     }
 }
 
