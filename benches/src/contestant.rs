@@ -6,11 +6,11 @@
 //! | contestant | comparable | not comparable |
 //! |---|---|---|
 //! | `hashbrown` | a bare table (foldhash): the limit of what hashing costs | answers no question about concurrency and can't be merged after a removal |
-//! | `crdts` | add-wins set and map without tombstones, whole-state merge, multi-value register | small integers as ids, where ours have 128 bits; its deltas are operations that must arrive exactly once per replica and in causal order; no last-writer register inside a map (a multi-value register stands in); no bytes of its own (postcard) |
-//! | `crdt-kit` | add-wins set, last-writer map, multi-value register, counter | keeps a tombstone for every removal, for ever; edits yield no delta (it is computed by comparing two whole states); ids of 64 bits; no bytes of its own (postcard) |
-//! | `dson` | dot stores with causal context; deltas; map of registers | has no set: `DotMap<u64, DotFun<()>>` stands in; 20-bit ids; an edit joins its delta into the whole map, so editing costs what is held; sets are built directly and measured before the first join fills its cache of dots, which favours it; no bytes of its own (postcard, which can't write its maps of registers) |
+//! | `crdts` | version vector, counters, registers, sets and maps without tombstones | small integers as ids, where ours have 128 bits; its deltas are operations that must arrive exactly once per replica and in causal order; no last-writer register inside a map (a multi-value register stands in); no bytes of its own (postcard) |
+//! | `crdt-kit` | hybrid clock, counters, registers, sets, last-writer map | keeps a tombstone for every removal, for ever; edits yield no delta (it is computed by comparing two whole states); ids of 64 bits; no bytes of its own (postcard) |
+//! | `dson` | dot stores with causal context; deltas; map of registers | has no set: `DotMap<u64, DotFun<()>>` stands in, and `DotMap<String, MvReg>` is its map; 20-bit ids; an edit joins its delta into the whole map, so editing costs what is held; sets are built directly and measured before the first join fills its cache of dots, which favours it; no bytes of its own (postcard, which can't write its maps of registers) |
 //! | `yrs` | map of last-written values, bytes | a document with one history: the order is by id, not by time; keeps what was deleted as ranges; merging goes through bytes, whose decoding is part of the merge and whose encoding is not |
-//! | `loro` | map of last-written values, bytes | as yrs; `StateOnly` bytes drop the history which its snapshots keep |
+//! | `loro` | map of last-written values, tree, bytes | as yrs; `StateOnly` bytes drop the history which its snapshots keep |
 //! | `automerge` | map of values with readable conflicts, bytes | keeps the whole history, and writes it compressed |
 //! | `diamond-types` | text, bytes | keeps the whole history; an edit only appends to it, and finds its place among concurrent ones when they merge |
 //! | `cola` | positions in a text | holds no text: the application applies each edit to a buffer of its own, which is not measured |
@@ -22,8 +22,21 @@ pub mod dson;
 pub mod loro;
 pub mod ours;
 pub mod sync;
+pub mod table;
 pub mod text;
+pub mod tree;
 pub mod yrs;
+
+use serde::{Serialize, de::DeserializeOwned};
+
+/// The bytes of the peers that have no format of their own.
+fn postcard_bytes(value: &impl Serialize) -> Vec<u8> {
+    postcard::to_stdvec(value).expect("postcard writes it")
+}
+
+fn from_postcard<T: DeserializeOwned>(bytes: &[u8]) -> T {
+    postcard::from_bytes(bytes).expect("its own bytes")
+}
 
 /// Who works.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

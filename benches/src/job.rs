@@ -17,6 +17,8 @@ pub struct Job {
     /// The size of the state, where this contestant can't do the row's own size
     /// in reasonable time.
     pub reduced_to: Option<usize>,
+    /// Whether it leaves out a part of the work: it makes no delta, or keeps no text.
+    pub does_less: bool,
     /// How the work is done.
     pub task: Task,
 }
@@ -54,7 +56,7 @@ impl Job {
             };
             Box::new(once) as Box<dyn FnMut() -> Duration>
         };
-        Self { row, who, reduced_to: None, task: Task::Time { units, start: Box::new(start) } }
+        Self { row, who, reduced_to: None, does_less: false, task: Task::Time { units, start: Box::new(start) } }
     }
 
     /// The same, in `steps` that find the processor's caches empty of the state, as
@@ -87,12 +89,12 @@ impl Job {
             };
             Box::new(once) as Box<dyn FnMut() -> Duration>
         };
-        Self { row, who, reduced_to: None, task: Task::Time { units: steps, start: Box::new(start) } }
+        Self { row, who, reduced_to: None, does_less: false, task: Task::Time { units: steps, start: Box::new(start) } }
     }
 
     /// A counted job.
     pub fn count(row: &'static Row, who: Who, figure: impl Fn() -> f64 + 'static) -> Self {
-        Self { row, who, reduced_to: None, task: Task::Count(Box::new(figure)) }
+        Self { row, who, reduced_to: None, does_less: false, task: Task::Count(Box::new(figure)) }
     }
 
     /// Says that this contestant works on a smaller state than the row names.
@@ -101,7 +103,12 @@ impl Job {
         self
     }
 
-    /// `row/who`, as in `merge/identical/crdt-core`.
+    /// Says that this contestant leaves out a part of the work.
+    pub fn doing_less(self) -> Self {
+        Self { does_less: true, ..self }
+    }
+
+    /// `row/who`, as in `set/insert/crdt-core`.
     pub fn name(&self) -> String {
         format!("{}/{}", self.row.name, self.who.name())
     }
@@ -119,27 +126,21 @@ impl Job {
     }
 }
 
-/// Runs until a second has been measured, at least 5 and at most 101 times;
-/// the slowest jobs stop after 3 runs.
+/// Runs at least three times, and until enough was measured.
 fn repeat(once: &mut dyn FnMut() -> Duration) -> Vec<Duration> {
-    const ENOUGH: Duration = Duration::from_secs(1);
-    const SLOW: Duration = Duration::from_secs(3);
-    // The first run warms up caches and the allocator and is not counted.
-    once();
-    let begin = Instant::now();
-    let mut spent = Vec::new();
-    while spent.len() < 101 {
+    const ENOUGH: Duration = Duration::from_millis(200);
+    /// Making the inputs may take far longer than the work itself.
+    const WITH_INPUTS: Duration = Duration::from_millis(600);
+    let (begin, mut spent) = (Instant::now(), Vec::new());
+    while spent.len() < 3
+        || (spent.len() < 101 && spent.iter().sum::<Duration>() < ENOUGH && begin.elapsed() < WITH_INPUTS)
+    {
         spent.push(once());
-        let measured: Duration = spent.iter().sum();
-        // Making the inputs may take far longer than the work itself.
-        let tired = measured > ENOUGH || begin.elapsed() > SLOW;
-        if (spent.len() >= 5 && tired) || (spent.len() >= 3 && measured > SLOW) {
-            break;
-        }
     }
     spent
 }
 
+/// The first run has cold caches, which the median leaves out.
 fn median(mut spent: Vec<Duration>) -> Duration {
     spent.sort_unstable();
     spent[spent.len() / 2]

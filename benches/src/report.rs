@@ -1,11 +1,9 @@
-//! The figures of a run and their targets: all of them as JSON, and a summary as Markdown.
+//! The figures of a run: all of them as JSON, and a summary as Markdown.
 
 use crate::machine::Machine;
-use crate::row::{Target, Unit};
+use crate::row::{Unit, size_text};
 use crate::{Row, Who};
-use serde::Serialize;
 use serde_json::{Value, json};
-use std::fmt::Write;
 
 /// One figure of one contestant.
 pub struct Figure {
@@ -15,22 +13,14 @@ pub struct Figure {
     pub value: f64,
     /// The size of the state where it was smaller than the row's.
     pub reduced_to: Option<usize>,
+    /// Whether the contestant left out a part of the work.
+    pub does_less: bool,
 }
 
 /// All figures of a run, in the order in which they were taken.
 pub struct Report {
     pub machine: Machine,
     pub figures: Vec<Figure>,
-}
-
-/// What became of a target.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Outcome {
-    Met,
-    Missed,
-    /// Nothing was demanded, or what it is measured against was filtered out.
-    Open,
 }
 
 impl Report {
@@ -49,73 +39,43 @@ impl Report {
         self.figures.iter().find(|figure| figure.row.name == row && figure.who == who)
     }
 
-    fn value(&self, row: &str, who: Who) -> Option<f64> {
-        self.figure(row, who).map(|figure| figure.value)
-    }
-
-    /// The lowest figure of another library. The bare table is none.
-    fn best_peer(&self, row: &Row) -> Option<&Figure> {
+    /// The lowest figure among the other libraries that do all of the work, or among those that do less. The bare table is neither.
+    fn best_peer(&self, row: &Row, does_less: bool) -> Option<&Figure> {
         let peers = Who::ALL.into_iter().filter(|who| !matches!(who, Who::Ours | Who::Hashbrown));
-        peers.filter_map(|peer| self.figure(row.name, peer)).min_by(|one, other| one.value.total_cmp(&other.value))
+        let figures = peers.filter_map(|peer| self.figure(row.name, peer)).filter(|peer| peer.does_less == does_less);
+        figures.min_by(|one, other| one.value.total_cmp(&other.value))
     }
 
-    /// The most that crdt-core may need, in the row's unit.
-    fn bound(&self, row: &Row) -> Option<f64> {
-        match row.target {
-            Target::Open => None,
-            Target::AtMost(bound) => Some(bound),
-            Target::BestPeer => self.best_peer(row).map(|figure| figure.value),
-            Target::TimesPeerIn(factor, peer, other) => self.value(other, peer).map(|figure| factor * figure),
-            Target::TimesLimit(factor) => self.value(row.name, Who::Hashbrown).map(|limit| factor * limit),
-            Target::TimesPeer(factor, peer) => self.value(row.name, peer).map(|figure| factor * figure),
-            Target::TimesRow(factor, other) => self.value(other, Who::Ours).map(|figure| factor * figure),
-        }
+    /// The line of a row that has a peer. Those that show growth have none.
+    fn beside_peers(&self, row: &Row) -> Option<String> {
+        let ours = self.figure(row.name, Who::Ours).filter(|_| !row.name.starts_with("curve/"))?;
+        let peer = self.best_peer(row, false)?;
+        let named = |peer: &Figure| format!("{} {}", peer.who.name(), cell(peer));
+        let less = self.best_peer(row, true).filter(|less| less.value < peer.value.min(ours.value));
+        let less = less.map(|less| format!(" ({})", named(less))).unwrap_or_default();
+        Some(format!("| {} | {} | {}{less} | {} |\n", row.work, cell(ours), named(peer), ratio(ours, peer)))
     }
 
-    /// Whether crdt-core's figure keeps the row's target.
-    pub fn outcome(&self, row: &Row) -> Outcome {
-        match (self.value(row.name, Who::Ours), self.bound(row)) {
-            (Some(figure), Some(bound)) if figure <= bound => Outcome::Met,
-            (Some(_), Some(_)) => Outcome::Missed,
-            _ => Outcome::Open,
-        }
+    fn beside_smaller(&self, row: &Row) -> Option<String> {
+        let (small, large) = (self.figure(row.smaller?, Who::Ours)?, self.figure(row.name, Who::Ours)?);
+        Some(format!("| {} | {} | {} | {} |\n", row.work, cell(small), cell(large), ratio(large, small)))
     }
 
-    /// The rows whose target was missed.
-    pub fn missed(&self) -> Vec<&'static Row> {
-        self.rows().into_iter().filter(|row| self.outcome(row) == Outcome::Missed).collect()
-    }
-
-    /// A summary as Markdown: the rows that have a peer or miss their target.
+    /// A summary as Markdown: the rows that have a peer, and those that show how a cost grows.
     pub fn markdown(&self) -> String {
-        let machine = &self.machine;
-        let rows = self.rows();
-        let met = rows.iter().filter(|row| self.outcome(row) == Outcome::Met).count();
-        let mut text = format!(
-            "# Measured on {}\n\n{}, {}, one thread, medians. Targets: {met} met, {} missed.\n\
-             The JSON file beside this page has all figures, bounds and versions.\n",
-            machine.date,
-            machine.processor,
-            machine.rustc,
-            self.missed().len(),
-        );
-        let mut table = String::new();
-        for row in rows {
-            let is_missed = self.outcome(row) == Outcome::Missed;
-            let peer = self.best_peer(row);
-            if is_missed || peer.is_some() {
-                let ours = self.figure(row.name, Who::Ours).map(cell).unwrap_or_default();
-                let peer = peer.map(|figure| format!("{}: {}", figure.who.name(), cell(figure))).unwrap_or_default();
-                let miss = if is_missed { format!(", **misses** {}", target(row)) } else { String::new() };
-                let _ = writeln!(table, "| {} | {ours}{miss} | {peer} |", row.work);
-            }
-        }
-        if !table.is_empty() {
-            text.push_str("\nThese rows have a peer or miss their target. `@ 10⁴` marks a smaller state.\n\n");
-            text.push_str("| work | crdt-core | the best peer |\n|---|---|---|\n");
-            text.push_str(&table);
-        }
-        text
+        const PEERS: &str = "A ratio below 1 is in favour of crdt-core. In brackets is a faster library that makes no delta or keeps no text.\n\
+            `@ 10⁴` marks a smaller size.\n\n| work | crdt-core | the best other | ratio |\n|---|--:|---|--:|";
+        const GROWTH: &str = "| work, at two sizes | small | large | ratio |\n|---|--:|--:|--:|";
+        let table = |head: &str, line: fn(&Self, &Row) -> Option<String>| {
+            let lines = String::from_iter(self.rows().into_iter().filter_map(|row| line(self, row)));
+            if lines.is_empty() { lines } else { format!("\n{head}\n{lines}") }
+        };
+        let Machine { date, processor, rustc, .. } = &self.machine;
+        format!(
+            "# Measured on {date}\n\n{processor}, {rustc}, medians. The JSON file beside this page has all figures and versions.\n{}{}",
+            table(PEERS, Self::beside_peers),
+            table(GROWTH, Self::beside_smaller),
+        )
     }
 
     /// All figures as JSON.
@@ -132,6 +92,9 @@ impl Report {
                         if let Some(size) = figure.reduced_to {
                             entry["size"] = json!(size);
                         }
+                        if figure.does_less {
+                            entry["does_less"] = json!(true);
+                        }
                         Some((who.name().to_owned(), entry))
                     })
                     .collect();
@@ -139,8 +102,6 @@ impl Report {
                     "name": row.name,
                     "work": row.work,
                     "unit": match row.unit { Unit::Time => "ns", Unit::Bytes => "B", Unit::Ratio => "×", Unit::Count => "" },
-                    "at_most": self.bound(row),
-                    "outcome": self.outcome(row),
                     "figures": figures,
                 })
             })
@@ -152,20 +113,15 @@ impl Report {
 fn cell(figure: &Figure) -> String {
     let shown = amount(figure.row.unit, figure.value);
     match figure.reduced_to {
-        Some(size) => format!("{shown} @ {}", power(size)),
+        Some(size) => format!("{shown} @ {}", size_text(size)),
         None => shown,
     }
 }
 
-fn target(row: &Row) -> String {
-    match row.target {
-        Target::Open => String::new(),
-        Target::AtMost(bound) => format!("≤ {}", amount(row.unit, bound)),
-        Target::BestPeer => "≤ each peer".to_owned(),
-        Target::TimesPeerIn(factor, peer, other) => format!("≤ {factor} × {} in `{other}`", peer.name()),
-        Target::TimesLimit(factor) => format!("≤ {factor} × the table"),
-        Target::TimesPeer(factor, peer) => format!("≤ {factor} × {}", peer.name()),
-        Target::TimesRow(factor, other) => format!("≤ {factor} × `{other}`"),
+fn ratio(figure: &Figure, other: &Figure) -> String {
+    match figure.value / other.value {
+        ratio if ratio < 0.01 => "< 0.01".to_owned(),
+        ratio => digits(ratio),
     }
 }
 
@@ -187,14 +143,5 @@ fn digits(value: f64) -> String {
         _ if value >= 100.0 => format!("{value:.0}"),
         _ if value >= 10.0 => format!("{value:.1}"),
         _ => format!("{value:.2}"),
-    }
-}
-
-fn power(size: usize) -> String {
-    const RAISED: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
-    let exponent = size.ilog10();
-    match RAISED.get(exponent as usize) {
-        Some(raised) if 10_usize.pow(exponent) == size => format!("10{raised}"),
-        _ => size.to_string(),
     }
 }

@@ -1,4 +1,4 @@
-//! One line of the table: which work, in which unit, and which figure is wanted.
+//! One line of the table: which work, in which unit.
 
 /// One line of the table.
 #[derive(Debug)]
@@ -8,7 +8,8 @@ pub struct Row {
     /// The work, in the table's words.
     pub work: &'static str,
     pub unit: Unit,
-    pub target: Target,
+    /// The name of the row with the same work at a smaller size.
+    pub smaller: Option<&'static str>,
 }
 
 /// What the figures of a row count.
@@ -24,42 +25,50 @@ pub enum Unit {
     Count,
 }
 
-/// What crdt-core's figure should be. Times and sizes are held only against other figures of the same run.
-#[derive(Clone, Copy, PartialEq, Debug)]
-pub enum Target {
-    /// Measured to be seen; nothing is demanded.
-    Open,
-    /// No more than this, in a row that is a ratio already, or that counts rounds of messages.
-    AtMost(f64),
-    /// No more than any peer needs. The bare table is no peer.
-    BestPeer,
-    /// No more than so many times what the bare table needs.
-    TimesLimit(f64),
-    /// No more than so many times what a peer needs.
-    TimesPeer(f64, crate::Who),
-    /// The same, with the peer's figure in another row.
-    TimesPeerIn(f64, crate::Who, &'static str),
-    /// No more than so many times crdt-core's own figure in another row: what
-    /// is called flat or constant.
-    TimesRow(f64, &'static str),
+impl Row {
+    pub const fn new(name: &'static str, work: &'static str, unit: Unit) -> Self {
+        Self { name, work, unit, smaller: None }
+    }
+
+    pub const fn time(name: &'static str, work: &'static str) -> Self {
+        Self::new(name, work, Unit::Time)
+    }
+
+    pub const fn ratio(name: &'static str, work: &'static str) -> Self {
+        Self::new(name, work, Unit::Ratio)
+    }
+
+    pub const fn count(name: &'static str, work: &'static str) -> Self {
+        Self::new(name, work, Unit::Count)
+    }
+
+    pub const fn bytes(name: &'static str, work: &'static str) -> Self {
+        Self::new(name, work, Unit::Bytes)
+    }
+
+    /// A row that is named at run time. It lives until the program ends.
+    pub fn kept(name: String, work: String, unit: Unit) -> &'static mut Self {
+        Box::leak(Box::new(Self::new(name.leak(), work.leak(), unit)))
+    }
+
+    /// Makes two rows of it, which show how a cost grows. Each comes with its size.
+    pub fn at_sizes(self, [small, large]: [usize; 2]) -> [(&'static Row, usize); 2] {
+        let row = |size, sizes: String| {
+            Self::kept(format!("{}/{size}", self.name), format!("{}: {sizes}", self.work), self.unit)
+        };
+        let (first, second) =
+            (row(small, size_text(small)), row(large, format!("{} and {}", size_text(small), size_text(large))));
+        second.smaller = Some(first.name);
+        [(&*first, small), (&*second, large)]
+    }
 }
 
-impl Row {
-    pub const fn time(name: &'static str, work: &'static str, target: Target) -> Self {
-        assert!(!matches!(target, Target::AtMost(_)), "the target of a time is a ratio");
-        Self { name, work, unit: Unit::Time, target }
-    }
-
-    pub const fn ratio(name: &'static str, work: &'static str, target: Target) -> Self {
-        Self { name, work, unit: Unit::Ratio, target }
-    }
-
-    pub const fn count(name: &'static str, work: &'static str, target: Target) -> Self {
-        Self { name, work, unit: Unit::Count, target }
-    }
-
-    pub const fn bytes(name: &'static str, work: &'static str, target: Target) -> Self {
-        assert!(!matches!(target, Target::AtMost(_)), "the target of a size is a ratio");
-        Self { name, work, unit: Unit::Bytes, target }
+/// A size as the tables write it: `10⁴` or `2000`.
+pub fn size_text(size: usize) -> String {
+    const RAISED: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
+    let exponent = size.ilog10();
+    match RAISED.get(exponent as usize) {
+        Some(raised) if 10_usize.pow(exponent) == size => format!("10{raised}"),
+        _ => size.to_string(),
     }
 }

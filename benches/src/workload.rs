@@ -1,5 +1,7 @@
 //! What the contestants work on. Everything follows from a seed.
 
+use crate::replica::SetEdit;
+
 /// SplitMix64: small, fast, and the same on every machine.
 #[derive(Clone)]
 pub struct Random(u64);
@@ -60,19 +62,10 @@ pub fn wall_ms(number: usize) -> u64 {
     1_767_225_600_000 + number as u64
 }
 
-/// What two replicas hold: what they share, and what each has alone.
-pub struct Pair {
-    pub shared: Vec<u64>,
-    pub left: Vec<u64>,
-    pub right: Vec<u64>,
+pub fn inserts<T>(elements: impl IntoIterator<Item = T>) -> Vec<SetEdit<T>> {
+    elements.into_iter().map(SetEdit::Insert).collect()
 }
 
-/// Two sets of `count` numbers of which `alone` are on one side only.
-pub fn pair(count: usize, alone: usize) -> Pair {
-    let all = numbers(1, count + alone);
-    Pair {
-        shared: all[..count - alone].to_vec(),
-        left: all[count - alone..count].to_vec(),
-        right: all[count..].to_vec(),
-    }
+pub fn removals<T>(elements: impl IntoIterator<Item = T>) -> Vec<SetEdit<T>> {
+    elements.into_iter().map(SetEdit::Remove).collect()
 }

@@ -9,6 +9,7 @@ use crdt_benches::report::{Figure, Report, amount};
 use crdt_benches::{Job, Who, machine::Machine, work};
 use std::path::Path;
 use std::process::ExitCode;
+use std::time::Instant;
 use std::{env, fs, io};
 
 const TABLES: [&str; 3] = ["native", "text", "flood"];
@@ -30,9 +31,6 @@ fn main() -> ExitCode {
         }
         let report = measure(&jobs);
         println!("{}", report.markdown());
-        for row in report.missed() {
-            println!("missed: {} ({})", row.name, row.work);
-        }
         if others.iter().all(|job| table_of(job) != table)
             && let Err(error) = store(&report, table)
         {
@@ -50,9 +48,17 @@ fn table_of(job: &Job) -> &'static str {
 fn measure(jobs: &[&Job]) -> Report {
     let mut report = Report { machine: Machine::here(Who::ALL.map(Who::name)), figures: Vec::new() };
     for (number, job) in (1..).zip(jobs) {
+        let begin = Instant::now();
         let value = job.figure();
-        eprintln!("{number:3}/{} {:44} {}", jobs.len(), job.name(), amount(job.row.unit, value));
-        report.figures.push(Figure { row: job.row, who: job.who, value, reduced_to: job.reduced_to });
+        let (shown, took) = (amount(job.row.unit, value), begin.elapsed().as_secs_f64());
+        eprintln!("{number:3}/{} {:52} {shown:>9}  ({took:.1} s)", jobs.len(), job.name());
+        report.figures.push(Figure {
+            row: job.row,
+            who: job.who,
+            value,
+            reduced_to: job.reduced_to,
+            does_less: job.does_less,
+        });
     }
     report
 }

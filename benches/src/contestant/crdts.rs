@@ -1,48 +1,151 @@
-//! `crdts`: operations and whole states, no tombstones.
+//! `crdts`: operations and whole states, no tombstones. Ids are small integers, which favours it.
 
-use crdts::{CmRDT, MVReg, Map, Orswot, map, orswot};
+use super::{from_postcard, postcard_bytes};
+use crate::Who;
+use crate::replica::{Deltas, InsertUnder, NumberSet, Replica, SetEdit, Stored, Write, taken};
+use crdts::{CmRDT, CvRDT, Dot, GCounter, GSet, LWWReg, MVReg, Map, Orswot, PNCounter, VClock};
+use serde::{Serialize, de::DeserializeOwned};
 use std::fmt::Debug;
 use std::hash::Hash;
+use std::hint::black_box;
 
-/// The add-wins set. Ids are small integers, which favours it.
-pub type Set<T> = Orswot<T, u64>;
+pub type Set<T> = Crdts<Orswot<T, u64>>;
 /// It has no last-writer register for its map; the multi-value register stands in.
-pub type Registers = Map<String, MVReg<u64, u64>, u64>;
-/// A map of add-wins sets.
-pub type Sets = Map<String, Orswot<u64, u64>, u64>;
+pub type Registers = Crdts<Map<String, MVReg<u64, u64>, u64>>;
+pub type Sets = Crdts<Map<String, Orswot<u64, u64>, u64>>;
+/// Its marker is the time, then the writer.
+pub type LastWriter = Crdts<LWWReg<u64, (u64, u64)>>;
 
-pub fn insert<T: Hash + Eq + Clone + Debug>(set: &mut Set<T>, actor: u64, element: T) -> orswot::Op<T, u64> {
-    let op = set.add(element, set.read_ctx().derive_add_ctx(actor));
-    set.apply(op.clone());
-    op
+pub struct Crdts<S>(pub S, u64);
+
+pub trait Edited: CmRDT<Op: Clone> + CvRDT + Clone + Default + 'static {
+    type Edit: 'static;
+    fn op(&self, actor: u64, edit: &Self::Edit) -> Self::Op;
 }
 
-pub fn remove<T: Hash + Eq + Clone + Debug>(set: &mut Set<T>, element: &T) -> orswot::Op<T, u64> {
-    let op = set.rm(element.clone(), set.contains(element).derive_rm_ctx());
-    set.apply(op.clone());
-    op
-}
-
-pub fn extend<T: Hash + Eq + Clone + Debug>(set: &mut Set<T>, actor: u64, elements: &[T]) {
-    for element in elements {
-        insert(set, actor, element.clone());
+impl Edited for VClock<u64> {
+    type Edit = u64;
+    fn op(&self, actor: u64, events: &u64) -> Self::Op {
+        Dot::new(actor, self.get(&actor) + events)
     }
 }
 
-pub fn set_of<T: Hash + Eq + Clone + Debug>(elements: &[T]) -> Set<T> {
-    let mut set = Set::new();
-    extend(&mut set, 1, elements);
-    set
+impl Edited for GCounter<u64> {
+    type Edit = u64;
+    fn op(&self, actor: u64, amount: &u64) -> Self::Op {
+        self.inc_many(actor, *amount)
+    }
 }
 
-pub fn write(map: &mut Registers, actor: u64, key: &str, value: u64) -> map::Op<String, MVReg<u64, u64>, u64> {
-    let op = map.update(key, map.read_ctx().derive_add_ctx(actor), |register, ctx| register.write(value, ctx));
-    map.apply(op.clone());
-    op
+impl Edited for PNCounter<u64> {
+    type Edit = bool;
+    fn op(&self, actor: u64, up: &bool) -> Self::Op {
+        if *up { self.inc(actor) } else { self.dec(actor) }
+    }
 }
 
-pub fn insert_under(sets: &mut Sets, actor: u64, key: &str, element: u64) -> map::Op<String, Orswot<u64, u64>, u64> {
-    let op = sets.update(key, sets.read_ctx().derive_add_ctx(actor), |set, ctx| set.add(element, ctx));
-    sets.apply(op.clone());
-    op
+impl Edited for GSet<u64> {
+    type Edit = u64;
+    fn op(&self, _: u64, element: &u64) -> u64 {
+        *element
+    }
+}
+
+impl Edited for LWWReg<u64, (u64, u64)> {
+    type Edit = (u64, u64);
+    fn op(&self, actor: u64, (wall_ms, value): &(u64, u64)) -> Self {
+        Self { val: *value, marker: (*wall_ms, actor) }
+    }
+}
+
+impl Edited for MVReg<u64, u64> {
+    type Edit = u64;
+    fn op(&self, actor: u64, value: &u64) -> Self::Op {
+        self.write(*value, self.read_ctx().derive_add_ctx(actor))
+    }
+}
+
+impl<T: Hash + Eq + Clone + Debug + 'static> Edited for Orswot<T, u64> {
+    type Edit = SetEdit<T>;
+    fn op(&self, actor: u64, edit: &SetEdit<T>) -> Self::Op {
+        match edit {
+            SetEdit::Insert(element) => self.add(element.clone(), self.read_ctx().derive_add_ctx(actor)),
+            SetEdit::Remove(element) => self.rm(element.clone(), self.contains(element).derive_rm_ctx()),
+        }
+    }
+}
+
+impl Edited for Map<String, MVReg<u64, u64>, u64> {
+    type Edit = Write;
+    fn op(&self, actor: u64, Write { key, value, .. }: &Write) -> Self::Op {
+        let Some(value) = value else { return self.rm(key, self.get(key).derive_rm_ctx()) };
+        self.update(key, self.read_ctx().derive_add_ctx(actor), |register, ctx| register.write(*value, ctx))
+    }
+}
+
+impl Edited for Map<String, Orswot<u64, u64>, u64> {
+    type Edit = InsertUnder;
+    fn op(&self, actor: u64, InsertUnder(key, element): &InsertUnder) -> Self::Op {
+        self.update(key, self.read_ctx().derive_add_ctx(actor), |set, ctx| set.add(*element, ctx))
+    }
+}
+
+impl<S: Edited> Replica for Crdts<S> {
+    const WHO: Who = Who::Crdts;
+    type Edit = S::Edit;
+    type State = S;
+
+    fn new(id: u64) -> Self {
+        Self(S::default(), id)
+    }
+
+    fn fork(&self, id: u64) -> Self {
+        Self(self.state(), id)
+    }
+
+    fn edit(&mut self, edit: &S::Edit) {
+        black_box(&self.delta(edit));
+    }
+
+    fn state(&self) -> S {
+        self.0.clone()
+    }
+
+    fn merge(&mut self, other: &mut Option<S>) {
+        self.0.merge(taken(other));
+    }
+}
+
+impl<S: Edited> Deltas for Crdts<S> {
+    type Delta = S::Op;
+
+    fn delta(&mut self, edit: &S::Edit) -> S::Op {
+        let op = self.0.op(self.1, edit);
+        self.0.apply(op.clone());
+        op
+    }
+
+    fn apply(&mut self, op: &mut Option<S::Op>) {
+        self.0.apply(taken(op));
+    }
+}
+
+impl<S: Edited + Serialize + DeserializeOwned> Stored for Crdts<S> {
+    fn encode(&self) -> Vec<u8> {
+        postcard_bytes(&self.0)
+    }
+
+    fn decode(bytes: &[u8]) -> Self {
+        Self(from_postcard(bytes), 9)
+    }
+}
+
+impl NumberSet for Set<u64> {
+    fn contains(&self, element: u64) -> bool {
+        self.0.contains(&element).val
+    }
+
+    fn send(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
+        edits.iter().flat_map(|edit| postcard_bytes(&self.delta(edit))).collect()
+    }
 }

@@ -1,87 +1,163 @@
 //! `dson`: dot stores with a causal context, joined by value.
 
-use dson::crdts::{NoExtensionTypes, TypeVariantValue, mvreg::MvRegValue};
+use super::{from_postcard, postcard_bytes};
+use crate::Who;
+use crate::replica::{Deltas, NumberSet, Replica, SetEdit, Stored, Write, taken};
 use dson::sentinel::DummySentinel;
-use dson::{CausalContext, CausalDotStore, Dot, DotFun, DotMap, DotStoreJoin, Identifier, MvReg, OrMap};
+use dson::{CausalDotStore, Dot, DotFun, DotMap, DotStoreJoin, Identifier, MvReg};
+use serde::{Serialize, de::DeserializeOwned};
 use std::fmt::Debug;
 use std::hash::Hash;
-use std::num::NonZeroU64;
+use std::hint::black_box;
 
 /// It has no set of its own; this is how its dot stores spell one.
-pub type Set<T> = CausalDotStore<DotMap<T, DotFun<()>>>;
+pub type Set<T> = Dson<DotMap<T, DotFun<()>>>;
 /// A map of multi-value registers.
-pub type Registers = CausalDotStore<OrMap<String>>;
+pub type Registers = Dson<DotMap<String, MvReg>>;
 
-pub fn id(writer: u8) -> Identifier {
-    Identifier::new(writer, 0)
+pub struct Dson<S>(pub CausalDotStore<S>, Identifier);
+
+pub trait Edited: DotStoreJoin<DummySentinel> + Clone + Default + 'static {
+    type Edit: 'static;
+    /// The dots that an edit retires.
+    fn replaced(&self, edit: &Self::Edit) -> Vec<Dot>;
+    /// Makes the edit in the store alone. Returns whether it took the dot.
+    fn place(&mut self, dot: Dot, edit: &Self::Edit) -> bool;
 }
 
-fn one(dot: Dot) -> DotFun<()> {
-    let mut dots = DotFun::default();
-    dots.set(dot, ());
-    dots
-}
+impl Edited for MvReg {
+    type Edit = u64;
 
-fn run(writer: u8, last: usize) -> CausalContext {
-    let bounds = [(NonZeroU64::MIN, NonZeroU64::new(last as u64).filter(|last| last.get() > 1))];
-    CausalContext::from_intervals([(id(writer), bounds)]).expect("one run is in order")
-}
-
-/// Writes the elements straight into the store, one dot each. An edit through
-/// the library joins its delta into the whole map: a million of them would take hours.
-pub fn extend<T: Hash + Eq + Clone + Debug>(set: &mut Set<T>, writer: u8, elements: &[T]) {
-    if elements.is_empty() {
-        return;
+    fn replaced(&self, _: &u64) -> Vec<Dot> {
+        self.0.keys().collect()
     }
-    for (number, element) in elements.iter().enumerate() {
-        let dot = Dot::mint(id(writer), number as u64 + 1);
-        set.store.insert(element.clone(), one(dot));
+
+    fn place(&mut self, dot: Dot, value: &u64) -> bool {
+        *self = Self::default();
+        self.push(dot, *value);
+        true
     }
-    set.context.union(&run(writer, elements.len()));
 }
 
-pub fn set_of<T: Hash + Eq + Clone + Debug>(elements: &[T]) -> Set<T> {
-    let mut set = Set::default();
-    extend(&mut set, 1, elements);
-    set
-}
+impl<T: Hash + Eq + Clone + Debug + 'static> Edited for DotMap<T, DotFun<()>> {
+    type Edit = SetEdit<T>;
 
-/// The delta of an insertion: the new dot, and the dots it replaces.
-pub fn insertion<T: Hash + Eq + Clone + Debug>(set: &Set<T>, writer: u8, element: T) -> Set<T> {
-    let dot = set.context.next_dot_for(id(writer));
-    let mut delta = Set::default();
-    delta.context.insert_dot(dot);
-    if let Some(dots) = set.store.get(&element) {
-        dots.keys().for_each(|dot| delta.context.insert_dot(dot));
+    fn replaced(&self, (SetEdit::Insert(element) | SetEdit::Remove(element)): &SetEdit<T>) -> Vec<Dot> {
+        self.get(element).into_iter().flat_map(DotFun::keys).collect()
     }
-    delta.store.insert(element, one(dot));
-    delta
-}
 
-/// The delta of a removal: the dots it retires, and no store.
-pub fn removal<T: Hash + Eq + Clone + Debug>(set: &Set<T>, element: &T) -> Set<T> {
-    let mut delta = Set::default();
-    if let Some(dots) = set.store.get(element) {
-        dots.keys().for_each(|dot| delta.context.insert_dot(dot));
+    fn place(&mut self, dot: Dot, edit: &SetEdit<T>) -> bool {
+        match edit {
+            SetEdit::Insert(element) => {
+                let mut dots = DotFun::default();
+                dots.set(dot, ());
+                self.insert(element.clone(), dots);
+            }
+            SetEdit::Remove(element) => _ = self.remove(element),
+        }
+        matches!(edit, SetEdit::Insert(_))
     }
-    delta
 }
 
-pub fn join<S: DotStoreJoin<DummySentinel> + Default>(state: &mut CausalDotStore<S>, other: CausalDotStore<S>) {
+impl Edited for DotMap<String, MvReg> {
+    type Edit = Write;
+
+    fn replaced(&self, write: &Write) -> Vec<Dot> {
+        self.get(&write.key).into_iter().flat_map(|register| register.0.keys()).collect()
+    }
+
+    fn place(&mut self, dot: Dot, Write { key, value, .. }: &Write) -> bool {
+        match value {
+            Some(value) => {
+                let mut register = MvReg::default();
+                register.push(dot, *value);
+                self.insert(key.clone(), register);
+            }
+            None => _ = self.remove(key),
+        }
+        value.is_some()
+    }
+}
+
+fn identifier(id: u64) -> Identifier {
+    Identifier::new(0, id as u16)
+}
+
+fn join<S: Edited>(state: &mut CausalDotStore<S>, other: CausalDotStore<S>) {
     state.consume(other, &mut DummySentinel).unwrap_or_else(|never| match never {});
 }
 
-/// A map whose registers were written in `rounds` rounds by one writer, of
-/// which the last is left.
-pub fn registers_after(keys: &[String], rounds: usize) -> Registers {
-    let mut map = Registers::default();
-    for (number, key) in keys.iter().enumerate() {
-        let dot = Dot::mint(id(1), ((rounds - 1) * keys.len() + number) as u64 + 1);
-        let mut register = MvReg::default();
-        register.push(dot, MvRegValue::U64(number as u64));
-        let value = TypeVariantValue::<NoExtensionTypes> { reg: register, ..Default::default() };
-        map.store.insert(key.clone(), value);
+impl<S: Edited> Replica for Dson<S> {
+    const WHO: Who = Who::Dson;
+    type Edit = S::Edit;
+    type State = CausalDotStore<S>;
+
+    fn new(id: u64) -> Self {
+        Self(CausalDotStore::default(), identifier(id))
     }
-    map.context.union(&run(1, rounds * keys.len()));
-    map
+
+    fn fork(&self, id: u64) -> Self {
+        Self(self.state(), identifier(id))
+    }
+
+    fn edit(&mut self, edit: &S::Edit) {
+        black_box(&self.delta(edit));
+    }
+
+    /// Writes straight into the store. An edit through the library joins its delta into the whole map, so a million of them
+    /// would take hours.
+    fn fill(&mut self, edits: &[S::Edit]) {
+        for edit in edits {
+            let dot = self.0.context.next_dot_for(self.1);
+            if self.0.store.place(dot, edit) {
+                self.0.context.insert_next_dot(dot);
+            }
+        }
+    }
+
+    fn state(&self) -> CausalDotStore<S> {
+        self.0.clone()
+    }
+
+    fn merge(&mut self, other: &mut Option<CausalDotStore<S>>) {
+        join(&mut self.0, taken(other));
+    }
+}
+
+impl<S: Edited> Deltas for Dson<S> {
+    type Delta = CausalDotStore<S>;
+
+    fn delta(&mut self, edit: &S::Edit) -> CausalDotStore<S> {
+        let (mut delta, dot) = (CausalDotStore::<S>::default(), self.0.context.next_dot_for(self.1));
+        let taken = delta.store.place(dot, edit).then_some(dot);
+        self.0.store.replaced(edit).into_iter().chain(taken).for_each(|dot| delta.context.insert_dot(dot));
+        join(&mut self.0, delta.clone());
+        delta
+    }
+
+    fn apply(&mut self, delta: &mut Option<CausalDotStore<S>>) {
+        self.merge(delta);
+    }
+}
+
+impl<S: Edited + Serialize + DeserializeOwned> Stored for Dson<S> {
+    fn encode(&self) -> Vec<u8> {
+        postcard_bytes(&self.0)
+    }
+
+    fn decode(bytes: &[u8]) -> Self {
+        Self(from_postcard(bytes), identifier(9))
+    }
+}
+
+impl NumberSet for Set<u64> {
+    fn contains(&self, element: u64) -> bool {
+        self.0.store.has(&element)
+    }
+
+    fn send(&mut self, edits: &[SetEdit<u64>]) -> Vec<u8> {
+        let mut batch = CausalDotStore::default();
+        edits.iter().for_each(|edit| join(&mut batch, self.delta(edit)));
+        postcard_bytes(&batch)
+    }
 }

@@ -1,5 +1,7 @@
 //! `loro`: a document; one map in it. Merging goes through bytes.
 
+use crate::Who;
+use crate::replica::{Replica, Stored, Write, lent};
 use loro::{ExportMode, LoroDoc, LoroMap};
 
 /// A document with its only map.
@@ -45,5 +47,45 @@ impl Document {
         let document = Self::new(id);
         document.merge(bytes);
         document
+    }
+}
+
+impl Replica for Document {
+    const WHO: Who = Who::Loro;
+    const MAKES_DELTAS: bool = false;
+    type Edit = Write;
+    type State = Vec<u8>;
+
+    fn new(id: u64) -> Self {
+        Self::new(id)
+    }
+
+    fn fork(&self, id: u64) -> Self {
+        Self::from_bytes(id, &self.state())
+    }
+
+    fn edit(&mut self, Write { key, value, .. }: &Write) {
+        match value {
+            Some(value) => self.write(key, *value),
+            None => self.remove(key),
+        }
+    }
+
+    fn state(&self) -> Vec<u8> {
+        self.update_bytes()
+    }
+
+    fn merge(&mut self, other: &mut Option<Vec<u8>>) {
+        Self::merge(self, lent(other).as_slice());
+    }
+}
+
+impl Stored for Document {
+    fn encode(&self) -> Vec<u8> {
+        self.state_bytes()
+    }
+
+    fn decode(bytes: &[u8]) -> Self {
+        Self::from_bytes(9, bytes)
     }
 }

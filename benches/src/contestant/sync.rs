@@ -2,6 +2,8 @@
 //! replicas and their frames, the peers through the exchange that their documents offer.
 
 use crate::contestant::{crdts as states, dson as dots, loro as loro_peer, yrs as yrs_peer};
+use crate::replica::{Replica as _, Stored as _};
+use crate::workload::{inserts, removals};
 use automerge::sync::{State, SyncDoc};
 use automerge::transaction::Transactable;
 use automerge::{AutoCommit, ROOT};
@@ -298,37 +300,27 @@ pub struct Dson([dots::Set<String>; 2]);
 
 impl Two for Dson {
     fn sharing(elements: &[String]) -> Self {
-        let left = dots::set_of(elements);
-        Self([left.clone(), left])
+        let base = dots::Set::of(&inserts(elements.to_vec()));
+        Self([1, 2].map(|id| base.fork(id)))
     }
 
     fn insert(&mut self, side: usize, elements: &[String]) {
-        let mut fresh = dots::Set::default();
-        for element in elements {
-            let mut known = dots::Set::default();
-            known.context.union(&self.0[side].context);
-            known.context.union(&fresh.context);
-            dots::join(&mut fresh, dots::insertion(&known, side as u8 + 1, element.clone()));
-        }
-        dots::join(&mut self.0[side], fresh);
+        self.0[side].fill(&inserts(elements.to_vec()));
     }
 
     fn remove(&mut self, side: usize, elements: &[String]) {
-        for element in elements {
-            let removal = dots::removal(&self.0[side], element);
-            dots::join(&mut self.0[side], removal);
-        }
+        self.0[side].fill(&removals(elements.to_vec()));
     }
 
     fn meet(&mut self) -> usize {
-        let contexts = [0, 1].map(|side: usize| postcard::to_allocvec(&self.0[side].context).expect("serialises"));
+        let contexts = [0, 1].map(|side: usize| postcard::to_allocvec(&self.0[side].0.context).expect("serialises"));
         let parts = [0, 1].map(|side: usize| {
             let theirs = postcard::from_bytes(&contexts[1 - side]).expect("its own bytes");
-            postcard::to_allocvec(&self.0[side].subset_for_inflation_from(&theirs)).expect("serialises")
+            postcard::to_allocvec(&self.0[side].0.subset_for_inflation_from(&theirs)).expect("serialises")
         });
         for side in [0, 1] {
             let part = postcard::from_bytes(&parts[1 - side]).expect("its own bytes");
-            dots::join(&mut self.0[side], part);
+            self.0[side].merge(&mut Some(part));
         }
         contexts.iter().chain(&parts).map(Vec::len).sum()
     }
@@ -339,25 +331,22 @@ pub struct Crdts([states::Set<String>; 2]);
 
 impl Two for Crdts {
     fn sharing(elements: &[String]) -> Self {
-        let left = states::set_of(elements);
-        Self([left.clone(), left])
+        let base = states::Set::of(&inserts(elements.to_vec()));
+        Self([1, 2].map(|id| base.fork(id)))
     }
 
     fn insert(&mut self, side: usize, elements: &[String]) {
-        states::extend(&mut self.0[side], side as u64 + 1, elements);
+        self.0[side].fill(&inserts(elements.to_vec()));
     }
 
     fn remove(&mut self, side: usize, elements: &[String]) {
-        for element in elements {
-            states::remove(&mut self.0[side], element);
-        }
+        self.0[side].fill(&removals(elements.to_vec()));
     }
 
     fn meet(&mut self) -> usize {
-        let whole = [0, 1].map(|side: usize| postcard::to_allocvec(&self.0[side]).expect("serialises"));
+        let whole = self.0.each_ref().map(|set| set.encode());
         for side in [0, 1] {
-            let theirs: states::Set<String> = postcard::from_bytes(&whole[1 - side]).expect("its own bytes");
-            crdts::CvRDT::merge(&mut self.0[side], theirs);
+            self.0[side].merge(&mut Some(states::Set::decode(&whole[1 - side]).0));
         }
         whole.iter().map(Vec::len).sum()
     }

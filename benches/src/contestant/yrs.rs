@@ -1,5 +1,7 @@
 //! `yrs`: a document; one map in it. Merging goes through bytes (format v2).
 
+use crate::Who;
+use crate::replica::{Replica, Stored, Write, lent};
 use yrs::any::Number;
 use yrs::updates::decoder::Decode;
 use yrs::{Any, Doc, Map, MapRef, ReadTxn, StateVector, Transact, Update};
@@ -39,5 +41,45 @@ impl Document {
         let document = Self::new(id);
         document.merge(bytes);
         document
+    }
+}
+
+impl Replica for Document {
+    const WHO: Who = Who::Yrs;
+    const MAKES_DELTAS: bool = false;
+    type Edit = Write;
+    type State = Vec<u8>;
+
+    fn new(id: u64) -> Self {
+        Self::new(id)
+    }
+
+    fn fork(&self, id: u64) -> Self {
+        Self::from_bytes(id, &self.state())
+    }
+
+    fn edit(&mut self, Write { key, value, .. }: &Write) {
+        match value {
+            Some(value) => self.write(key, *value),
+            None => self.remove(key),
+        }
+    }
+
+    fn state(&self) -> Vec<u8> {
+        self.bytes()
+    }
+
+    fn merge(&mut self, other: &mut Option<Vec<u8>>) {
+        Self::merge(self, lent(other).as_slice());
+    }
+}
+
+impl Stored for Document {
+    fn encode(&self) -> Vec<u8> {
+        self.bytes()
+    }
+
+    fn decode(bytes: &[u8]) -> Self {
+        Self::from_bytes(9, bytes)
     }
 }

@@ -5,7 +5,7 @@
 //! peers bring no durable stores that could be put beside them; what they can be compared in are the work of passing one
 //! change on, `sync/pass-on`, and the way over a link without disks, `reach/…`.
 
-use crate::row::{Row, Target::*};
+use crate::row::Row;
 use crate::workload::names;
 use crate::{Job, Who};
 use crdt_core::OrSet;
@@ -29,10 +29,9 @@ const LONG: Duration = Duration::from_secs(60);
 static EDIT: Row = Row::time(
     "cluster/edit",
     "three nodes with durable stores, all writing 16-byte strings: time per edit until all have all on disk",
-    Open,
 );
-static REACH: Row = Row::time("cluster/reach-p50", "one edit alone until all three have it on disk, median", Open);
-static REACH_P99: Row = Row::time("cluster/reach-p99", "the same, of a hundred the slowest but one", Open);
+static REACH: Row = Row::time("cluster/reach-p50", "one edit alone until all three have it on disk, median");
+static REACH_P99: Row = Row::time("cluster/reach-p99", "the same, of a hundred the slowest but one");
 
 /// Nodes that run, and where they keep their data.
 struct Cluster {

@@ -5,68 +5,31 @@
 //! compared with itself: what an item costs among forty thousand, beside what it costs among two thousand.
 
 use crate::contestant::ours;
-use crate::row::{Row, Target};
-use crate::{Job, Who};
+use crate::{Job, Row, Who};
 use crdt_core::codec::{Encoder, Ids};
 use crdt_core::{Causal, Counter, Delta, LwwMap, Merge, OrMap, OrSet, RwSet, Timestamp, Writer};
 
-const FEW: u64 = 2_000;
-const MANY: u64 = 40_000;
-/// Larger tables miss the processor's caches more often; quadratic work would cost twenty times as much.
-const FLAT: f64 = 3.0;
+pub const SIZES: [usize; 2] = [2_000, 40_000];
 
-static GROUP_FEW: Row =
-    Row::time("flood/group/few", "group 2 000 deltas of two writers by turns, per delta", Target::Open);
-static GROUP: Row = Row::time("flood/group", "the same, 40 000 deltas", Target::TimesRow(FLAT, "flood/group/few"));
-static REVERSED_FEW: Row =
-    Row::time("flood/reversed/few", "merge 2 000 votes of ±1 in reverse, per vote", Target::Open);
-static REVERSED: Row =
-    Row::time("flood/reversed", "the same, 40 000 votes", Target::TimesRow(FLAT, "flood/reversed/few"));
-static REMOVE_FEW: Row = Row::time("flood/remove/few", "remove a key with 2 000 votes of ±1, per vote", Target::Open);
-static REMOVE: Row = Row::time("flood/remove", "the same, 40 000 votes", Target::TimesRow(FLAT, "flood/remove/few"));
-static ELEMENT_FEW: Row =
-    Row::time("flood/element/few", "remove an element that 2 000 concurrent calls inserted, per call", Target::Open);
-static ELEMENT: Row = Row::time("flood/element", "the same, 40 000 calls", Target::TimesRow(FLAT, "flood/element/few"));
-static DECODE_FEW: Row =
-    Row::time("flood/decode/few", "decode 2 000 keys whose dots descend, one on each page, per key", Target::Open);
-static DECODE: Row = Row::time("flood/decode", "the same, 40 000 keys", Target::TimesRow(FLAT, "flood/decode/few"));
-
-static RW_FEW: Row = Row::time(
-    "flood/rw_set/few",
-    "remove from an `RwSet` what 2 000 concurrent calls inserted, per call",
-    Target::Open,
-);
-static RW: Row = Row::time("flood/rw_set", "the same, 40 000 calls", Target::TimesRow(FLAT, "flood/rw_set/few"));
-static LWW_FEW: Row =
-    Row::time("flood/lww_map/few", "remove from an `LwwMap` what 2 000 concurrent calls wrote, per call", Target::Open);
-static LWW: Row = Row::time("flood/lww_map", "the same, 40 000 calls", Target::TimesRow(FLAT, "flood/lww_map/few"));
-static BACKWARD_FEW: Row =
-    Row::time("flood/backward/few", "refuse 2 000 crafted dots that descend in one store, per dot", Target::Open);
-static BACKWARD: Row =
-    Row::time("flood/backward", "the same, 40 000 dots", Target::TimesRow(FLAT, "flood/backward/few"));
-
+type Flood = fn(&'static Row, u64) -> Job;
 type Votes = OrMap<u8, Counter>;
 type Sets = OrMap<u64, OrSet<u8>>;
 
 pub fn jobs() -> Vec<Job> {
-    vec![
-        group(&GROUP_FEW, FEW),
-        group(&GROUP, MANY),
-        reversed(&REVERSED_FEW, FEW),
-        reversed(&REVERSED, MANY),
-        remove(&REMOVE_FEW, FEW),
-        remove(&REMOVE, MANY),
-        element(&ELEMENT_FEW, FEW),
-        element(&ELEMENT, MANY),
-        decode(&DECODE_FEW, FEW),
-        decode(&DECODE, MANY),
-        rw_set(&RW_FEW, FEW),
-        rw_set(&RW, MANY),
-        lww_map(&LWW_FEW, FEW),
-        lww_map(&LWW, MANY),
-        backward(&BACKWARD_FEW, FEW),
-        backward(&BACKWARD, MANY),
-    ]
+    let floods: [(Flood, _, _); 8] = [
+        (group, "flood/group", "group deltas of two writers by turns, per delta"),
+        (reversed, "flood/reversed", "merge votes of ±1 in reverse, per vote"),
+        (remove, "flood/remove", "remove a key with votes of ±1, per vote"),
+        (element, "flood/element", "remove an element that concurrent calls inserted, per call"),
+        (rw_set, "flood/rw_set", "the same from an `RwSet`"),
+        (lww_map, "flood/lww_map", "the same from an `LwwMap`"),
+        (decode, "flood/decode", "decode keys whose dots descend, per key"),
+        (backward, "flood/backward", "refuse crafted dots that descend, per dot"),
+    ];
+    let both = |(job, name, work): (Flood, _, _)| {
+        Row::time(name, work).at_sizes(SIZES).map(|(row, size)| job(row, size as u64))
+    };
+    floods.into_iter().flat_map(both).collect()
 }
 
 fn group(row: &'static Row, count: u64) -> Job {
@@ -74,7 +37,7 @@ fn group(row: &'static Row, count: u64) -> Job {
         let mut sets = [1, 2].map(|number| (Causal::<OrSet<u64>>::new(), ours::writer(number)));
         let insert = |n: u64| {
             let (set, writer) = &mut sets[n as usize % 2];
-            ours::insert(set, writer, n)
+            set.edit(writer, |set| set.insert(n)).0
         };
         (0..count).map(insert).collect::<Vec<_>>()
     };
@@ -117,7 +80,7 @@ fn concurrent<S: crdt_core::DotStore>(count: u64, gap: u64, edit: impl Fn(u64, &
 
 fn element(row: &'static Row, count: u64) -> Job {
     let all = move || concurrent::<OrSet<u64>>(count, 1, |_, set| _ = set.insert(7_u64));
-    let remove = |_: &_, set: &mut Causal<OrSet<u64>>| ours::remove(set, &mut ours::writer(2), &7_u64);
+    let remove = |_: &_, set: &mut Causal<OrSet<u64>>| set.edit(&mut ours::writer(2), |set| set.remove(&7_u64)).0;
     Job::time(row, Who::Ours, count as usize, all, Clone::clone, remove)
 }
 

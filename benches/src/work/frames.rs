@@ -1,25 +1,15 @@
 //! Frames that a rude peer sends to keep a relay busy. As in `flood.rs`, a frame among many is compared with one among few.
 
-use crate::row::{Row, Target};
-use crate::{Job, Who};
+use super::flood::SIZES;
+use crate::{Job, Row, Who};
 use crdt_core::{Causal, Counter, Dot, DotSet, DotStore, OrSet, ReplicaId, Timestamp, Writer};
 use crdt_sync::{
     Config, FrameWriter, LinkKind, Loaded, Message, Now, Open, Own, Payload, PeerId, Record, Replica, ScopeId,
 };
 use std::sync::Arc;
 
-static FEW: Row = Row::time(
-    "flood/frames/few",
-    "a replica takes in 2 000 frames that each announce one more gap, downwards, per frame",
-    Target::Open,
-);
-static MANY: Row = Row::time("flood/frames", "the same, 40 000 frames", Target::TimesRow(3.0, "flood/frames/few"));
-
-static INCREMENTS: Row = Row::time(
-    "flood/increments",
-    "a replica with a store takes in 400 kB of equal increments, 6.4 million of them",
-    Target::Open,
-);
+static INCREMENTS: Row =
+    Row::time("flood/increments", "a replica with a store takes in 400 kB of equal increments, 6.4 million of them");
 
 type Set = OrSet<u64>;
 
@@ -27,14 +17,16 @@ const PEER: PeerId = PeerId(1);
 const RUDE: ReplicaId = ReplicaId::from_u128(2);
 
 pub fn jobs() -> Vec<Job> {
-    vec![
-        job::<Set>(&FEW, 2_000, || gaps(2_000)),
-        job::<Set>(&MANY, 40_000, || gaps(40_000)),
-        job::<Counter>(&INCREMENTS, 1, increments),
-    ]
+    let frames = Row::time("flood/frames", "take in frames that each announce one more gap, per frame");
+    let frames = frames.at_sizes(SIZES).map(|(row, count)| job(row, count, move || gaps(count as u64)));
+    frames.into_iter().chain([job(&INCREMENTS, 1, increments)]).collect()
 }
 
-fn job<S: DotStore + 'static>(row: &'static Row, units: usize, messages: fn() -> Vec<Message<S>>) -> Job {
+fn job<S: DotStore + 'static>(
+    row: &'static Row,
+    units: usize,
+    messages: impl Fn() -> Vec<Message<S>> + 'static,
+) -> Job {
     let take = |frames: &Vec<Vec<u8>>, replica: &mut Replica<S>| take(frames, replica);
     Job::time(row, Who::Ours, units, move || frames(messages()), |_| linked(), take)
 }

@@ -1,310 +1,78 @@
-//! A map of 10⁴ keys of nine bytes to random `u64`, written again and again.
+//! A map of 10⁴ keys of nine bytes to random `u64`, written again and again. And a map of sets, with 100 elements under each key.
 //!
-//! Comparable: all keep, for each key, what was written last, and merge it.
-//! Not comparable: crdts has no last-writer register for its map, a multi-value
-//! register stands in. yrs, Loro and automerge order concurrent writes by id, not
-//! by time, and automerge's bytes hold the whole history, compressed. yrs and Loro
-//! merge bytes: decoding counts, encoding does not. automerge commits once per round
-//! of writes. dson's maps can't be written by postcard, and its registers are
-//! placed directly ([`crate::contestant::dson`]). The limit is a bare table from key
-//! to time and value; its bytes are key and value.
+//! yrs, Loro and automerge order concurrent writes by id, not by time. yrs and Loro merge bytes: decoding counts, encoding does
+//! not. Only crdts has a map of sets.
 
-use crate::contestant::{automerge as am, crdt_kit as kit, crdts as peer, dson as dots, loro, ours, yrs};
-use crate::row::{Row, Target};
-use crate::work::codec::postcard_length;
-use crate::workload::{keys, numbers, shuffled, wall_ms};
-use crate::{Job, Who};
-use crdt_core::{Causal, Merge};
-use crdt_kit::{Crdt, LWWMap};
-use crdts::CvRDT;
-use hashbrown::HashMap;
-use std::hint::black_box;
+use super::SIZE;
+use super::set::DELTAS;
+use crate::contestant::{automerge, crdt_kit, crdts, dson, loro, ours, table, yrs};
+use crate::measure::{apart, bytes, deltas, each, edits, states};
+use crate::replica::{InsertUnder, Replica, Write};
+use crate::workload::{Random, keys, numbers, shuffled, wall_ms};
+use crate::{Job, Row};
 
-static OVERWRITE: Row =
-    Row::time("map/overwrite", "`OrMap<String, LwwRegister>` of 10⁴ keys: overwrite one, delta produced", Target::Open);
-static MERGE: Row = Row::time(
-    "map/merge_overwritten",
-    "overwrite all ten times, then merge into a replica that has the first round",
-    Target::BestPeer,
-);
-static BYTES_ONCE: Row = Row::bytes("map/bytes_once", "encoded map, each key written once, per key", Target::Open);
-static BYTES_OVERWRITTEN: Row = Row::bytes(
-    "map/bytes_overwritten",
-    "encoded map, each key overwritten ten times in turn, per key",
-    Target::TimesRow(1.05, "map/bytes_once"),
-);
-static BYTES_RANDOM: Row = Row::bytes(
-    "map/bytes_random",
-    "encoded map after ten overwrites per key in random order, per key",
-    Target::TimesLimit(1.35),
-);
+static OVERWRITE: Row = Row::time("map/overwrite", "map of 10⁴ registers: overwrite");
+static MERGE: Row = Row::time("map/merge_overwritten", "map: merge a state that overwrote all ten times");
+static BYTES_ONCE: Row = Row::bytes("map/bytes_once", "map: encoded, per key");
+static BYTES_RANDOM: Row = Row::bytes("map/bytes_random", "map: encoded after 10⁵ random overwrites, per key");
+static NESTED_DELTA: Row = Row::time("nested/merge_insert", "map of 10⁴ sets of 100: merge an insert");
+static NESTED_ADDED: Row = Row::time("nested/merge_added", "map of sets: merge a state, 1 % added on each side");
 
 const KEYS: usize = 10_000;
-const ROUNDS: usize = 10;
+const OVERWRITES: usize = 10 * KEYS;
+
+type Ours = ours::Registers;
+type Table = table::Registers;
+type Crdts = crdts::Registers;
+type Kit = crdt_kit::Registers;
+type Yrs = yrs::Document;
+type Loro = loro::Document;
+type Automerge = automerge::Document;
 
 pub fn jobs() -> Vec<Job> {
-    [
-        overwrite(),
-        merge(),
-        bytes(&BYTES_ONCE, || rounds(1)),
-        bytes(&BYTES_OVERWRITTEN, || rounds(1 + ROUNDS)),
-        bytes(&BYTES_RANDOM, random),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+    let mut jobs = Vec::new();
+    each!(jobs, R in [Ours, Table, Crdts, Kit, Yrs, Loro] => edits(&OVERWRITE, OVERWRITES, || (R::of(&first()), later())));
+    each!(jobs, R in [Ours, Table, Crdts, Kit, dson::Registers, Yrs, Loro, Automerge] => {
+        states::<R>(&MERGE, 1, || apart(&first(), &[], &later()))
+    });
+    each!(jobs, R in [Ours, Crdts, Kit, Yrs, Loro, Automerge] => bytes(&BYTES_ONCE, KEYS, || R::of(&first())));
+    each!(jobs, R in [Ours, Crdts, Kit, Yrs, Loro, Automerge] => {
+        bytes(&BYTES_RANDOM, KEYS, || R::of(&writes(0, [keys(KEYS), shuffled(9, &in_turn())].concat())))
+    });
+    each!(jobs, R in [ours::Sets, table::Sets, crdts::Sets] => deltas(&NESTED_DELTA, DELTAS, || nested::<R>(SIZE, DELTAS)));
+    each!(jobs, R in [ours::Sets, table::Sets, crdts::Sets] => states::<R>(&NESTED_ADDED, 1, || {
+        apart(&placed(1, SIZE, SIZE), &placed(5, SIZE, SIZE / 100), &placed(6, SIZE, SIZE / 100))
+    }));
+    jobs
 }
 
-/// The number of the write, its key, its value.
-type Write = (usize, String, u64);
-
-fn numbered(keys: Vec<String>) -> Vec<Write> {
-    let values = numbers(8, keys.len());
-    keys.into_iter().zip(values).enumerate().map(|(number, (key, value))| (number, key, value)).collect()
+/// A write to each key, after so many earlier ones.
+fn writes(earlier: usize, keys: Vec<String>) -> Vec<Write> {
+    let values = numbers(8 + earlier as u64, keys.len());
+    let write = |((key, value), number)| Write { wall_ms: wall_ms(number), key, value: Some(value) };
+    keys.into_iter().zip(values).zip(earlier..).map(write).collect()
 }
 
-/// Every key in turn, so many times.
-fn rounds(count: usize) -> Vec<Write> {
-    let keys = keys(KEYS);
-    numbered((0..count).flat_map(|_| keys.clone()).collect())
+fn in_turn() -> Vec<String> {
+    keys(KEYS).into_iter().cycle().take(OVERWRITES).collect()
 }
 
-/// Every key once, then ten times as many writes in random order.
-fn random() -> Vec<Write> {
-    let keys = keys(KEYS);
-    let later: Vec<String> = (0..ROUNDS).flat_map(|_| keys.clone()).collect();
-    numbered(keys.into_iter().chain(shuffled(9, &later)).collect())
+fn first() -> Vec<Write> {
+    writes(0, keys(KEYS))
 }
 
-fn ours_of(writes: &[Write]) -> Causal<ours::Registers> {
-    let (mut map, mut writer) = (Causal::new(), ours::writer(1));
-    for (number, key, value) in writes {
-        drop(ours::write(&mut map, &mut writer, wall_ms(*number), key, *value));
-    }
-    map
+fn later() -> Vec<Write> {
+    writes(KEYS, in_turn())
 }
 
-fn table_of(writes: &[Write]) -> HashMap<String, (u64, u64)> {
-    writes.iter().map(|(number, key, value)| (key.clone(), (wall_ms(*number), *value))).collect()
+/// So many inserts under random keys of a map with `size` elements in all.
+fn placed(seed: u64, size: usize, count: usize) -> Vec<InsertUnder> {
+    let (mut random, keys) = (Random::new(!seed), keys(size / 100));
+    let place = |element| InsertUnder(keys[random.below(keys.len())].clone(), element);
+    numbers(seed, count).into_iter().map(place).collect()
 }
 
-fn peers_of(writes: &[Write]) -> peer::Registers {
-    let mut map = peer::Registers::new();
-    for (_, key, value) in writes {
-        peer::write(&mut map, 1, key, *value);
-    }
-    map
-}
-
-fn kits_of(writes: &[Write]) -> LWWMap<String, u64> {
-    let mut map = LWWMap::new();
-    for (number, key, value) in writes {
-        kit::write(&mut map, wall_ms(*number), key, *value);
-    }
-    map
-}
-
-fn yrs_of(writes: &[Write]) -> yrs::Document {
-    let document = yrs::Document::new(1);
-    for (_, key, value) in writes {
-        document.write(key, *value);
-    }
-    document
-}
-
-fn loro_of(writes: &[Write]) -> loro::Document {
-    let document = loro::Document::new(1);
-    for (_, key, value) in writes {
-        document.write(key, *value);
-    }
-    document
-}
-
-fn automerge_of(writes: &[Write]) -> automerge::AutoCommit {
-    let mut document = am::document(1);
-    for (number, key, value) in writes {
-        am::write(&mut document, key, *value);
-        if number % KEYS == KEYS - 1 {
-            document.commit();
-        }
-    }
-    document
-}
-
-fn overwrite() -> Vec<Job> {
-    fn later() -> Vec<Write> {
-        rounds(1 + ROUNDS).split_off(KEYS)
-    }
-    const WRITES: usize = ROUNDS * KEYS;
-    vec![
-        Job::time(
-            &OVERWRITE,
-            Who::Ours,
-            WRITES,
-            || (ours_of(&rounds(1)), later()),
-            |(map, _)| (map.clone(), ours::writer(2)),
-            |(_, writes), (map, writer)| {
-                for (number, key, value) in writes {
-                    drop(black_box(ours::write(map, writer, wall_ms(*number), key, *value)));
-                }
-            },
-        ),
-        Job::time(
-            &OVERWRITE,
-            Who::Hashbrown,
-            WRITES,
-            || (table_of(&rounds(1)), later()),
-            |(table, _)| table.clone(),
-            |(_, writes), table| {
-                for (number, key, value) in writes {
-                    black_box(table.insert(key.clone(), (wall_ms(*number), *value)));
-                }
-            },
-        ),
-        Job::time(
-            &OVERWRITE,
-            Who::Crdts,
-            WRITES,
-            || (peers_of(&rounds(1)), later()),
-            |(map, _)| map.clone(),
-            |(_, writes), map| {
-                for (_, key, value) in writes {
-                    black_box(peer::write(map, 2, key, *value));
-                }
-            },
-        ),
-        Job::time(
-            &OVERWRITE,
-            Who::CrdtKit,
-            WRITES,
-            || (kits_of(&rounds(1)), later()),
-            |(map, _)| map.clone(),
-            |(_, writes), map| {
-                for (number, key, value) in writes {
-                    kit::write(map, wall_ms(*number), key, *value);
-                }
-            },
-        ),
-        Job::time(
-            &OVERWRITE,
-            Who::Yrs,
-            WRITES,
-            || (yrs_of(&rounds(1)).bytes(), later()),
-            |(bytes, _)| yrs::Document::from_bytes(2, bytes),
-            |(_, writes), document| {
-                for (_, key, value) in writes {
-                    document.write(key, *value);
-                }
-            },
-        ),
-        Job::time(
-            &OVERWRITE,
-            Who::Loro,
-            WRITES,
-            || (loro_of(&rounds(1)).update_bytes(), later()),
-            |(bytes, _)| loro::Document::from_bytes(2, bytes),
-            |(_, writes), document| {
-                for (_, key, value) in writes {
-                    document.write(key, *value);
-                }
-            },
-        ),
-    ]
-}
-
-fn merge() -> Vec<Job> {
-    let both = || (rounds(1), rounds(1 + ROUNDS));
-    vec![
-        Job::time(
-            &MERGE,
-            Who::Ours,
-            1,
-            move || (ours_of(&both().0), ours_of(&both().1)),
-            |(first, _)| first.clone(),
-            |(_, last), map| map.merge(last),
-        ),
-        Job::time(
-            &MERGE,
-            Who::Hashbrown,
-            1,
-            move || (table_of(&both().0), table_of(&both().1)),
-            |(first, _)| first.clone(),
-            |(_, last), table| {
-                for (key, written) in last {
-                    let held = table.entry_ref(key.as_str()).or_insert(*written);
-                    *held = (*held).max(*written);
-                }
-            },
-        ),
-        Job::time(
-            &MERGE,
-            Who::Crdts,
-            1,
-            move || (peers_of(&both().0), peers_of(&both().1)),
-            |(first, last)| (first.clone(), Some(last.clone())),
-            |_, (map, last)| map.merge(last.take().expect("one run per input")),
-        ),
-        Job::time(
-            &MERGE,
-            Who::CrdtKit,
-            1,
-            move || (kits_of(&both().0), kits_of(&both().1)),
-            |(first, _)| first.clone(),
-            |(_, last), map| map.merge(last),
-        ),
-        Job::time(
-            &MERGE,
-            Who::Dson,
-            1,
-            || (dots::registers_after(&keys(KEYS), 1), dots::registers_after(&keys(KEYS), 1 + ROUNDS)),
-            |(first, last)| (first.clone(), Some(last.clone())),
-            |_, (map, last)| dots::join(map, last.take().expect("one run per input")),
-        ),
-        Job::time(
-            &MERGE,
-            Who::Yrs,
-            1,
-            move || (yrs_of(&both().0).bytes(), yrs_of(&both().1).bytes()),
-            |(first, _)| yrs::Document::from_bytes(2, first),
-            |(_, last), document| document.merge(last),
-        ),
-        Job::time(
-            &MERGE,
-            Who::Loro,
-            1,
-            move || (loro_of(&both().0).update_bytes(), loro_of(&both().1).update_bytes()),
-            |(first, _)| loro::Document::from_bytes(2, first),
-            |(_, last), document| document.merge(last),
-        ),
-        Job::time(
-            &MERGE,
-            Who::Automerge,
-            1,
-            move || {
-                let mut first = automerge_of(&both().0);
-                let mut last = first.clone();
-                for (_, key, value) in &both().1[KEYS..] {
-                    am::write(&mut last, key, *value);
-                }
-                last.commit();
-                first.commit();
-                (first, last)
-            },
-            |(first, last)| (first.clone(), last.clone()),
-            |_, (document, last)| document.merge(last).expect("one history"),
-        ),
-    ]
-}
-
-fn bytes(row: &'static Row, writes: fn() -> Vec<Write>) -> Vec<Job> {
-    let each = |bytes: f64| bytes / KEYS as f64;
-    vec![
-        Job::count(row, Who::Ours, move || each(ours_of(&writes()).encode().len() as f64)),
-        Job::count(row, Who::Hashbrown, || (keys(1)[0].len() + size_of::<u64>()) as f64),
-        Job::count(row, Who::Crdts, move || each(postcard_length(&peers_of(&writes())))),
-        Job::count(row, Who::CrdtKit, move || each(postcard_length(&kits_of(&writes())))),
-        Job::count(row, Who::Yrs, move || each(yrs_of(&writes()).bytes().len() as f64)),
-        Job::count(row, Who::Loro, move || each(loro_of(&writes()).state_bytes().len() as f64)),
-        Job::count(row, Who::Automerge, move || each(automerge_of(&writes()).save().len() as f64)),
-    ]
+/// A map of sets with `size` elements in all, and so many more inserts.
+pub fn nested<R: Replica<Edit = InsertUnder>>(size: usize, count: usize) -> (R, Vec<InsertUnder>) {
+    (R::of(&placed(1, size, size)), placed(3, size, count))
 }

@@ -7,7 +7,7 @@
 //! of the wall.
 
 use crate::contestant::{automerge as automerge_peer, loro as loro_peer, yrs as yrs_peer};
-use crate::row::{Row, Target::*};
+use crate::row::Row;
 use crate::workload::names;
 use crate::{Job, Who};
 use automerge::transaction::Transactable;
@@ -30,9 +30,8 @@ const LONG: Duration = Duration::from_secs(60);
 static REACH: Row = Row::time(
     "reach/p50",
     "one writer, two readers on loopback TCP, no disk: one 16-byte string until both can read it, median",
-    Open,
 );
-static REACH_P99: Row = Row::time("reach/p99", "the same, of a hundred the slowest but one", Open);
+static REACH_P99: Row = Row::time("reach/p99", "the same, of a hundred the slowest but one");
 
 /// A document as its library offers it: what a change is in bytes, and how it is taken in.
 trait Peer {

@@ -1,137 +1,52 @@
-//! A multi-value register with so many concurrent writers, all of whose writes meet.
-//!
-//! Comparable: all four end with every value readable. Ours merges one delta per
-//! writer, the peers one state per writer, each with one value in it. The limit is
-//! a bare table from writer to value.
+//! Registers: written by one writer, and by many whose writes all meet.
 
-use crate::contestant::{dson as dots, ours};
-use crate::row::{Row, Target};
-use crate::workload::numbers;
-use crate::{Job, Who};
-use crdt_core::{Causal, Merge, MvRegister};
-use crdt_kit::{Crdt, MVRegister};
-use crdts::{CmRDT, CvRDT, MVReg};
-use dson::{CausalDotStore, Identifier, MvReg};
-use hashbrown::HashMap;
+use super::QUICK;
+use crate::contestant::{crdt_kit::Kit, crdts, dson::Dson, ours};
+use crate::measure::{deltas, each, edits};
+use crate::replica::{Deltas, Replica};
+use crate::workload::{numbers, wall_ms};
+use crate::{Job, Row};
+use crdt_core::{LwwRegister, MvRegister};
 
-static TWO: Row = Row::time("register/2", "multi-value register, 2 concurrent writers, per writer", Target::BestPeer);
-static HUNDRED: Row = Row::time("register/100", "the same, 100 writers", Target::BestPeer);
-static THOUSAND: Row = Row::time("register/1000", "the same, 1 000 writers", Target::BestPeer);
+static LAST_WRITER: Row = Row::time("register/last_writer", "last-writer register alone: write");
+static WRITE: Row = Row::time("register/write", "multi-value register: write");
+static DELTA: Row = Row::time("register/delta", "multi-value register: merge a write");
+static TWO: Row = Row::time("register/2", "multi-value register: merge 2 concurrent writes, each");
+static HUNDRED: Row = Row::time("register/100", "multi-value register: merge 100 concurrent writes, each");
+
+const WRITES: usize = 10_000;
+
+type Ours = ours::Ours<MvRegister<u64>>;
+type Operations = crdts::Crdts<::crdts::MVReg<u64, u64>>;
+type States = Kit<crdt_kit::MVRegister<u64>>;
+type Dots = Dson<dson::MvReg>;
 
 pub fn jobs() -> Vec<Job> {
-    [(&TWO, 2), (&HUNDRED, 100), (&THOUSAND, 1_000)]
-        .into_iter()
-        .flat_map(|(row, writers)| merge(row, writers))
-        .collect()
+    let mut jobs = Vec::new();
+    each!(jobs, R in [ours::Alone<LwwRegister<u64>>, crdts::LastWriter, Kit<crdt_kit::LWWRegister<u64>>] => {
+        edits(&LAST_WRITER, QUICK, || (R::new(1), (0..).map(wall_ms).zip(numbers(1, QUICK)).collect()))
+    });
+    each!(jobs, R in [Ours, Operations, States, Dots] => edits(&WRITE, WRITES, || (R::of(&[0]), numbers(1, WRITES))));
+    each!(jobs, R in [Ours, Operations, States, Dots] => deltas(&DELTA, WRITES, || (R::of(&[0]), numbers(1, WRITES))));
+    for (row, writers) in [(&TWO, 2), (&HUNDRED, 100)] {
+        each!(jobs, R in [Ours, Operations, States, Dots] => concurrent::<R>(row, writers));
+    }
+    jobs
 }
 
-/// A few writers make a merge too short to time alone: many registers do it in one run.
-fn registers(writers: usize) -> usize {
-    (2_000 / writers).max(1)
-}
-
-/// As many empty states as registers take part.
-fn empty<T: Default>(writers: usize) -> Vec<T> {
-    (0..registers(writers)).map(|_| T::default()).collect()
-}
-
-fn merge(row: &'static Row, writers: usize) -> Vec<Job> {
-    let units = registers(writers) * writers;
-    let values = move || numbers(1, writers).into_iter().zip(1..);
-    vec![
-        Job::time(
-            row,
-            Who::Ours,
-            units,
-            move || {
-                let write = |(value, writer)| {
-                    let mut register = Causal::<MvRegister<u64>>::new();
-                    register.edit(&mut ours::writer(writer), |register| register.write(value)).0
-                };
-                values().map(write).collect::<Vec<_>>()
-            },
-            move |_| empty::<Causal<MvRegister<u64>>>(writers),
-            |deltas, registers| {
-                for register in registers {
-                    deltas.iter().for_each(|delta| assert!(register.merge(delta)));
-                }
-            },
-        ),
-        Job::time(
-            row,
-            Who::Hashbrown,
-            units,
-            move || values().collect::<Vec<_>>(),
-            move |_| empty::<HashMap<u64, u64>>(writers),
-            |values, tables| {
-                for table in tables {
-                    for (value, writer) in values {
-                        table.insert(*writer, *value);
-                    }
-                }
-            },
-        ),
-        Job::time(
-            row,
-            Who::Crdts,
-            units,
-            move || {
-                let write = |(value, writer)| {
-                    let mut register = MVReg::new();
-                    register.apply(register.write(value, register.read_ctx().derive_add_ctx(writer)));
-                    register
-                };
-                values().map(write).collect::<Vec<MVReg<u64, u64>>>()
-            },
-            move |states| {
-                let registers = empty::<MVReg<u64, u64>>(writers);
-                registers.into_iter().map(|register| (register, states.clone())).collect::<Vec<_>>()
-            },
-            |_, registers| {
-                for (register, states) in registers {
-                    states.drain(..).for_each(|state| register.merge(state));
-                }
-            },
-        ),
-        Job::time(
-            row,
-            Who::CrdtKit,
-            units,
-            move || {
-                let write = |(value, writer)| {
-                    let mut register = MVRegister::new(writer);
-                    register.set(value);
-                    register
-                };
-                values().map(write).collect::<Vec<MVRegister<u64>>>()
-            },
-            move |_| (0..registers(writers)).map(|_| MVRegister::new(0)).collect::<Vec<_>>(),
-            |states, registers| {
-                for register in registers {
-                    states.iter().for_each(|state| register.merge(state));
-                }
-            },
-        ),
-        Job::time(
-            row,
-            Who::Dson,
-            units,
-            move || {
-                let write = |(value, writer): (u64, u64)| {
-                    let id = Identifier::new(0, writer as u16);
-                    MvReg::default().write(value.into(), &dson::CausalContext::new(), id)
-                };
-                values().map(write).collect::<Vec<CausalDotStore<MvReg>>>()
-            },
-            move |states| {
-                let registers = empty::<CausalDotStore<MvReg>>(writers);
-                registers.into_iter().map(|register| (register, states.clone())).collect::<Vec<_>>()
-            },
-            |_, registers| {
-                for (register, states) in registers {
-                    states.drain(..).for_each(|state| dots::join(register, state));
-                }
-            },
-        ),
-    ]
+/// A few writers make a merge too short to time alone, so many registers do it in one run.
+fn concurrent<R: Deltas<Edit = u64>>(row: &'static Row, writers: u64) -> Job {
+    const MERGES: u64 = 2_000;
+    Job::time(
+        row,
+        R::WHO,
+        MERGES as usize,
+        move || Vec::from_iter((1..=writers).map(|id| Some(R::new(id).delta(&id)))),
+        move |deltas| Vec::from_iter((0..MERGES / writers).map(|_| (R::new(999), deltas.clone()))),
+        |_, registers| {
+            for (register, deltas) in registers {
+                deltas.iter_mut().for_each(|delta| register.apply(delta));
+            }
+        },
+    )
 }

@@ -3,7 +3,7 @@
 //!
 //! Time goes in rounds of ten milliseconds: whatever is sent in one arrives in the next, and each disk is quick.
 
-use crate::row::{Row, Target::*};
+use crate::row::{Row, Unit};
 use crate::workload::Random;
 use crate::{Job, Who};
 use crdt_core::{OrSet, ReplicaId};
@@ -17,36 +17,38 @@ const FORMING: usize = 90;
 /// Pairs that drift apart.
 const PAIRS: u64 = 400;
 
-macro_rules! shapes {
-    ($($pairs:ident: $rounds:ident $redundancy:ident $name:literal $work:literal $soonest:expr, $often:expr;)+) => {
-        $(
-            static $rounds: Row = Row::count(concat!("sync/rounds-", $name), concat!("15 replicas, ", $work, ": rounds until all have an edit, the slowest"), $soonest);
-            static $redundancy: Row = Row::ratio(concat!("sync/redundancy-", $name), "the same: records that came ÷ records that had to, from the first link on", $often);
-        )+
+/// Which replicas are linked.
+type Shape = fn() -> Vec<(usize, usize)>;
 
-        fn shape_jobs() -> Vec<Job> {
-            vec![$(
-                Job::count(&$rounds, Who::Ours, || spread($pairs()).0),
-                Job::count(&$redundancy, Who::Ours, || spread($pairs()).1),
-            )+]
-        }
+const SHAPES: [(Shape, &str, &str); 5] = [
+    (star, "star", "all linked to one"),
+    (tree, "tree", "a tree of two branches each"),
+    (line, "line", "each linked to the next"),
+    (ring, "ring", "a line whose ends meet"),
+    (mesh, "mesh", "four links each"),
+];
+
+fn shape_jobs() -> Vec<Job> {
+    let both = |(pairs, name, shape): (Shape, &str, &str)| {
+        let row = |kind, work, unit| {
+            &*Row::kept(format!("sync/{kind}-{name}"), format!("15 replicas, {shape}: {work}"), unit)
+        };
+        let rounds = row("rounds", "rounds until all have an edit, the slowest", Unit::Count);
+        let redundancy =
+            row("redundancy", "records that came ÷ records that had to, from the first link on", Unit::Ratio);
+        [
+            Job::count(rounds, Who::Ours, move || spread(pairs()).0),
+            Job::count(redundancy, Who::Ours, move || spread(pairs()).1),
+        ]
     };
-}
-
-shapes! {
-    star: ROUNDS_STAR REDUNDANCY_STAR "star" "all linked to one" AtMost(2.0), AtMost(1.05);
-    tree: ROUNDS_TREE REDUNDANCY_TREE "tree" "a tree of two branches each" AtMost(6.0), AtMost(1.05);
-    line: ROUNDS_LINE REDUNDANCY_LINE "line" "each linked to the next" AtMost(14.0), AtMost(1.05);
-    ring: ROUNDS_RING REDUNDANCY_RING "ring" "a line whose ends meet" Open, Open;
-    mesh: ROUNDS_MESH REDUNDANCY_MESH "mesh" "four links each" Open, AtMost(3.3);
+    SHAPES.into_iter().flat_map(both).collect()
 }
 
 static TRIPS: Row = Row::count(
     "sync/round-trips-p50",
     "a repair when a link comes up, each side up to 20 edits ahead: round trips until both have committed, median of 400",
-    AtMost(1.5),
 );
-static TRIPS_P99: Row = Row::count("sync/round-trips-p99", "the same, of a hundred the slowest but one", AtMost(3.0));
+static TRIPS_P99: Row = Row::count("sync/round-trips-p99", "the same, of a hundred the slowest but one");
 
 fn star() -> Vec<(usize, usize)> {
     (1..REPLICAS).map(|leaf| (0, leaf)).collect()

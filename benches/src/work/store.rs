@@ -1,6 +1,6 @@
 //! What it costs to verify a whole store when it is opened. The file is in the system's cache.
 
-use crate::row::{Row, Target::Open};
+use crate::row::Row;
 use crate::workload::names;
 use crate::{Job, Who};
 use crdt_core::OrSet;
@@ -11,8 +11,8 @@ use std::path::PathBuf;
 const ENTRIES: usize = 100_000;
 
 static VERIFY: Row =
-    Row::time("store/verify", "read a store of 10⁵ strings and verify its pages, rows and sum, per entry", Open);
-static OPEN: Row = Row::time("store/open", "the same, and build the state from the rows", Open);
+    Row::time("store/verify", "read a store of 10⁵ strings and verify its pages, rows and sum, per entry");
+static OPEN: Row = Row::time("store/open", "the same, and build the state from the rows");
 
 pub fn jobs() -> Vec<Job> {
     let load = |file: &File| RedbStorage::open(&file.0).and_then(|mut store| store.load()).expect("an intact store");

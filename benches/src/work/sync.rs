@@ -1,7 +1,8 @@
 //! Two replicas that drifted apart become equal again.
 
+use super::curve::SIZES;
 use crate::contestant::sync::{Automerge, Crdts, Dson, Linked, Loro, Ours, Two, Yrs};
-use crate::row::{Row, Target::*};
+use crate::row::Row;
 use crate::workload::names;
 use crate::{Job, Who};
 use crdt_core::{Dot, DotSet, ReplicaId};
@@ -11,49 +12,20 @@ use std::cell::RefCell;
 const SHARED: usize = 100_000;
 
 static TEN: Row =
-    Row::ratio("sync/ten-new", "10⁵ strings of 16 B, 10 new on each side, first contact: bytes ÷ payload", AtMost(1.9));
-static THOUSAND: Row = Row::ratio("sync/thousand-new", "the same, 1 000 new on each side", AtMost(1.15));
+    Row::ratio("sync/ten-new", "10⁵ strings of 16 B, 10 new on each side, first contact: bytes ÷ payload");
+static THOUSAND: Row = Row::ratio("sync/thousand-new", "the same, 1 000 new on each side");
 static KNOWN: Row = Row::ratio(
     "sync/ten-new-ids-known",
     "the same, 10 new, on a link that is up and knows all ids: what was pushed is lost, a repair brings it",
-    AtMost(1.4),
 );
-static DELETED: Row = Row::ratio(
-    "sync/ten-new-after-deletions",
-    "the same, 10 new, after a tenth was deleted",
-    TimesRow(1.05, "sync/ten-new"),
-);
-static EQUAL: Row = Row::bytes("sync/equal", "finding out that both are equal, on a link that is up", Open);
-static CPU: Row = Row::time("sync/cpu", "10⁵ strings, 10 new on each side: both sides' work", BestPeer);
-static CPU_LARGE: Row = Row::time("sync/cpu-large", "the same, 10⁶ strings", TimesRow(2.0, "sync/cpu"));
-static PASS_ON: Row = Row::time(
-    "sync/pass-on",
-    "10⁵ strings on a link that is up, one more: both sides' work until the peer has it",
-    Open,
-);
-static UPKEEP: Row = Row::time("sync/sketch-upkeep", "one dot into or out of the sketch that is kept", Open);
-static DECODE: Row = Row::time("sync/sketch-decode", "1 000 differences out of 1 500 cells", Open);
-
-/// A row for each size; the first says what flat is measured against.
-macro_rules! curve {
-    ($row:ident, $name:literal, $work:literal, $times:literal) => {
-        [
-            (1_000, Row::$row(concat!($name, "/1000"), concat!($work, " 10³"), Open)),
-            (10_000, curve!($row, $name, "/10000", $work, " 10⁴", $times)),
-            (100_000, curve!($row, $name, "/100000", $work, " 10⁵", $times)),
-            (1_000_000, curve!($row, $name, "/1000000", $work, " 10⁶", $times)),
-        ]
-    };
-    ($row:ident, $name:literal, $size:literal, $work:literal, $words:literal, $times:literal) => {
-        Row::$row(concat!($name, $size), concat!($work, $words), TimesRow($times, concat!($name, "/1000")))
-    };
-}
-
-static CURVE_CPU: [(usize, Row); 4] =
-    curve!(time, "curve/sync-cpu", "10 new strings on each side, both sides' work until equal, set of", 2.0);
-/// Counters and counts grow by a byte now and then.
-static CURVE_BYTES: [(usize, Row); 4] =
-    curve!(ratio, "curve/sync-bytes", "10 new strings on each side, first contact: bytes ÷ payload, set of", 1.1);
+static DELETED: Row = Row::ratio("sync/ten-new-after-deletions", "the same, 10 new, after a tenth was deleted");
+static EQUAL: Row = Row::bytes("sync/equal", "finding out that both are equal, on a link that is up");
+static CPU: Row = Row::time("sync/cpu", "10⁵ strings, 10 new on each side: both sides' work");
+static CPU_SMALL: Row = Row::time("sync/cpu-small", "10³ strings, 10 new on each side: both sides' work");
+static PASS_ON: Row =
+    Row::time("sync/pass-on", "10⁵ strings on a link that is up, one more: both sides' work until the peer has it");
+static UPKEEP: Row = Row::time("sync/sketch-upkeep", "one dot into or out of the sketch that is kept");
+static DECODE: Row = Row::time("sync/sketch-decode", "1 000 differences out of 1 500 cells");
 
 /// Bytes of meeting after each side added `alone`, over the bytes of those.
 fn ratio<T: Two>(alone: usize, deleted: usize) -> f64 {
@@ -87,23 +59,13 @@ fn ratio_where_ids_are_known(alone: usize) -> f64 {
     two.repair() as f64 / (2 * 16 * alone) as f64
 }
 
-/// What a fixed difference costs in states of 10³ to 10⁶.
+/// What a fixed difference costs in states of 10³ and 10⁶.
 fn curves() -> Vec<Job> {
-    let bytes = CURVE_BYTES.iter().flat_map(|(size, row)| {
-        [
-            Job::count(row, Who::Ours, || ratio_among::<Ours>(*size, 10, 0)),
-            Job::count(row, Who::Yrs, || ratio_among::<Yrs>(*size, 10, 0)),
-        ]
-    });
-    let work = CURVE_CPU.iter().flat_map(|(size, row)| {
-        let mut jobs = vec![cpu::<Ours>(row, Who::Ours, *size), cpu::<Yrs>(row, Who::Yrs, *size)];
-        // It takes seconds for each exchange of a million.
-        if *size < 1_000_000 {
-            jobs.push(cpu::<Loro>(row, Who::Loro, *size));
-        }
-        jobs
-    });
-    bytes.chain(work).collect()
+    let bytes = Row::ratio("curve/sync-bytes", "first contact of two sets with 10 new strings each, bytes ÷ payload");
+    let bytes =
+        bytes.at_sizes(SIZES).map(|(row, size)| Job::count(row, Who::Ours, move || ratio_among::<Ours>(size, 10, 0)));
+    let work = Row::time("curve/sync-cpu", "the same, both sides' work").at_sizes(SIZES);
+    bytes.into_iter().chain(work.map(|(row, size)| cpu::<Ours>(row, Who::Ours, size))).collect()
 }
 
 /// The work of both sides from meeting to being equal.
@@ -194,7 +156,9 @@ pub fn jobs() -> Vec<Job> {
         cpu::<Yrs>(&CPU, Who::Yrs, SHARED),
         cpu::<Loro>(&CPU, Who::Loro, SHARED),
         cpu::<Automerge>(&CPU, Who::Automerge, SHARED),
-        cpu::<Ours>(&CPU_LARGE, Who::Ours, 10 * SHARED),
+        cpu::<Ours>(&CPU_SMALL, Who::Ours, 1_000),
+        cpu::<Yrs>(&CPU_SMALL, Who::Yrs, 1_000),
+        cpu::<Loro>(&CPU_SMALL, Who::Loro, 1_000),
         pass_on::<Ours>(Who::Ours),
         pass_on::<Yrs>(Who::Yrs),
         pass_on::<Loro>(Who::Loro),

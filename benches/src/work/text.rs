@@ -2,11 +2,10 @@
 //!
 //! Each patch is an edit of its own. crdt-core and cola make what they would send with each edit, and the others do so
 //! only in the rows about bytes. diamond-types, loro and automerge save their history and compress it. loro puts off most
-//! of loading until an edit needs it, so that row includes one edit.
+//! of loading until an edit needs it, so that row includes one edit. The row about merging from bytes takes the first 10³ edits.
 
 use crate::allocation::bytes_kept;
 use crate::contestant::text::{Automerge, ColaEdit, Diamond, Editor, Loro, Ours, Yrs, linked};
-use crate::row::Target::{self, AtMost, BestPeer, Open, TimesPeer, TimesPeerIn, TimesRow};
 use crate::row::Unit;
 use crate::trace::{self, Patch, Trace};
 use crate::work::{REDUCED, SIZE};
@@ -18,85 +17,59 @@ use std::env;
 use std::hint::black_box;
 use std::io::Read as _;
 
-static PASTE: Row = Row::time("text/paste", "paste 10⁶ characters", TimesPeer(2.0, Who::DiamondTypes));
-static PASTE_SENT: Row = Row::ratio("text/paste-sent", "its frames, over the text", AtMost(1.01));
-static STATES: Row = Row::time(
-    "text/merge-states",
-    "merge the texts of the two longest traces, as states",
-    TimesRow(0.5, "text/merge-deltas"),
-);
-static DELTAS: Row = Row::time("text/merge-deltas", "the same by the deltas of the shorter", Open);
+static PASTE: Row = Row::time("text/paste", "paste 10⁶ characters");
+static PASTE_SENT: Row = Row::ratio("text/paste-sent", "its frames, over the text");
+static STATES: Row = Row::time("text/merge-states", "merge the texts of the two longest traces, as states");
+static DELTAS: Row = Row::time("text/merge-deltas", "the same by the deltas of the shorter");
 
 /// The edits of one writer, and their rows. Jobs share them until the program ends.
 struct Session {
     patches: Vec<Patch>,
     end: &'static str,
     len: usize,
-    edit: Row,
-    merge: Row,
-    receive: Row,
-    sent: Row,
-    frame: Row,
-    typed_on: Row,
-    logged: Row,
-    repair: Row,
-    saved: Row,
-    deflated: Row,
-    load: Row,
-    loaded: Row,
-    typed: Row,
+    edit: &'static Row,
+    merge: &'static Row,
+    receive: &'static Row,
+    sent: &'static Row,
+    frame: &'static Row,
+    typed_on: &'static Row,
+    logged: &'static Row,
+    repair: &'static Row,
+    saved: &'static Row,
+    deflated: &'static Row,
+    load: &'static Row,
+    loaded: &'static Row,
+    typed: &'static Row,
 }
 
 fn keep<T>(value: T) -> &'static T {
     Box::leak(Box::new(value))
 }
 
-fn row(trace: &Trace, name: &str, work: &str, unit: Unit, target: Target) -> Row {
-    let (name, work) = (format!("text/{}/{name}", trace.name), format!("{}: {work}", trace.name));
-    Row { name: name.leak(), work: work.leak(), unit, target }
+fn row(trace: &Trace, name: &str, work: &str, unit: Unit) -> &'static Row {
+    Row::kept(format!("text/{}/{name}", trace.name), format!("{}: {work}", trace.name), unit)
 }
 
 impl Session {
     fn of(trace: &'static Trace) -> &'static Self {
-        let row = |name, work, unit, target| row(trace, name, work, unit, target);
-        let len = trace.end.chars().count();
-        // Most libraries publish their figures for this trace, and it has a higher bar.
-        let size = if trace.name == "automerge-paper" { 1.25 } else { 1.55 };
-        let edit = row("edit", "one edit", Unit::Time, TimesPeer(2.0, Who::DiamondTypes));
-        let sent = row("sent", "bytes of a typed letter alone", Unit::Bytes, TimesPeer(1.0, Who::Loro));
-        let logged = row("repair-logged", "repair of 10³ removed characters", Unit::Bytes, Open);
+        let row = |name, work, unit| row(trace, name, work, unit);
         keep(Self {
             patches: trace.patches().cloned().collect(),
             end: &trace.end,
-            len,
-            merge: row("merge", "merge its delta", Unit::Time, TimesRow(2.0, edit.name)),
-            edit,
-            receive: row("receive", "merge it from bytes, first 10³ edits", Unit::Time, Open),
-            frame: row("frame", "its whole frame on a stream", Unit::Bytes, TimesPeerIn(1.35, Who::Yrs, sent.name)),
-            typed_on: row(
-                "frame-typed-on",
-                "the same, right behind the letter before",
-                Unit::Bytes,
-                TimesPeerIn(1.35, Who::Yrs, sent.name),
-            ),
-            sent,
-            repair: row("repair", "the same without a log", Unit::Bytes, TimesRow(2.0, logged.name)),
-            logged,
-            saved: row("saved", "saved bytes, over the text", Unit::Ratio, AtMost(size)),
-            deflated: row("deflated", "saved bytes after deflate", Unit::Bytes, BestPeer),
-            load: row("load", "load, and edit once", Unit::Time, TimesPeer(1.0, Who::DiamondTypes)),
-            loaded: row(
-                "memory-loaded",
-                "memory per character after that",
-                Unit::Bytes,
-                TimesPeer(0.5, Who::DiamondTypes),
-            ),
-            typed: row(
-                "memory-typed",
-                "memory per character after typing",
-                Unit::Bytes,
-                TimesPeer(1.0, Who::DiamondTypes),
-            ),
+            len: trace.end.chars().count(),
+            edit: row("edit", "edit", Unit::Time),
+            merge: row("merge", "merge an edit", Unit::Time),
+            receive: row("receive", "merge an edit from bytes", Unit::Time),
+            sent: row("sent", "an encoded letter", Unit::Bytes),
+            frame: row("frame", "its whole frame on a stream", Unit::Bytes),
+            typed_on: row("frame-typed-on", "the same, right behind the letter before", Unit::Bytes),
+            logged: row("repair-logged", "repair of 10³ removed characters", Unit::Bytes),
+            repair: row("repair", "the same without a log", Unit::Bytes),
+            saved: row("saved", "saved ÷ text", Unit::Ratio),
+            deflated: row("deflated", "saved, after deflate", Unit::Bytes),
+            load: row("load", "load, and edit once", Unit::Time),
+            loaded: row("memory-loaded", "memory per character, loaded", Unit::Bytes),
+            typed: row("memory-typed", "memory per character, typed", Unit::Bytes),
         })
     }
 
@@ -133,9 +106,9 @@ impl Session {
             sent
         };
         [
-            marked(Job::time(&self.edit, E::WHO, patches.len(), || (), |()| E::new(1), edit)),
-            Job::time(&self.receive, E::WHO, few.len(), checked, |_| E::new(2), receive),
-            marked(Job::count(&self.sent, E::WHO, keystroke)),
+            marked(Job::time(self.edit, E::WHO, patches.len(), || (), |()| E::new(1), edit)),
+            Job::time(self.receive, E::WHO, few.len(), checked, |_| E::new(2), receive),
+            marked(Job::count(self.sent, E::WHO, keystroke)),
         ]
     }
 
@@ -154,11 +127,11 @@ impl Session {
         };
         let loaded = move |bytes: &[u8]| bytes_kept(|| load(bytes)) as f64 / self.len as f64;
         [
-            Job::count(&self.saved, E::WHO, move || typed.0.len() as f64 / self.end.len() as f64),
-            Job::count(&self.deflated, E::WHO, move || deflated_len(&typed.0) as f64),
-            Job::time(&self.load, E::WHO, 1, move || &typed.0, |_| (), move |bytes, ()| load(bytes)),
-            Job::count(&self.loaded, E::WHO, move || loaded(&typed.0)),
-            Job::count(&self.typed, E::WHO, move || typed.1 as f64 / self.len as f64),
+            Job::count(self.saved, E::WHO, move || typed.0.len() as f64 / self.end.len() as f64),
+            Job::count(self.deflated, E::WHO, move || deflated_len(&typed.0) as f64),
+            Job::time(self.load, E::WHO, 1, move || &typed.0, |_| (), move |bytes, ()| load(bytes)),
+            Job::count(self.loaded, E::WHO, move || loaded(&typed.0)),
+            Job::count(self.typed, E::WHO, move || typed.1 as f64 / self.len as f64),
         ]
     }
 
@@ -173,8 +146,8 @@ impl Session {
         };
         let merge = |made: &Vec<ColaEdit>, to: &mut cola::Replica| made.iter().for_each(|edit| edit.merge_into(to));
         [
-            Job::time(&self.edit, Who::Cola, edits, || (), move |()| new(), edit),
-            Job::time(&self.merge, Who::Cola, edits, made, move |_| new().fork(2), merge),
+            Job::time(self.edit, Who::Cola, edits, || (), move |()| new(), edit).doing_less(),
+            Job::time(self.merge, Who::Cola, edits, made, move |_| new().fork(2), merge).doing_less(),
         ]
     }
 
@@ -186,12 +159,12 @@ impl Session {
         let removal = move || (self.len / 2, 1_000.min(self.len / 2), String::new());
         [
             self.cola().into(),
-            vec![merging(&self.merge, self.patches.len(), move || (self.deltas(1).0, Causal::new()))],
+            vec![merging(self.merge, self.patches.len(), move || (self.deltas(1).0, Causal::new()))],
             self.edits::<Ours>().into(),
-            vec![Job::count(&self.frame, Who::Ours, move || linked::frame_bytes(&self.patches, false))],
-            vec![Job::count(&self.typed_on, Who::Ours, move || linked::frame_bytes(&self.patches, true))],
-            vec![Job::count(&self.logged, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), true))],
-            vec![Job::count(&self.repair, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), false))],
+            vec![Job::count(self.frame, Who::Ours, move || linked::frame_bytes(&self.patches, false))],
+            vec![Job::count(self.typed_on, Who::Ours, move || linked::frame_bytes(&self.patches, true))],
+            vec![Job::count(self.logged, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), true))],
+            vec![Job::count(self.repair, Who::Ours, move || linked::repair_bytes(&self.patches, removal(), false))],
             self.states::<Ours>().into(),
             self.both::<Diamond>(),
             self.both::<Yrs>(),
@@ -244,8 +217,7 @@ pub fn jobs() -> Vec<Job> {
     let mut sessions: Vec<_> = traces.iter().filter(|trace| trace.is_sequential()).map(Session::of).collect();
     let mut jobs: Vec<Job> = sessions.iter().flat_map(|session| session.jobs()).collect();
     for trace in traces.iter().filter(|trace| !trace.is_sequential()) {
-        let target = if trace.is_exact { TimesPeer(0.1, Who::DiamondTypes) } else { Open };
-        let all = keep(row(trace, "merge-all", "merge the edits of all writers", Unit::Time, target));
+        let all = row(trace, "merge-all", "merge the edits of all writers", Unit::Time);
         // Without the ids of its writers, diamond-types finds positions beyond the end of the text, and panics.
         if trace.is_exact {
             jobs.push(Job::time(all, Who::DiamondTypes, 1, || trace.to_oplog(), |_| (), |log, ()| log.checkout_tip()));
