@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Two functions are alike by the runs of so many bytes, and of so many opcodes, that both have.
 const PIECE_BYTES: usize = 4;
-const PIECE_OPCODES: usize = 10;
+const PIECE_OPCODES: usize = 6;
 
 /// Returns the indexes of `bodies` in that order. Those in `first` come before all others.
 pub(crate) fn by_likeness(bodies: &[(&[u8], Vec<u8>)], first: &[usize]) -> Vec<usize> {
@@ -26,7 +26,7 @@ pub(crate) fn by_likeness(bodies: &[(&[u8], Vec<u8>)], first: &[usize]) -> Vec<u
             let next = left.remove(at);
             order.push(next);
             // What lies further back counts less, and so does a piece that many have.
-            likeness.iter_mut().for_each(|likeness| *likeness -= *likeness / 8);
+            likeness.iter_mut().for_each(|likeness| *likeness -= *likeness / 5);
             for holders in pieces[next].iter().map(|piece| &holders[piece]) {
                 let weight = (1 << 24) / holders.len().isqrt() as u64;
                 holders.iter().for_each(|&holder| likeness[holder] += weight);
