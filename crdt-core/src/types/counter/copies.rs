@@ -26,7 +26,7 @@ impl Copies {
     }
 
     pub(super) fn len(&self) -> usize {
-        self.0.iter().count()
+        self.0.len()
     }
 }
 
