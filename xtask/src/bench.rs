@@ -10,8 +10,8 @@
 //!
 //! `cargo xtask bench scale`: many replicas, documents and nodes, for `docs/scale.md`.
 //!
-//! `cargo xtask bench web [filter]`: the same for the browser package, as it was built last by `cargo xtask wasm`, beside
-//! its peers in one Node process. The peers are pinned in `benches/web`, so that the package itself stays free of them.
+//! `cargo xtask bench web [TRACE]`: the public workloads B1 to B4 with the package, as it was built last by `cargo xtask wasm`,
+//! beside its peers in Node. The peers are pinned in `benches/web`, so that the package itself stays free of them.
 //!
 //! `cargo xtask bench parallel`: what threads gain in `merge_all`.
 //!
@@ -34,7 +34,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if let [first, rest @ ..] = arguments
         && first == "web"
     {
-        return run::run(&mut web("bench.mjs", rest)?);
+        return bundled("workloads", &absolute(rest));
     }
     if let [first, rest @ ..] = arguments
         && first == "relay"
@@ -49,8 +49,7 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if let [first, rest @ ..] = arguments
         && first == "json"
     {
-        let files = rest.iter().flat_map(std::path::absolute).map(|file| file.display().to_string());
-        return bundled("json", &Vec::from_iter(files));
+        return bundled("json", &absolute(rest));
     }
     if let [first, rest @ ..] = arguments
         && first == "journeys"
@@ -84,20 +83,23 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
 }
 
 fn journeys(trace: &[String]) -> Outcome {
-    let mut measure = web("node_modules/.cache/journeys.mjs", &[])?;
-    for script in ["types", "bundle"] {
-        run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", script]))?;
-    }
-    let trace = trace.iter().flat_map(std::path::absolute);
-    run::run(measure.args(trace).env("CHROME", crate::web::chromium()?))?;
+    run::run(bundle("journeys", &absolute(trace))?.env("CHROME", crate::web::chromium()?))?;
     figures::write()
 }
 
-/// Runs the program in this folder of `benches/web`.
+fn absolute(files: &[String]) -> Vec<String> {
+    files.iter().flat_map(std::path::absolute).map(|file| file.display().to_string()).collect()
+}
+
 fn bundled(name: &str, arguments: &[String]) -> Outcome {
-    let mut measure = web(&format!("node_modules/.cache/{name}.mjs"), arguments)?;
-    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", &format!("bundle:{name}")]))?;
-    run::run(&mut measure)
+    run::run(&mut bundle(name, arguments)?)
+}
+
+/// Builds the program in this folder of `benches/web`, and returns the command that runs it.
+fn bundle(name: &str, arguments: &[String]) -> Result<Command, Failure> {
+    let measure = web(&format!("node_modules/.cache/{name}.mjs"), arguments)?;
+    run::run(wasm::npm(&run::root().join("benches/web")).args(["run", "--silent", "bundle"]).env("BENCH", name))?;
+    Ok(measure)
 }
 
 /// A program of the benches.

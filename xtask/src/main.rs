@@ -60,7 +60,7 @@ usage: cargo xtask COMMAND
   bench server [OPTIONS]         what the relay costs, beside Hocuspocus
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures
   bench rich                     hard pairs of edits, and keystrokes, in ProseMirror beside its other bindings
-  bench web [filter]             the browser package, as it was built last, beside its peers in Node
+  bench web [TRACE]              the public workloads B1 to B4 in Node, beside Yjs, Loro and Automerge
   bench json [file]              writing and loading a file of JSON in Node, beside Yjs
   bench tree [nodes]             creating, moving and loading the nodes of a tree in Node, beside Loro
   bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs
