@@ -10,6 +10,7 @@ mod ahead;
 mod bench;
 mod builds;
 mod costs;
+mod counts;
 mod demo;
 mod dist;
 mod engine;
@@ -66,6 +67,7 @@ usage: cargo xtask COMMAND
   bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs
   bench traces FOLDER            replay recorded editing with Text, and check the texts
   bench --readme                 write the newest stored figures into the README
+  counts [--write]               hold the instructions of the basic operations against the stored counts, or store them
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
   soak [filter] [--minutes N]    the long checks: laws, schedules, models, the storm, fuzzing, seeded faults (hours)
@@ -102,6 +104,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "test" => test::test(rest),
         "engine" => engine::engine(rest),
         "bench" => bench::bench(rest),
+        "counts" => counts::counts(rest),
         "costs" => costs::costs(rest),
         "fuzz" => fuzz::fuzz(rest),
         "soak" => soak::soak(rest),

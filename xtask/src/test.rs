@@ -92,6 +92,7 @@ fn steps(programs: Programs) -> Vec<Step> {
         Step::new("new user: product surface", new_user::product_surface).ahead(),
         Step::new("new user: misuse", new_user::misuse).ahead(),
         Step::new("fuzz: seeds", seeds).ahead(),
+        Step::new("instruction counts", crate::counts::check).ahead().optional(),
         Step::new("features", builds::without_features).ahead(),
         Step::new("other targets", builds::other_targets).ahead(),
         Step::new("oldest compiler", || builds::oldest_compiler("--features=drive,redb")).ahead().optional(),
@@ -103,7 +104,7 @@ fn steps(programs: Programs) -> Vec<Step> {
 
 fn format() -> Result<Verdict, Failure> {
     run::run(&mut run::cargo(["fmt", "--all", "--check"]))?;
-    for outside in ["benches", "fuzz", "xtask/api"] {
+    for outside in ["benches", "fuzz", "xtask/api", "xtask/counts"] {
         let manifest = format!("{outside}/Cargo.toml");
         run::run(&mut run::cargo(["fmt", "--check", "--manifest-path", &manifest]))?;
     }
@@ -118,7 +119,9 @@ fn format() -> Result<Verdict, Failure> {
 fn lints() -> Result<Verdict, Failure> {
     let mut all = run::cargo(["clippy", "--locked", "--workspace", "--all-targets", "--all-features"]);
     run::run(builds::apart(&mut all).args(["--", "-Dwarnings"]))?;
-    run::run(run::cargo_of_tool("api", "clippy").args(["--", "-Dwarnings"]))?;
+    for tool in ["api", "counts"] {
+        run::run(run::cargo_of_tool(tool, "clippy").args(["--", "-Dwarnings"]))?;
+    }
     Ok(Verdict::Passed)
 }
 
