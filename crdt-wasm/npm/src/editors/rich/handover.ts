@@ -17,7 +17,14 @@ export const handOverOf =
   (flow: string, news: readonly Token[], handovers: readonly Handover[]): NonNullable<Draft["handOver"]> =>
   (stored, places) => {
     const rewrite = (action: number, at: number | undefined, { attrs }: Token, keys: readonly string[]) => {
-      if (at !== undefined) stored.set(action, flow, at + 1, 0, keys.map((key) => [key, get(attrs, key)]));
+      if (at !== undefined)
+        stored.set(
+          action,
+          flow,
+          at + 1,
+          0,
+          keys.map((key) => [key, get(attrs, key)]),
+        );
     };
     // The blocks that leave their lines, and new ones that take them.
     const [moved, arrived]: [Keys, Keys] = [new Map(), new Map()];
@@ -25,7 +32,13 @@ export const handOverOf =
       const [leaving, source] = [news.find(({ old }) => old === line), places.get(block.old?.id)];
       if (leaving === block || !places.has(line.id)) continue;
       if (leaving && source === undefined && keys.length > 0) arrived.set(block, keys);
-      if (leaving || block.old) rewrite(source === undefined && !arrived.has(block) ? REWRITE.renewed : REWRITE.fromNext, places.get(line.id), block, keys);
+      if (leaving || block.old)
+        rewrite(
+          source === undefined && !arrived.has(block) ? REWRITE.renewed : REWRITE.fromNext,
+          places.get(line.id),
+          block,
+          keys,
+        );
       if (keys.length > 0) rewrite(REWRITE.original, source, block, ["", ...keys]);
       if (leaving) moved.set(Object.assign(leaving, { old: undefined }), keys);
       block.old = line;

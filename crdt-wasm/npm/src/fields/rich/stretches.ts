@@ -23,7 +23,11 @@ function find<T>({ size }: Kind<T>, items: readonly T[], offset: number): [index
 /** What lies in a range. */
 export function within<T>(kind: Kind<T>, items: readonly T[], from: number, to: number): T[] {
   const parts: T[] = [];
-  for (let [index, start] = find(kind, items, from), item; Math.max(from, start) < to && (item = items[index++]); start += kind.size(item)) {
+  for (
+    let [index, start] = find(kind, items, from), item;
+    Math.max(from, start) < to && (item = items[index++]);
+    start += kind.size(item)
+  ) {
     parts.push(kind.cut(item, Math.max(0, from - start), Math.min(kind.size(item), to - start)));
   }
   return parts;
@@ -40,10 +44,25 @@ export function joined<T>(kind: Kind<T>, items: readonly T[]): T[] {
 }
 
 /** One array up to an offset, new items, and another array from an offset on. It is the first array if it reads the same. */
-export function spliced<T>(kind: Kind<T>, one: readonly T[], head: number, middle: readonly T[], other: readonly T[], tail: number): readonly T[] {
+export function spliced<T>(
+  kind: Kind<T>,
+  one: readonly T[],
+  head: number,
+  middle: readonly T[],
+  other: readonly T[],
+  tail: number,
+): readonly T[] {
   const [[from, start], [to, rest]] = [find(kind, one, head - 1), find(kind, other, tail)];
-  const near = joined(kind, within(kind, one, start, head).concat(middle, within(kind, other, tail, other[to] ? rest + kind.size(other[to]) : 0)));
+  const near = joined(
+    kind,
+    within(kind, one, start, head).concat(
+      middle,
+      within(kind, other, tail, other[to] ? rest + kind.size(other[to]) : 0),
+    ),
+  );
   const all = one.slice(0, from).concat(near, other.slice(to + 1));
   lastFound.set(all, [from, start]);
-  return all.length === one.length && (one === other || !other[to]) && equal(near, one.slice(from, from + near.length)) ? one : all;
+  return all.length === one.length && (one === other || !other[to]) && equal(near, one.slice(from, from + near.length))
+    ? one
+    : all;
 }
