@@ -7,7 +7,7 @@
 //!
 //! `--third-party` builds nothing, and writes anew whose code is in it.
 //!
-//! The glue is written by wasm-bindgen as a library, in a workspace of its own
+//! The glue is written with wasm-bindgen as a library, in a workspace of its own
 //! (`xtask/wasm-tools`): nothing has to be installed, the lock file pins it, and
 //! its crates never enter another build.
 
@@ -35,7 +35,7 @@ const COMPILER: [&str; 3] = [
     "-Clink-arg=--emit-relocs",
 ];
 
-/// What the build for pages adds. `crdt-wasm/SIZE.md` says what each of these saves.
+/// What the build for pages adds.
 const FOR_SIZE: [&str; 2] = [
     // Many small functions resemble each other, and compress better than few large ones.
     "-Cllvm-args=-inline-max-stacksize=16",

@@ -154,5 +154,5 @@ export function health(doc: number, steady: number, wall: number): Bytes;
 export function set_window(doc: number, writes: number): number;
 
 export function initSync(options: { module: unknown }): unknown;
-export default function init(options: { module_or_path: unknown }): Promise<unknown>;
+export default function init(options: { module: unknown }): Promise<unknown>;
 export function __wbg_reset_state(): void;

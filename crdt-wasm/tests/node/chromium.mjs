@@ -48,7 +48,7 @@ try {
     const told = await page.evaluate(async (at) => {
       const raw = await import("/raw.js");
       const { replay } = await import("/replay.mjs");
-      await raw.default({ module_or_path: "/crdt.wasm" });
+      await raw.default({ module: await WebAssembly.compileStreaming(fetch("/crdt.wasm")) });
       return replay(raw, await (await fetch(`/transcript/${at}`)).text());
     }, at);
     console.log(`Chromium ${browser.browser()?.version() ?? ""}: ${told.calls} calls, ${told.refused} refused, ${told.bytes} bytes and ${told.digests} digests alike`);

@@ -139,7 +139,7 @@ fn split<'w>(bytes: &'w [u8], operator: &Operator<'_>, next: Option<&Operator<'_
     use Operator::*;
     let whole = ((bytes, None), [].as_slice());
     let (head, column) = match operator {
-        I32Const { value: 1 } => return whole,
+        I32Const { value: -1 | 1 } => return whole,
         LocalGet { .. } | LocalSet { .. } | LocalTee { .. } => (1, Column::Locals),
         I32Const { .. } if matches!(next, Some(I32Add | I32Sub)) => (1, Column::Summands),
         I32Const { .. } => (1, Column::Constants),

@@ -12,6 +12,7 @@
 
 mod arrange;
 mod copies;
+mod glue;
 mod inline;
 mod linked;
 mod locals;
@@ -68,8 +69,9 @@ fn bindgen(input: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
         // After a trap a fresh instance is made.
         .reset_state_function(true)
         .generate_output()?;
-    fs::write(folder.join("raw.js"), output.js())?;
-    fs::write(folder.join("raw.d.ts"), output.ts().ok_or("no types were written")?)?;
+    let declarations = output.ts().ok_or("no types were written")?.to_owned();
+    fs::write(folder.join("raw.js"), glue::script(&declarations, output.wasm_mut())?)?;
+    fs::write(folder.join("raw.d.ts"), declarations)?;
     let snippets = output.snippets().values().map(Vec::len).sum::<usize>() + output.local_modules().len();
     if snippets > 0 || !output.npm_dependencies().is_empty() {
         return Err("the glue wants files beside it".into());

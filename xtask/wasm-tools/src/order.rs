@@ -20,7 +20,7 @@ pub(crate) fn by_likeness(bodies: &[(&[u8], Vec<u8>)], first: &[usize]) -> Vec<u
     let rest = (0..bodies.len()).filter(|function| !first.contains(function)).collect();
     let mut likeness = vec![0_u64; bodies.len()];
     let mut order = Vec::new();
-    let scale: Vec<u64> = pieces.iter().map(|pieces| (pieces.len() as u64 + 30).isqrt()).collect();
+    let scale: Vec<u64> = pieces.iter().map(|pieces| (pieces.len() as u64 + 100).isqrt()).collect();
     for mut left in [first.to_vec(), rest] {
         while let Some(at) = (0..left.len()).max_by_key(|&at| (likeness[left[at]] / scale[left[at]], Reverse(at))) {
             let next = left.remove(at);

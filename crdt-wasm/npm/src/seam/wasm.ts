@@ -162,7 +162,7 @@ export function startSync(source: () => WasmSource): void {
 export async function start(source: unknown): Promise<void> {
   if (ready) return;
   try {
-    await raw.default({ module_or_path: unpacked(await compile(await source)) });
+    await raw.default({ module: unpacked(await compile(await source)) });
   } catch (cause) {
     throw blocked(cause);
   }

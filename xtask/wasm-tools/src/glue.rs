@@ -1,0 +1,81 @@
+//! Writes the script that calls the wasm, from the declarations of wasm-bindgen.
+//!
+//! The seam has only numbers and bytes. wasm-bindgen's own script is ready for any type and any way to load, and costs a page 2 kB more.
+
+use std::error::Error;
+use std::fmt::Write as _;
+
+const HEAD: &str = r#"/* @ts-self-types="./raw.d.ts" */
+// No value of JavaScript is ever handed to the wasm, so its table needs no entries.
+const imports = { "./raw_bg.js": { __wbindgen_init_externref_table() {} } };
+let compiled, wasm, view;
+
+function start(module, instance = new WebAssembly.Instance(module, imports)) {
+  [compiled, wasm, view] = [module, instance.exports, undefined];
+  return wasm;
+}
+
+export function initSync({ module } = {}) {
+  return wasm ?? start(module instanceof WebAssembly.Module ? module : new WebAssembly.Module(module));
+}
+
+export default async function init({ module }) {
+  const made = await WebAssembly.instantiate(module, imports);
+  return wasm ?? start(made.module ?? module, made.instance ?? made);
+}
+
+/** Puts a new instance in place of this one. */
+export function __wbg_reset_state() {
+  start(compiled);
+}
+
+/** A view is empty once the memory has grown. */
+const memory = () => (view?.length ? view : (view = new Uint8Array(wasm.memory.buffer)));
+
+/** The function that gets these bytes frees them. */
+function hand(bytes) {
+  const at = wasm.__wbindgen_malloc(bytes.length, 1) >>> 0;
+  memory().set(bytes, at);
+  return at;
+}
+
+function take(answer) {
+  const at = answer[0] >>> 0;
+  const bytes = memory().slice(at, at + answer[1]);
+  wasm.__wbindgen_free(at, answer[1], 1);
+  return bytes;
+}
+"#;
+
+/// Also numbers the exports of the wasm, so that a page loads each name only once.
+pub(crate) fn script(declarations: &str, module: &mut walrus::Module) -> Result<String, Box<dyn Error>> {
+    let mut script = HEAD.to_owned();
+    for line in declarations.lines().filter_map(|line| line.strip_prefix("export function ")) {
+        let unknown = || format!("the seam takes and answers only numbers and bytes: {line}");
+        let (name, rest) = line.split_once('(').ok_or_else(unknown)?;
+        if ["__wbg_reset_state", "initSync"].contains(&name) {
+            continue;
+        }
+        let (parameters, answer) = rest.split_once("): ").ok_or_else(unknown)?;
+        let (mut names, mut arguments) = (Vec::new(), Vec::new());
+        for (parameter, of) in parameters.split(", ").filter_map(|parameter| parameter.split_once(": ")) {
+            names.push(parameter);
+            arguments.push(match of {
+                "number" => parameter.to_owned(),
+                "Uint8Array | number[]" => format!("hand({parameter}), {parameter}.length"),
+                _ => return Err(unknown().into()),
+            });
+        }
+        let export = module.exports.iter_mut().enumerate().find(|(_, export)| export.name == name);
+        let (number, export) = export.ok_or_else(|| format!("the wasm does not export {name}"))?;
+        export.name = format!("_{number}");
+        let call = format!("wasm.{}({})", export.name, arguments.join(", "));
+        let result = match answer {
+            "number;" => call,
+            "Uint8Array<ArrayBuffer>;" => format!("take({call})"),
+            _ => return Err(unknown().into()),
+        };
+        write!(script, "\nexport function {name}({}) {{\n  return {result};\n}}\n", names.join(", "))?;
+    }
+    Ok(script)
+}
