@@ -252,9 +252,6 @@ impl History {
         let line = call!(field(doc, cart, &key, 14u32)) as u32;
         let (name, kind) = [("qty", 4), ("note", 6), ("tags", 10)][self.below(3) as usize];
         let at = call!(field(doc, line, name.as_bytes(), kind)) as u32;
-        // What is below holds what is above.
-        call!(release(doc, line));
-        call!(release(doc, cart));
         at
     }
 
@@ -294,7 +291,6 @@ impl History {
             if self.below(12) == 0 {
                 call!(clear(doc, at));
             }
-            call!(release(doc, at));
         }
         let flush = self.below(4) / 3;
         call!(commit(doc, flush as u32));
@@ -336,7 +332,6 @@ impl History {
         }
         call!(splice(doc, body, &splices));
         call!(read(doc, body));
-        call!(release(doc, body));
     }
 
     /// Takes what has come, and passes on what comes out.
@@ -466,12 +461,10 @@ impl History {
         let value = self.value();
         call!(has(doc, at, &value));
         call!(there(doc, at));
-        call!(release(doc, at));
         let cart = call!(field(doc, 0u32, b"cart".as_slice(), 12u32)) as u32;
         let line = call!(pass(doc, cart, &value, 14u32)) as u32;
         let quantity = call!(pass(doc, line, b"qty".as_slice(), 4u32)) as u32;
         call!(counter(doc, quantity));
-        call!(release(doc, cart));
     }
 
     /// Until all have the same.
