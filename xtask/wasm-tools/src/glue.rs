@@ -6,11 +6,9 @@ use std::error::Error;
 use std::fmt::Write as _;
 
 const HEAD: &str = r#"/* @ts-self-types="./raw.d.ts" */
-// No value of JavaScript is ever handed to the wasm, so its table needs no entries.
-const imports = { "./raw_bg.js": { __wbindgen_init_externref_table() {} } };
 let compiled, wasm, view;
 
-function start(module, instance = new WebAssembly.Instance(module, imports)) {
+function start(module, instance = new WebAssembly.Instance(module)) {
   [compiled, wasm, view] = [module, instance.exports, undefined];
   return wasm;
 }
@@ -20,7 +18,7 @@ export function initSync({ module } = {}) {
 }
 
 export default async function init({ module }) {
-  const made = await WebAssembly.instantiate(module, imports);
+  const made = await WebAssembly.instantiate(module);
   return wasm ?? start(made.module ?? module, made.instance ?? made);
 }
 
@@ -34,7 +32,7 @@ const memory = () => (view?.length ? view : (view = new Uint8Array(wasm.memory.b
 
 /** The function that gets these bytes frees them. */
 function hand(bytes) {
-  const at = wasm.__wbindgen_malloc(bytes.length, 1) >>> 0;
+  const at = wasm.malloc(bytes.length, 1) >>> 0;
   memory().set(bytes, at);
   return at;
 }
@@ -42,7 +40,7 @@ function hand(bytes) {
 function take(answer) {
   const at = answer[0] >>> 0;
   const bytes = memory().slice(at, at + answer[1]);
-  wasm.__wbindgen_free(at, answer[1], 1);
+  wasm.free(at, answer[1], 1);
   return bytes;
 }
 "#;
@@ -77,5 +75,15 @@ pub(crate) fn script(declarations: &str, module: &mut walrus::Module) -> Result<
         };
         write!(script, "\nexport function {name}({}) {{\n  return {result};\n}}\n", names.join(", "))?;
     }
+    // The others serve values of JavaScript, which the wasm never gets.
+    let mut unused = Vec::new();
+    for export in module.exports.iter_mut() {
+        match export.name.strip_prefix("__") {
+            Some(name @ ("wbindgen_malloc" | "wbindgen_free")) => export.name = name.replace("wbindgen_", ""),
+            Some(_) => unused.push(export.id()),
+            None => {}
+        }
+    }
+    unused.into_iter().for_each(|export| module.exports.delete(export));
     Ok(script)
 }

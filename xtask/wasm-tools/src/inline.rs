@@ -50,7 +50,8 @@ const RECENT_LOCALS: usize = 64;
 
 /// Returns a module that exports the arguments of `unpack`.
 pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Error>> {
-    Ok(format!("export default [{unpacker:?}, {}, \"{}\"];\n", wasm.len(), text(wasm)?))
+    let digits = String::from_iter(unpacker.iter().map(|byte| format!("{byte:02x}")));
+    Ok(format!("export default [\"{digits}\", {}, \"{}\"];\n", wasm.len(), text(wasm)?))
 }
 
 /// Returns the unpacker with a custom section: the length of the wasm in four bytes, and the text.

@@ -1,4 +1,5 @@
 // Runs `crdt-wasm/unpacker.rs`.
+import { unhex } from "../base/bytes.js";
 
 interface Unpacker {
   memory: { buffer: ArrayBuffer; grow(pages: number): number };
@@ -14,8 +15,8 @@ declare const TextEncoder: new () => { encodeInto(text: string, to: Uint8Array):
 const PAGE_BYTES = 65_536;
 
 /** Returns the bytes of `crdt.wasm`. */
-export function unpack(unpacker: readonly number[], length: number, text: string): Uint8Array<ArrayBuffer> {
-  return run(new WebAssembly.Module(new Uint8Array(unpacker)), length, text.length, (room) => new TextEncoder().encodeInto(text, room));
+export function unpack(unpacker: string, length: number, text: string): Uint8Array<ArrayBuffer> {
+  return run(new WebAssembly.Module(unhex(unpacker)), length, text.length, (room) => new TextEncoder().encodeInto(text, room));
 }
 
 /** Returns the bytes of `crdt.wasm` for the module of `packed.wasm`, and any other module as it is. */
