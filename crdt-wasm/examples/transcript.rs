@@ -251,8 +251,7 @@ impl History {
         let key = self.value();
         let line = call!(field(doc, cart, &key, 14u32)) as u32;
         let (name, kind) = [("qty", 4), ("note", 6), ("tags", 10)][self.below(3) as usize];
-        let at = call!(field(doc, line, name.as_bytes(), kind)) as u32;
-        at
+        call!(field(doc, line, name.as_bytes(), kind)) as u32
     }
 
     fn edit(&mut self, here: usize) {
