@@ -1,21 +1,19 @@
 // The figures as a table of Markdown.
 import { PAGE_DOCUMENTS, ROUND_TRIP_MS } from "./browser.ts";
 
-/** `times` is a target for the ratio to Hocuspocus in the same run. */
 interface Row {
   words: string;
   unit: string;
-  times?: number;
 }
 
 const ROWS = {
-  edit: { words: "processor time an edit", unit: " ms", times: 0.8 },
+  edit: { words: "processor time an edit", unit: " ms" },
   written: { words: "written an edit", unit: " kB" },
-  memory: { words: "memory", unit: " MiB", times: 0.7 },
+  memory: { words: "memory", unit: " MiB" },
   threads: { words: "threads", unit: "" },
-  idle: { words: "processor when idle", unit: " %", times: 1.5 },
+  idle: { words: "processor when idle", unit: " %" },
   disk: { words: "disk for a document", unit: " kB" },
-  page: { words: `a browser syncs ${PAGE_DOCUMENTS} documents, ${ROUND_TRIP_MS} ms away`, unit: " ms", times: 1 },
+  page: { words: `a browser syncs ${PAGE_DOCUMENTS} documents, ${ROUND_TRIP_MS} ms away`, unit: " ms" },
   sockets: { words: "its sockets", unit: "" },
   roomEntry: { words: "the room: processor time for a client to enter", unit: " ms" },
   roomEdit: { words: "the room: processor time an edit", unit: " ms" },
@@ -25,13 +23,12 @@ const ROWS = {
 export type Figures = Partial<Record<keyof typeof ROWS, number>>;
 
 export function table(relay: Figures, hocuspocus: Figures): string {
-  const lines = ["| | crdt-relay | Hocuspocus with SQLite | × Hocuspocus | target |", "|---|---:|---:|---:|---|"];
-  for (const [row, { words, unit, times }] of Object.entries(ROWS) as [keyof Figures, Row][]) {
+  const lines = ["| | crdt-relay | Hocuspocus with SQLite | × Hocuspocus |", "|---|---:|---:|---:|"];
+  for (const [row, { words, unit }] of Object.entries(ROWS) as [keyof Figures, Row][]) {
     const [ours, theirs] = [relay[row], hocuspocus[row]];
     if (ours === undefined || theirs === undefined) continue;
     const cell = (value: number) => `${Number(value.toPrecision(3))}${unit}`;
-    const target = times ? `≤ ${times} ×: ${ours <= times * theirs ? "met" : "**missed**"}` : "";
-    lines.push(`| ${[words, cell(ours), cell(theirs), theirs > 0 ? (ours / theirs).toFixed(2) : "", target].join(" | ")} |`);
+    lines.push(`| ${[words, cell(ours), cell(theirs), theirs > 0 ? (ours / theirs).toFixed(2) : ""].join(" | ")} |`);
   }
   return lines.join("\n");
 }

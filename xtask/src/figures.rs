@@ -1,4 +1,4 @@
-//! The README's figures: the headline rows of the first table in the stored run of the journeys, without our targets.
+//! The README's figures: the headline rows of the first table in the stored run of the journeys.
 //! `cargo xtask bench journeys` writes them, `cargo xtask test` compares, so the README can't claim what was not measured.
 
 use crate::run::{self, Failure, Outcome};
@@ -10,11 +10,13 @@ const BEGIN: &str = "<!-- figures: written by `cargo xtask bench`, compared by `
 const END: &str = "<!-- end of figures -->\n";
 
 /// How the rows for the README begin. They are named here, so that a row is shown whether it was won or lost.
-const HEADLINES: [&str; 6] = [
+const HEADLINES: [&str; 8] = [
     "a keystroke",
     "its bytes, ours",
     "its bytes, if each delta",
+    "a keystroke with stores",
     "fill a list",
+    "load and read the cards",
     "load and read 10 MB",
     "cold page to first edit",
 ];
@@ -54,11 +56,7 @@ fn table(results: &str, headlines: &[&str]) -> Result<String, Failure> {
     let [head, rule, body @ ..] = rows.as_slice() else {
         return Err(Failure::new(format!("{RESULTS} has no table")));
     };
-    let line = |row: &[&str]| {
-        let kept: Vec<&str> =
-            row.iter().zip(head).filter(|(_, name)| **name != "target").map(|(cell, _)| *cell).collect();
-        format!("| {} |\n", kept.join(" | "))
-    };
+    let line = |row: &[&str]| format!("| {} |\n", row.join(" | "));
     let mut shown = vec![line(head), line(rule)];
     for headline in headlines {
         let row = body.iter().find(|row| row.first().is_some_and(|words| words.starts_with(headline)));
@@ -86,12 +84,12 @@ fn with_table(readme: &str, table: &str) -> Result<String, Failure> {
 mod tests {
     use super::*;
 
-    const RUN: &str = "# Journeys\n\n| journey | ours | target |\n|---|--:|---|\n\
-        | type | 1 | met |\n| sort | 2 | met |\n| load a text | 3 | missed |\n| load it again | 4 |  |\n\n\
+    const RUN: &str = "# Journeys\n\n| journey | ours |\n|---|--:|\n\
+        | type | 1 |\n| sort | 2 |\n| load a text | 3 |\n| load it again | 4 |\n\n\
         | journey | ours |\n|---|---|\n| save | 5 |\n";
 
     #[test]
-    fn the_headlines_are_shown_won_or_lost_and_without_targets() {
+    fn the_headlines_are_shown_won_or_lost() {
         let shown = table(RUN, &["type", "load"]).unwrap();
         let expected = "| journey | ours |\n| --- | --: |\n| type | 1 |\n| load a text | 3 |\n\nIn Chromium";
         assert!(shown.starts_with(expected), "{shown}");

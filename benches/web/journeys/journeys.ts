@@ -1,24 +1,18 @@
 // The journeys that run both in Node and in a page. Each checks what arrives.
-import { type Card, LIBRARIES, type Library, type Name, type Patch } from "./libraries.ts";
+import { jumpingClock } from "./clock.ts";
+import { applied, type Card, cardsOf, check, pastesOf, type Patch, timed } from "./data.ts";
+import { LIBRARIES, type Library, type Name } from "./libraries.ts";
 
 /** Milliseconds or bytes. `share` is the part of the work that was done, if the whole would take minutes. */
 export type Figure = { value: number; share?: number };
-export type Figures = Record<string, Partial<Record<Name, Figure>>>;
+export type Figures = Record<string, Record<Name, Figure>>;
 
 type Journey = (library: Library, share: number, trace: Patch[]) => Promise<Record<string, number>>;
 
 export const ROUNDS = 3;
-
-function check(isRight: boolean): void {
-  if (!isRight) throw new Error("a replica shows other data than was written");
-}
-
-async function timed<R>(f: () => R): Promise<[ms: number, result: Awaited<R>]> {
-  globalThis.gc?.();
-  const start = performance.now();
-  const result = await f();
-  return [performance.now() - start, result];
-}
+/** How much Automerge does of each journey. */
+export const SHARES = { keys: 0.02, cards: 0.1, text: 0.01 };
+export const [PACED_KEYS, PAUSE_MS] = [3_000, 150];
 
 const keystrokes: Journey = async (library, share, trace) => {
   const patches = trace.slice(0, share * trace.length);
@@ -35,57 +29,87 @@ const keystrokes: Journey = async (library, share, trace) => {
   const [ms] = await timed(async () => {
     for (const patch of patches) await Promise.resolve(here.splice(...patch));
   });
-  check(there.text() === patches.reduce((text, [at, count, more]) => text.slice(0, at) + more + text.slice(at + count), ""));
-  for (const replica of [here, there]) replica.dispose();
+  check(there.text() === applied(patches));
+  for (const replica of [here, there]) await replica.dispose();
   return { keystroke: ms / patches.length, bytes: bytes / patches.length, packed: packed / patches.length };
 };
 
+/** The end of the trace, typed with pauses into one of two stored and linked replicas. The other one has a listener. */
+const pacedKeystrokes: Journey = async (library, share, trace) => {
+  const all = trace.slice(0, share * trace.length);
+  const [first, patches] = [library.open(), all.slice(-share * PACED_KEYS)];
+  for (const patch of all.slice(0, -patches.length)) first.splice(...patch);
+  using clock = jumpingClock();
+  const [here, there] = [await library.stored(first.encode()), await library.stored(first.encode())];
+  const deliver = library.link(here, there);
+  const pause = async () => {
+    for (let third = 0; third < 3; third++) await clock.pass(PAUSE_MS / 3).then(deliver);
+  };
+  let heard = 0;
+  there.watch(() => heard++);
+  for (let turn = 0; turn < 20; turn++) await pause();
+  const start = clock.steady();
+  for (const patch of patches) {
+    here.splice(...patch);
+    await pause();
+  }
+  const ms = clock.steady() - start;
+  for (let turn = 0; turn < 20; turn++) await pause();
+  check(there.text() === applied(all) && heard >= patches.length / 2);
+  for (const replica of [first, here, there]) await replica.dispose();
+  return { paced: ms / patches.length };
+};
+
 const cards: Journey = async (library, share) => {
-  const all = Array.from({ length: 16_000 * share }, (_, rank) => ({ title: `What to do about card ${rank}`, done: rank % 2 === 0, rank }));
-  const here = library.open();
+  const all = cardsOf(share);
+  const [here, fromData, live] = [library.open(), library.open(), await library.stored()];
   const [fill] = await timed(() => here.fill(all));
+  const [data] = await timed(() => fromData.setCards(all));
+  let heard = 0;
+  live.watch(() => heard++);
+  const [stored] = await timed(() => (live.fill(all), live.flush?.()));
   const bytes = here.encode();
   const [read, [there, shown]] = await timed(() => {
     const loaded = library.open(bytes);
     return [loaded, loaded.cards() as Card[]] as const;
   });
   check(all.every(({ title, done, rank }, at) => String(shown[at].title) === title && shown[at].done === done && shown[at].rank === rank));
-  for (const replica of [here, there]) replica.dispose();
-  return { fill, read };
+  check(heard > 0 && [fromData, live].every((replica) => replica.cards().length === all.length));
+  for (const replica of [here, fromData, live, there]) await replica.dispose();
+  return { fill, data, stored, read };
 };
 
-/** A hundred pastes of 100 kB. */
 const largeText: Journey = async (library, share) => {
-  let random = 1;
-  const paste = Array.from({ length: 100_000 }, () => "  eettaoinshrdlu"[(random = (random * 48_271) % 0x7fff_ffff) % 16]).join("");
-  const here = library.open();
-  for (let at = 0; at < 100 * share; at++) here.splice(at * paste.length, 0, paste);
+  const [here, pastes] = [library.open(), pastesOf(share)];
+  for (const patch of pastes) here.splice(...patch);
   const bytes = here.encode();
   const [load, [there, text]] = await timed(() => {
     const loaded = library.open(bytes);
     return [loaded, loaded.text()] as const;
   });
-  for (const replica of [here, there]) replica.dispose();
+  for (const replica of [here, there]) await replica.dispose();
   const synced = (await library.sync?.(bytes)) ?? { clientMs: load, text };
-  check(text === paste.repeat(100 * share) && synced.text === text);
+  check(text === pastes[0][2].repeat(pastes.length) && synced.text === text);
   return { load, sync: synced.clientMs };
 };
 
-/** Each with the share of it that Automerge does. */
-const JOURNEYS: [Journey, number][] = [[keystrokes, 0.02], [cards, 0.1], [largeText, 0.01]];
-
 /** The best of some rounds, in which the libraries take turns. */
-export async function travel(trace: Patch[]): Promise<Figures> {
+export async function best(measure: (library: Library, share: number) => Promise<Record<string, number>>, ofAutomerge: number, rounds = ROUNDS): Promise<Figures> {
   const figures: Figures = {};
-  for (const [journey, ofAutomerge] of JOURNEYS) {
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const [name, library] of Object.entries(LIBRARIES) as [Name, Library][]) {
-        const share = name === "automerge" ? ofAutomerge : undefined;
-        for (const [row, value] of Object.entries(await journey(library, share ?? 1, trace))) {
-          figures[row] = { ...figures[row], [name]: { value: Math.min(value, figures[row]?.[name]?.value ?? Infinity), share } };
-        }
+  for (let round = 0; round < rounds; round++) {
+    for (const [name, library] of Object.entries(LIBRARIES) as [Name, Library][]) {
+      const share = name === "automerge" ? ofAutomerge : undefined;
+      for (const [row, value] of Object.entries(await measure(library, share ?? 1))) {
+        figures[row] = { ...figures[row], [name]: { value: Math.min(value, figures[row]?.[name]?.value ?? Infinity), share } };
       }
     }
   }
+  return figures;
+}
+
+export async function travel(trace: Patch[]): Promise<Figures> {
+  const journeys: [Journey, number][] = [[keystrokes, SHARES.keys], [pacedKeystrokes, SHARES.keys], [cards, SHARES.cards], [largeText, SHARES.text]];
+  const figures: Figures = {};
+  for (const [journey, ofAutomerge] of journeys) Object.assign(figures, await best((library, share) => journey(library, share, trace), ofAutomerge));
   return figures;
 }

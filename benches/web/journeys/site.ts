@@ -46,6 +46,7 @@ export async function startSite(pages: Record<string, Page>) {
   await once(server.listen(0, "127.0.0.1"), "listening");
   return {
     urlOf: (page: string) => `http://127.0.0.1:${(server.address() as AddressInfo).port}/${page}.html`,
+    bytesOf: (page: string) => [`${page}.js`, ...Object.keys(pages[page].wasm ?? {})].reduce((sum, file) => sum + (files.get(`/${file}`)?.length ?? 0), 0),
     [Symbol.dispose]: () => server.close().closeAllConnections(),
   };
 }

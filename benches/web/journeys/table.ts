@@ -1,32 +1,37 @@
-// The figures as a table of Markdown. Each target is a ratio to Yjs in the same run.
+// The figures as a table of Markdown.
 import type { Figure, Figures } from "./journeys.ts";
 
-const ROWS: Record<string, { words: string; target?: number; isBytes?: boolean }> = {
-  keystroke: { words: "a keystroke: edit, delta, merge elsewhere", target: 1 },
-  packed: { words: "its bytes, ours through `createDeltaCodec`", target: 1, isBytes: true },
-  bytes: { words: "its bytes, if each delta must stand alone", isBytes: true },
-  fill: { words: "fill a list with 16,000 cards", target: 1 },
-  read: { words: "load and read them", target: 1 },
-  load: { words: "load and read 10 MB of text", target: 1.5 },
-  sync: { words: "the same for a client that syncs", target: 1.5 },
-  "fast default": { words: "cold page to first edit, Fast 4G", target: 1.15 },
-  "fast slim": { words: "the same with `crdt-wasm/slim`, preloaded", target: 1.15 },
-  "slow default": { words: "cold page to first edit, Slow 4G" },
-  "slow slim": { words: "the same with `crdt-wasm/slim`, preloaded" },
+const ROWS: Record<string, [words: string, isBytes?: true]> = {
+  keystroke: ["a keystroke: edit, delta, merge elsewhere"],
+  packed: ["its bytes, ours through `createDeltaCodec`", true],
+  bytes: ["its bytes, if each delta must stand alone", true],
+  paced: ["a keystroke with stores, a link and a listener"],
+  fill: ["fill a list with 16,000 cards"],
+  data: ["the same from plain data"],
+  stored: ["fill it with a store and a listener"],
+  read: ["load and read the cards"],
+  load: ["load and read 10 MB of text"],
+  sync: ["the same for a client that syncs"],
+  "memory of cards": ["memory after storing the cards", true],
+  "memory of text": ["memory after storing the text", true],
+  download: ["download of a page, with brotli", true],
+  "fast default": ["cold page to first edit, Fast 4G"],
+  "fast slim": ["the same with `crdt-wasm/slim`, preloaded"],
+  "slow default": ["cold page to first edit, Slow 4G"],
 };
 
-function cell({ value, share }: Figure, isBytes = false): string {
-  const [amount, unit] = isBytes ? [value, "B"] : value < 1 ? [1e3 * value, "µs"] : value < 1e3 ? [value, "ms"] : [value / 1e3, "s"];
-  return `${Number(amount.toPrecision(3))} ${unit}${share ? ` (${100 * share} % of the work)` : ""}`;
+export function cell({ value }: Figure, isBytes = false): string {
+  const [amount, units] = isBytes ? [value, ["B", "kB", "MB"]] : [1e3 * value, ["µs", "ms", "s"]];
+  const power = amount < 1e3 ? 0 : amount < 1e6 ? 1 : 2;
+  return `${Number((amount / 1e3 ** power).toPrecision(3))} ${units[power]}`;
 }
 
 export function table(figures: Figures): string {
-  const lines = ["| journey | crdt-wasm | Yjs | Loro | Automerge | × Yjs | target |", "|---|---:|---:|---:|---:|---:|---|"];
-  for (const [row, { words, target, isBytes }] of Object.entries(ROWS).filter(([name]) => name in figures)) {
-    const { ours, yjs, loro, automerge } = figures[row] as Required<Figures[string]>;
-    const ratio = ours.value / yjs.value;
-    const verdict = target ? `≤ ${target}: ${ratio <= target ? "met" : "**missed**"}` : "";
-    lines.push(`| ${[words, ...[ours, yjs, loro, automerge].map((figure) => cell(figure, isBytes)), ratio.toFixed(2), verdict].join(" | ")} |`);
+  const lines = ["| journey | crdt-wasm | Yjs | Loro | Automerge | × Yjs |", "|---|---:|---:|---:|---:|---:|"];
+  for (const [row, [words, isBytes]] of Object.entries(ROWS).filter(([name]) => name in figures)) {
+    const { ours, yjs, loro, automerge } = figures[row];
+    const cells = [ours, yjs, loro, automerge].map((figure) => cell(figure, isBytes) + (figure.share ? ` (${100 * figure.share} % of it)` : ""));
+    lines.push(`| ${[words, ...cells, (ours.value / yjs.value).toFixed(2)].join(" | ")} |`);
   }
   return lines.join("\n");
 }

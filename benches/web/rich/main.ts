@@ -121,7 +121,7 @@ async function keystrokes(place: string, start: Part): Promise<string[]> {
   return lines;
 }
 
-const timings = head("place", "keystroke", ...NAMES, "× y-prosemirror (target ≤ 1.5)");
+const timings = head("place", "keystroke", ...NAMES, "× y-prosemirror");
 for (const [place, blocks] of Object.entries(PLACES)) timings.push(...(await keystrokes(place, node("doc", blocks))));
 const versions = JSON.parse(readFileSync("package.json", "utf8")).devDependencies;
 const page = [
@@ -132,7 +132,6 @@ const page = [
   "Two or three people each give one of 30 commands in three neighbouring blocks of a random article, in the real editor. Then they merge,",
   `and one undoes. Each figure is a number of trials, of ${TRIALS}. A text fault is a word that is lost, doubled, or back after its deletion.`,
   "Words that were typed beside deleted ones are counted apart, as to drop them is a fair choice.",
-  "The target is no lost word, and at most a tenth of y-prosemirror's trials with a text fault.\n",
   ...trials(),
   "\n## Pairs of concurrent edits\n",
   "This project chose the pairs and their right results, to be hard. They say nothing about how often each occurs.",

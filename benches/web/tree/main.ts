@@ -7,7 +7,6 @@ import { LORO_VERSION } from "loro-crdt";
 import { type Branch, loro, type Open, ours } from "./libraries.ts";
 
 const [STORED, ROUNDS] = [100_000, 3];
-const [MOVE, LOAD] = ["as many moves, ms", "load, and one move, ms"];
 const nodes = Number(process.argv[2] ?? STORED);
 assert.ok(Number.isInteger(nodes) && nodes > 2, "NODES is a whole number above 2");
 
@@ -28,9 +27,9 @@ function run(open: Open): Record<string, number> {
   time("create the nodes, ms", () => {
     for (let at = 0; at < nodes; at++) ids.push(tree.create(ids[below(at || 1)], `page ${at}`));
   });
-  time(MOVE, () => ids.map(() => 1 + below(nodes - 1)).forEach((at) => tree.move(ids[at], ids[below(at)])));
+  time("as many moves, ms", () => ids.map(() => 1 + below(nodes - 1)).forEach((at) => tree.move(ids[at], ids[below(at)])));
   const bytes = tree.encode();
-  const loaded = time(LOAD, () => {
+  const loaded = time("load, and one move, ms", () => {
     const copy = open(bytes);
     copy.move(ids[nodes - 1], ids[0]);
     return copy;
@@ -44,15 +43,14 @@ function run(open: Open): Record<string, number> {
 const rounds = Array.from({ length: ROUNDS }, () => [ours, loro].map(run));
 const rows = Object.keys(rounds[0][0]).map((name) => {
   const [here, there] = [0, 1].map((who) => Math.min(...rounds.map((round) => round[who][name])));
-  const target = [MOVE, LOAD].includes(name) ? `≤ 1: ${here <= there ? "met" : "**missed**"}` : "";
-  return `| ${name} | ${here.toFixed(0)} | ${there.toFixed(0)} | ${(here / there).toFixed(2)} | ${target} |`;
+  return `| ${name} | ${here.toFixed(0)} | ${there.toFixed(0)} | ${(here / there).toFixed(2)} |`;
 });
 const page = `# A tree of ${nodes.toLocaleString("en")} nodes beside Loro
 
 Written by \`cargo xtask bench tree\` on ${new Date().toISOString().slice(0, 10)}. ${cpus()[0].model}, load ${loadavg()[0].toFixed(1)}, Node ${process.versions.node} with the build for Node, loro-crdt ${LORO_VERSION()}.
 
-| | crdt-wasm | Loro | × Loro | target |
-|---|---:|---:|---:|---|
+| | crdt-wasm | Loro | × Loro |
+|---|---:|---:|---:|
 ${rows.join("\n")}
 
 Times are processor time, the best of ${ROUNDS} rounds. Each node has a title and a random parent. Loro puts off most of loading, so that row includes
