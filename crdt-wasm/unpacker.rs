@@ -16,7 +16,8 @@ const SAME_FRAME: usize = 4;
 const LOCALS: usize = 5;
 const OFFSETS: usize = 6;
 const SUMMANDS: usize = 7;
-const COLUMNS: usize = 12;
+const SUMMANDS_IN_FRAME: usize = 9;
+const COLUMNS: usize = 14;
 
 const FORMS_MAX: usize = 2_048;
 const RECENT_LOCALS: usize = 64;
@@ -37,10 +38,14 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
     let mut end = from.copy(OUTLINE, wasm);
     for _ in 0..from.number(OUTLINE) {
         // A function begins with its size, which is known only at its end. Most sizes take one byte.
-        let (mut start, mut frame, mut last, mut recent) = (end, 0, 0, ascending);
+        let (mut start, mut frame, mut lasts, mut recent, mut is_in_frame) = (end, 0, [0; 2], ascending, false);
         end += 1 + from.copy(OUTLINE, &mut wasm[start + 1..]);
         while let Some(form) = from.number(FORMS).checked_sub(1) {
-            let (column, len, bytes) = forms[form];
+            let (mut column, len, bytes) = forms[form];
+            if is_in_frame && matches!(column, OFFSETS | SUMMANDS) {
+                column += SUMMANDS_IN_FRAME - SUMMANDS;
+            }
+            is_in_frame = frame > 0 && matches!((len, bytes), (2, [0x20, 0, ..]));
             // The data section follows the code, so there is room for all eight.
             wasm[end..end + 8].copy_from_slice(&bytes);
             end += len;
@@ -48,13 +53,14 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
                 end += from.copy(LONG, &mut wasm[end..]);
             } else if column > LONG {
                 let mut rank = if column == SAME_FRAME { frame } else { from.number(column) };
-                if matches!(column, FRAMES | OFFSETS | SUMMANDS) {
+                if matches!(column, FRAMES | OFFSETS..=SUMMANDS_IN_FRAME) {
+                    let last = &mut lasts[usize::from(matches!(column, OFFSETS | SUMMANDS))];
                     rank = match rank.checked_sub(9) {
-                        None => last + 4 * rank - 16,
+                        None => *last + 4 * rank - 16,
                         Some(far) if far % 2 == 0 => 2 * far,
                         Some(far) => far / 2,
                     };
-                    last = if rank < 32 { last } else { rank };
+                    *last = if rank < 32 { *last } else { rank };
                 }
                 if column == LOCALS && rank < RECENT_LOCALS {
                     let mut moved = recent[rank];

@@ -29,6 +29,9 @@ enum Column {
     Offsets,
     /// Constants that are added or subtracted.
     Summands,
+    /// The same two right behind the address of the stack frame. No form names these.
+    OffsetsInFrame,
+    SummandsInFrame,
     Constants,
     WideConstants,
     Labels,
@@ -47,6 +50,9 @@ const FINAL_DIGITS: usize = 64;
 
 /// So many locals are written by how long ago they were used.
 const RECENT_LOCALS: usize = 64;
+
+/// `local.get 0`; see `locals.rs`.
+const GET_FRAME: &[u8] = &[0x20, 0];
 
 /// Returns a module that exports the arguments of `unpack`.
 pub(crate) fn module(unpacker: &[u8], wasm: &[u8]) -> Result<String, Box<dyn Error>> {
@@ -84,13 +90,24 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     columns.number(Column::Outline, functions.len());
     for function in functions {
         columns.bytes(Column::Outline, function.locals);
-        let (mut last, mut recent) = (0, Vec::from_iter(0..RECENT_LOCALS));
+        let (mut last, mut last_in_frame, mut recent) = (0, 0, Vec::from_iter(0..RECENT_LOCALS));
+        let (mut has_frame, mut is_in_frame) = (false, false);
         for (form, operand) in function.instructions {
             columns.number(Column::Forms, numbers[&form]);
-            match form.1 {
+            let column = match form.1 {
+                Some(Column::Offsets) if is_in_frame => Some(Column::OffsetsInFrame),
+                Some(Column::Summands) if is_in_frame => Some(Column::SummandsInFrame),
+                column => column,
+            };
+            has_frame |= column == Some(Column::Frames);
+            is_in_frame = has_frame && form.0 == GET_FRAME;
+            match column {
                 Some(Column::Long) => columns.bytes(Column::Long, operand),
                 Some(Column::SameFrame) | None => {}
-                Some(column @ (Column::Frames | Column::Offsets | Column::Summands)) => {
+                Some(column @ (Column::Frames | Column::OffsetsInFrame | Column::SummandsInFrame)) => {
+                    columns.number(column, relative(rank(operand), &mut last_in_frame));
+                }
+                Some(column @ (Column::Offsets | Column::Summands)) => {
                     columns.number(column, relative(rank(operand), &mut last));
                 }
                 Some(Column::Locals) => columns.number(Column::Locals, by_recency(rank(operand), &mut recent)),
