@@ -85,13 +85,15 @@ function grownOf(few, many, factor) {
 /** Presses keys in one of two editors, and counts what each costs there and in the other. The first one only warms up. */
 async function costsOfKeys(place, fill, keys) {
   // Not before the meter has started its wasm.
-  const [{ editor, replica }, { schema }, { blocksOf }] = await Promise.all([import("./rich/editor.mjs"), import("./rich/pairs.mjs"), import("crdt-wasm/prosemirror-rich")]);
+  const [{ editor, replica }, { schema: usual }, { blocksOf }] = await Promise.all([import("./rich/editor.mjs"), import("./rich/pairs.mjs"), import("crdt-wasm/prosemirror-rich")]);
+  const nodes = usual.spec.nodes.addToEnd("note", { inline: true, group: "inline", content: "text*" });
+  const schema = new usual.constructor({ nodes, marks: usual.spec.marks });
   const base = replica(9);
   base.edit(() => fill(base.root.body));
   const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
   const [{ doc }, sent, counts] = [here.state, [], new Map()];
   // ProseMirror goes through the children of a block whenever it is to cut, compare or search them.
-  const withProseMirror = doc.lastChild.childCount < 10;
+  const withProseMirror = doc.resolve(doc.nodeSize >> 1).parent.childCount < 10;
   here.doc.onDelta((delta) => sent.push(delta));
   for (const [key, press] of [Object.entries(keys)[0], ...Object.entries(keys)]) {
     takeBlocks();
@@ -102,10 +104,13 @@ async function costsOfKeys(place, fill, keys) {
     }
   }
   assert.ok(there.state.doc.eq(here.state.doc) && !here.state.doc.eq(doc));
-  assert.deepEqual(blocksOf(here.state.doc), replica(3, there.doc).root.body.snapshot());
+  const stored = replica(3, there.doc);
+  assert.ok((await editor(stored, schema)).state.doc.eq(here.state.doc));
+  if (!place.startsWith("repaired")) assert.deepEqual(blocksOf(here.state.doc), stored.root.body.snapshot());
   return counts;
 }
 
+const NOTE = { embed: { type: "note", span: true }, rows: [{ cells: [{ blocks: "a source" }] }] };
 const times = (length, make) => Array.from({ length }, (_, nth) => make(nth));
 
 test("a key in an editor costs as much in a long block as in a short one, here and for others", async () => {
@@ -124,6 +129,8 @@ test("a key in an editor costs as much in a long block as in a short one, here a
     times(count, (nth) => body.insert(7 + 3 * nth, "x"));
   };
   const switched = (count) => (body) => times(count, (nth) => body.insert(body.length, "some words ", { strong: nth % 2 ? true : null }));
+  const letters = { letter: middle.letter, backspace: middle.backspace };
+  const around = (part) => (count) => block("", [part, ...words(count), part]);
   const PLACES = {
     paragraph: [(count) => block("", [...words(1), { text: "One line of a long paragraph goes on. ".repeat(count) }]), middle],
     "code block": [(count) => block("code_block", "total = total + price(item, count);\u2028".repeat(count)), middle],
@@ -132,24 +139,40 @@ test("a key in an editor costs as much in a long block as in a short one, here a
     "typed runs": [(count) => typed("", count), middle],
     "typed code": [(count) => typed("code_block", count), middle],
     embeds: [(count) => block("", times(count, () => [{ text: "word" }, { embed: { type: "hard_break" } }]).flat()), middle],
-    "bold switched on and off": [switched, { letter: middle.letter, backspace: middle.backspace }],
+    "bold switched on and off": [switched, letters],
     "the end of that": [switched, end],
+    "between footnotes": [around(NOTE), letters],
+    "repaired: an unknown embed": [around({ embed: { type: "unknown" } }), middle],
+    "repaired: a return": [around({ text: "a\rb" }), middle],
+    "repaired: a type": [(count) => (body) => body.assign([{ attrs: { type: "heading", path: [["bullet_list", "new"], ["list_item", "new"]] }, content: words(count) }]), letters],
   };
   const grown = [];
   for (const [place, [fill, keys]] of Object.entries(PLACES)) grown.push(...grownOf(await costsOfKeys(place, fill(100), keys), await costsOfKeys(place, fill(1_000), keys), FLAT));
   assert.deepEqual(grown, []);
 });
 
-test("the first letter of a cell reads no more of a long table than of a short one", async () => {
+const instructionsOf = (counts) => new Map([...counts].filter(([what]) => what.endsWith("instructions")));
+
+test("the first and the last letter of a cell read no more of a long table than of a short one", async () => {
   let column = 0;
   const costs = async (rows) => {
     const fill = (body) => body.assign([{ content: [{ rows: times(rows, (row) => ({ cells: times(4, () => ({ blocks: row ? "words" : "" })) })) }] }]);
     // From the right, so that the positions stay.
     column = 4;
-    const counts = await costsOfKeys("table", fill, { letter: (tr) => tr.insertText("x", 4 * column--) });
-    return new Map([...counts].filter(([what]) => what.endsWith("instructions")));
+    const keys = { letter: (tr) => tr.insertText("x", 4 * column--), backspace: (tr) => tr.delete(4 * column + 4, 4 * column + 5) };
+    return instructionsOf(await costsOfKeys("table", fill, keys));
   };
   assert.deepEqual(grownOf(await costs(50), await costs(500), FLAT), []);
+});
+
+test("a key in or beside a footnote reads no other footnote", async () => {
+  const fill = (count) => (body) => body.assign(times(count, () => ({ content: [{ text: "a claim" }, NOTE] })));
+  const keys = { beside: (tr) => tr.insertText("x", 2), inside: (tr) => tr.insertText("x", 14) };
+  const costs = (count) => costsOfKeys("footnotes", fill(count), keys);
+  const [few, many] = [await costs(50), await costs(500)];
+  assert.deepEqual(grownOf(instructionsOf(few), instructionsOf(many), FLAT), []);
+  // Some arrays have a slot for each block.
+  for (const [what, count] of many) assert.ok(count - few.get(what) <= 30 * 450 || what.endsWith("instructions"), `${what}: ${few.get(what)} to ${count}`);
 });
 
 test("to assign many embeds, marks or splices to one block costs their number", () => {

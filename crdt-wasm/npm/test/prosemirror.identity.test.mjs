@@ -7,8 +7,9 @@ import { Schema } from "prosemirror-model";
 import { sinkListItem, splitListItem } from "prosemirror-schema-list";
 import { TextSelection } from "prosemirror-state";
 
+import { chance } from "./chance.mjs";
 import { meet } from "./help.mjs";
-import { editor, holding, replica } from "./rich/editor.mjs";
+import { eachSeed, editor, holding, replica } from "./rich/editor.mjs";
 
 const attrs = { on: { default: false } };
 const basic = { doc: { content: "block+" }, paragraph: { group: "block", content: "inline*", attrs }, text: { group: "inline" } };
@@ -140,6 +141,37 @@ test("undo keeps a new block in which another has written, and joins one that wa
     });
   }
 });
+
+test("keys among footnotes, hidden embeds and returns show as in a new editor, and move no other letter", () =>
+  eachSeed(7, async (seed) => {
+    const below = chance(seed);
+    const own = new Schema({ nodes: schema.spec.nodes.addToEnd("image", { inline: true, group: "inline" }), marks: { bold: {} } });
+    let code = 0x4e00;
+    const word = (length = 1 + below(12)) => String.fromCharCode(...Array.from({ length }, () => code++));
+    const note = () => ({ embed: { type: "note", span: true }, rows: [{ cells: [{ blocks: word() }] }] });
+    const parts = [note, () => ({ embed: { type: "unknown" } }), () => ({ embed: { type: "image" } }), () => ({ text: `${word()}\r${word()}` }), () => ({ text: word(), marks: { bold: true } })];
+    const base = replica(9);
+    base.root.body.assign([{ content: Array.from({ length: 12 }, () => [parts[below(5)](), { text: word() }]).flat() }]);
+    const views = await Promise.all([1, 2].map((id) => editor(replica(id, base), own)));
+    const places = ({ doc }) => {
+      const all = new Map();
+      doc.descendants(({ text = "" }, pos) => text.split("").forEach((letter, at) => all.set(letter, pos + at)));
+      return all;
+    };
+    for (let round = 0; round < 40; round++) {
+      const [here, there] = below(2) ? views : views.toReversed();
+      const [{ tr }, before] = [here.state, places(there.state)];
+      const pos = [...before.values()][below(before.size)];
+      const isOuter = tr.doc.resolve(pos).depth === 1;
+      const next = tr.doc.nodeAt(pos + 1);
+      const keys = [() => tr.insertText(word(1), pos + below(2)), () => tr.delete(pos, pos + 1 + (next?.isText === false ? next.nodeSize : 0)), () => tr.addMark(pos, pos + 1, own.mark("bold")), () => tr.split(pos), () => tr.insert(pos, own.node("image"))];
+      here.dispatch(keys[below(2) ? 0 : below(isOuter ? 5 : 3)]());
+      there.doc.merge(here.doc.encode());
+      for (const view of [...views, await editor(replica(3, there.doc), own)]) assert.ok(view.state.doc.eq(tr.doc), `round ${round}\n${view.state.doc}\n${tr.doc}`);
+      if (!tr.docChanged) continue;
+      for (const [letter, is] of places(there.state)) if (before.has(letter)) assert.equal(there.last.mapping.map(before.get(letter)), is, `round ${round}: ${there.last.mapping.maps}\n${tr.before}\n${tr.doc}`);
+    }
+  }));
 
 test("a join that inserts the second block anew copies no text, and two people can type in one footnote", async () => {
   const type = (text, letter) => (tr) => tr.insertText(text, find(tr.doc, letter).pos);

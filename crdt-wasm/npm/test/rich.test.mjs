@@ -76,6 +76,37 @@ test("after random edits, undos and merges, snapshots and splices are those of a
   }
 });
 
+test("cells that fill and empty, also in removed rows, merged cells and inner tables, show as in a new replica", () => {
+  const below = chance(2);
+  for (let history = 0; history < (process.env.SHORT ? 20 : 200); history++) {
+    const docs = [make(), make()];
+    docs[0].root.body.assign([block({}, table(["", "", ""], ["", "", ""], ["", "", ""]))]);
+    meet(...docs);
+    for (let round = 0; round < 30; round++) {
+      const who = below(2);
+      const { body } = docs[who].root;
+      const cellOf = (grid) => grid?.cell(below(Math.min(2, grid.rows)), below(Math.min(2, grid.columns)));
+      const [grid] = body.tables();
+      if (!grid) break;
+      const own = cellOf(cellOf(grid).tables()[0] ?? grid);
+      const mergeCells = () => {
+        const blocks = structuredClone(body.snapshot());
+        const { cells } = blocks.flatMap(({ content }) => content).find(({ rows }) => rows).rows[0];
+        if (!cells[0] || !cells[1] || cells[1].attrs.colspan) return;
+        [cells[0].attrs.colspan, cells[1]] = [2, null];
+        body.assign(blocks);
+      };
+      const rare = [() => grid.deleteRows(0), () => grid.deleteColumns(0), () => body.delete(0, body.length), () => own.insertTable(0, 1, 1), mergeCells, mergeCells];
+      if (below(5) === 0) rare[below(6)]();
+      else if (below(4) === 0) docs[who].merge(docs[1 - who].encode());
+      else own.splice(0, own.length, own.length > 0 ? "" : "x");
+      const fresh = make(docs[who].encode());
+      assert.deepEqual(body.snapshot(), fresh.root.body.snapshot(), `history ${history}, round ${round}`);
+      fresh.dispose();
+    }
+  }
+});
+
 test("a change is told once, also under a key, and blocks that stay are the same objects", () => {
   const [a, b] = [make(), make()];
   a.root.pages.set("p", "one\ntwo");
@@ -119,6 +150,20 @@ test("text in a table that another one removed shows at the end, where it can be
     root.body.assign(next);
     assert.deepEqual(root.body.snapshot(), next);
   }
+});
+
+test("a removed table goes with its last letter, also if its row and column are new", () => {
+  const [a, b] = [make(), make()];
+  a.root.body.assign([block({}, table(["a"]))]);
+  meet(a, b);
+  a.root.body.delete(0, 1);
+  const [grid] = b.root.body.tables();
+  grid.insertRows(0);
+  grid.insertColumns(0);
+  grid.cell(0, 0).insert(0, "X");
+  meet(a, b);
+  b.root.body.tables()[0].cell(0, 0).delete(0, 1);
+  assert.deepEqual(b.root.body.snapshot(), [block({})]);
 });
 
 test("a character shows 64 marks at most", () => {

@@ -47,14 +47,14 @@ export class Comparison {
 
   /** Compares an edited document with the rendered one. If one cell holds all changes, and text that keeps it there, only that. */
   draft(old: Node, doc: Node, known: Twins | undefined): Draft {
-    const levels = levelsOf(old, doc, 0, true, known);
+    const levels = levelsOf(old, doc, 0, this.#from, known);
     const holdsAll = ({ rendered, shown, start }: Level) => flows.get(rendered)?.id && start <= this.#from && this.#to <= start + rendered.content.size && shown.textContent;
     const { rendered, shown, start } = (this.#root && old.sameMarkup(doc) && levels.filter(holdsAll).pop()) || levels[0]!;
     return this.#flow(rendered, shown, start, start, levels.at(-1));
   }
 
   /** The content of a document or cell began at `was`, and begins at `is`. */
-  #flow(old: Node, node: Node, was: number, is: number, changed = levelsOf(old, node, was, true).pop()!): Draft {
+  #flow(old: Node, node: Node, was: number, is: number, changed = levelsOf(old, node, was, this.#from).pop()!): Draft {
     const base = flows.get(old)!;
     const [before, after] = this.#around(old, node, was, is, changed);
     const structure = new Structure(before, after, this.#mapping);

@@ -1,7 +1,8 @@
 // Positions in a rendered document, and offsets in the flows of its moment.
 import type { Node } from "prosemirror-model";
 import { type Flow, type Line, lineAt, offsetOf } from "../../fields/rich/lines.js";
-import { sources, widthOf } from "./render.js";
+import { positionOf, widthOf } from "./pieces.js";
+import { sources } from "./render.js";
 
 export function flowIn(root: Flow, id: string): Flow | undefined {
   if (root.id === id) return root;
@@ -61,7 +62,7 @@ function positionIn({ lines }: Flow, offset: number, leavesFor: (line: Line) => 
   for (const [node, pos] of (line && leavesFor(line).get(line)) ?? []) {
     const { pieces } = sources.get(node)!;
     if (found === undefined || (node.isTextblock && pieces[0]!.at <= at)) {
-      found = node.isTextblock ? pieces.reduce((sum, piece) => sum + (at >= piece.at + piece.text.length ? widthOf(piece) : Math.max(0, at - piece.at)), pos + 1) : pos;
+      found = node.isTextblock ? pos + 1 + positionOf(pieces, at) : pos;
     }
   }
   return found;

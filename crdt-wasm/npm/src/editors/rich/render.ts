@@ -1,12 +1,13 @@
 // From a moment of a rich text to a valid document of ProseMirror. What does not fit the schema is repaired in the view alone.
 import { Fragment, type Node, type NodeType, type Schema } from "prosemirror-model";
 import { CrdtError } from "../../base/errors.js";
-import { type Attrs, cached, NONE, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
+import { type Attrs, cached, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
 import { type Cell, type Flow, isShown, type Line, lineOf, type Run, spansOf, type Table } from "../../fields/rich/lines.js";
 import { created, noteViews, paragraphOf, shownMarks, shownMarkup } from "./attrs.js";
 import { isTable, nextTypes, usualType } from "./flatten.js";
 import { ending, fillFor, typesOf } from "./grammar.js";
 import { frameOf, Nesting, sameStacks, type Stack } from "./nesting.js";
+import { merged, type Piece, piecesIn, positionOf } from "./pieces.js";
 
 /** What a leaf was made of. Leaves that only satisfy the schema have no source. */
 export interface Source {
@@ -14,22 +15,14 @@ export interface Source {
   readonly line: Line;
   /** A line is several leaves if it has an embed that is a block, and more. */
   readonly isFirst: boolean;
-  /** What it shows, each with its offset in the line. */
   readonly pieces: readonly Piece[];
-  /** Whether it shows all of the line, each code unit at one position. Then one piece without marks stands for all. */
-  readonly isPlain?: boolean;
+  /** Whether it is a text block with all of the line that any type could show. Then its pieces are {@link merged}. */
+  readonly isWhole?: boolean;
 }
 
-export interface Piece extends Run {
-  readonly at: number;
-  readonly node?: Node | undefined;
-}
+type Content = readonly [Fragment, readonly Piece[]];
 
-/** How many positions it takes in the editor. */
-export const widthOf = ({ node, text }: Piece): number => node?.nodeSize ?? text.length;
-
-const arePlain = (pieces: readonly Piece[], length: number) =>
-  pieces.every(({ node }) => !node || (node.isInline && node.isLeaf)) && pieces.reduce((sum, piece) => sum + widthOf(piece), 0) === length;
+const NO_CONTENT: Content = [Fragment.empty, []];
 
 /** The moment of a flow that was rendered last. */
 interface Layout {
@@ -56,8 +49,8 @@ export class Renderer {
   readonly #nodes = new WeakMap<object, Node>();
   readonly #layouts = new WeakMap<object, Layout>();
   readonly #leaves = new WeakMap<Line, Node[]>();
-  /** What the runs of a plain line have become. Nothing in it leads to that line, which would keep all earlier ones in memory. */
-  readonly #contents = new WeakMap<readonly Run[], readonly [NodeType, Fragment]>();
+  /** What the runs of a line without blocks have become. Nothing in it leads to that line, which would keep all earlier ones in memory. */
+  readonly #contents = new WeakMap<readonly Run[], Map<NodeType, Content>>();
 
   /** @throws `SCHEMA` if it has no place for text. */
   static of(schema: Schema): Renderer {
@@ -86,17 +79,15 @@ export class Renderer {
   }
 
   #filled(empty: Node, flow: Flow): Node {
-    let content = empty.inlineContent ? 0 : this.#layout(flow, empty, true);
-    while (typeof content === "number") {
-      flow = this.#joined(flow, content);
-      if (empty.inlineContent) break;
-      content = this.#layout(flow, empty, content > 0);
+    let node: Node;
+    if (empty.inlineContent) {
+      if (flow.lines.length > 1 || this.#hasBlocks(flow.lines[0]!)) flow = this.#joined(flow, 0);
+      node = this.#textblock({ flow: flow.id, line: flow.lines[0]!, isFirst: true, pieces: [], isWhole: true }, empty.type, true, empty) ?? empty.type.createAndFill(empty.attrs)!;
+    } else {
+      let content = this.#layout(flow, empty, true);
+      while (typeof content === "number") content = this.#layout((flow = this.#joined(flow, content)), empty, content > 0);
+      node = empty.type.create(empty.attrs, content, empty.marks);
     }
-    const [line] = flow.lines as [Line];
-    const node =
-      typeof content === "number"
-        ? (this.#textblock({ flow: flow.id, line, isFirst: true, pieces: this.#piecesOf(line.runs) }, empty.type, true, empty) ?? empty.type.createAndFill(empty.attrs)!)
-        : empty.type.create(empty.attrs, content, empty.marks);
     flows.set(node, flow);
     return node;
   }
@@ -149,9 +140,8 @@ export class Renderer {
     return detour(leaf) || (leaf.isTextblock && this.#textblocks.some((type) => detour(this.#textblock(source, type, true))));
   }
 
-  #piecesOf(runs: readonly Run[]): Piece[] {
+  #piecesOf(runs: readonly Run[], at = 0): Piece[] {
     const pieces: Piece[] = [];
-    let at = 0;
     for (const run of runs) {
       const node = run.embed && this.#embed(run);
       for (const text of run.text.split("\r")) {
@@ -164,17 +154,15 @@ export class Renderer {
   }
 
   #leavesOf(flow: string, line: Line): Node[] {
-    const edited = this.#edited(flow, line);
-    if (edited) return [edited];
-    const [leaves, inline] = [[] as Node[], [] as Piece[]];
-    const sourceOf = (pieces: Piece[]) => ({ flow, line, isFirst: leaves.length === 0, pieces });
+    const [leaves, inline, isWhole] = [[] as Node[], [] as Piece[], !this.#hasBlocks(line)];
+    const sourceOf = (pieces: Piece[]) => ({ flow, line, isFirst: leaves.length === 0, pieces, isWhole });
     const endText = () => {
       const source = sourceOf(inline.splice(0));
       let leaf = this.#textblock(source, this.#typeOf(line.attrs));
       for (const type of this.#textblocks) leaf ??= this.#textblock(source, type, true);
       if (leaf) leaves.push(leaf);
     };
-    for (const piece of this.#piecesOf(line.runs)) {
+    for (const piece of isWhole ? [] : this.#piecesOf(line.runs)) {
       if (!piece.node?.isBlock) {
         inline.push(piece);
         continue;
@@ -187,18 +175,24 @@ export class Renderer {
     return leaves;
   }
 
-  /** Makes only what is new in a line, if all of it is plain. */
-  #edited(flow: string, line: Line): Node | undefined {
-    const type = this.#typeOf(line.attrs) ?? this.#textblocks[0]!;
-    if (!line.parts || !type.isTextblock) return undefined;
-    const [before, head, middle, behind, tail] = line.parts;
-    const known = (runs: readonly Run[]) => (runs.length === 0 ? Fragment.empty : this.#contents.get(runs)?.[0] === type && this.#contents.get(runs)![1]);
-    const [start, end] = [known(before), known(behind)];
-    if (!start || !end) return undefined;
-    const pieces = this.#piecesOf(middle);
-    if (!arePlain(pieces, line.text.length - head - end.size + tail)) return undefined;
-    const [empty, content] = [shownMarkup(type, line.attrs), start.cut(0, head).append(this.#contentOf(pieces, type)).append(end.cut(tail))];
-    return empty && type.validContent(content) ? this.#leaf(empty, content, { flow, line, isFirst: true, pieces, isPlain: true }) : undefined;
+  /** Whether it may have an embed that is a block. */
+  #hasBlocks({ runs, parts }: Line): boolean {
+    const isKnown = (older: readonly Run[]) => older.length === 0 || this.#contents.has(older);
+    return (parts && isKnown(parts[0]) && isKnown(parts[3]) ? parts[2] : runs).some((run) => run.embed && this.#typeOfEmbed(run)?.isBlock);
+  }
+
+  /** Makes only what is new in a line without blocks. */
+  #whole({ runs, parts }: Line, type: NodeType): Content {
+    const known = (older: readonly Run[]) => (older.length === 0 ? NO_CONTENT : this.#contents.get(older)?.get(type));
+    const [before, head, middle, behind, tail] = parts && known(parts[0]) && known(parts[3]) ? parts : [[], 0, runs, [], 0];
+    const [[start, first], [end, last], fresh] = [known(before)!, known(behind)!, this.#piecesOf(middle, head)];
+    const shift = middle.reduce((sum, { text }) => sum + text.length, head - tail);
+    const content: Content = [
+      start.cut(0, positionOf(first, head)).append(this.#contentOf(fresh, type)).append(end.cut(positionOf(last, tail))),
+      merged(piecesIn(first, 0, head, 0).concat(fresh, piecesIn(last, tail, Infinity, shift))),
+    ];
+    cached(this.#contents, runs, () => new Map()).set(type, content);
+    return content;
   }
 
   #typeOf({ type }: Attrs): NodeType | undefined {
@@ -208,29 +202,30 @@ export class Renderer {
   /** `isLoose` hides the embeds if they do not fit. */
   #textblock(source: Source, type: NodeType | null | undefined, isLoose = false, empty = type?.isTextblock && shownMarkup(type, source.line.attrs)): Node | undefined {
     if (!type || !empty) return undefined;
-    const all = source.isPlain ? this.#piecesOf(source.line.runs) : source.pieces;
-    for (const pieces of isLoose ? [all, all.filter(({ node }) => !node)] : [all]) {
-      const content = this.#contentOf(pieces, type);
-      if (type.validContent(content)) return this.#leaf(empty, content, { ...source, pieces, isPlain: arePlain(pieces, source.line.text.length) });
-    }
-    return undefined;
+    const leafOf = ([content, pieces]: Content, isWhole = false) => {
+      if (!type.validContent(content)) return undefined;
+      const node = empty.type.create(empty.attrs, content, empty.marks);
+      sources.set(node, { ...source, pieces, isWhole });
+      return node;
+    };
+    const leafWith = (pieces: readonly Piece[]) => leafOf([this.#contentOf(pieces, type), pieces]);
+    const { line, pieces, isWhole } = source;
+    const leaf = isWhole ? leafOf(this.#whole(line, type), true) : leafWith(pieces);
+    return leaf || !isLoose ? leaf : leafWith((isWhole ? this.#piecesOf(line.runs) : pieces).filter(({ node }) => !node));
   }
 
   #contentOf(pieces: readonly Piece[], type: NodeType): Fragment {
     return Fragment.fromArray(pieces.map(({ text, marks, node }) => (node ? marked(node, type) : this.#schema.text(text.replaceAll("\u2028", "\n"), shownMarks(marks, this.#schema, type)))));
   }
 
-  #leaf({ type, attrs, marks }: Node, content: Fragment, source: Source): Node {
-    const [node, { runs, text }] = [type.create(attrs, content, marks), source.line];
-    if (source.isPlain) this.#contents.set(runs, [type, content]);
-    sources.set(node, source.isPlain && text ? { ...source, pieces: [{ text, marks: NONE, at: 0 }] } : source);
-    return node;
+  #typeOfEmbed({ embed, table }: Run): NodeType | undefined {
+    const type = this.#typeOf(embed!);
+    if (!table || (type && isTable(type))) return type;
+    return embed!.span ? undefined : usualType(typesOf(this.#schema).filter(isTable), "table");
   }
 
   #embed(run: Run): Node | undefined {
-    const { embed, table, marks } = run as Run & { embed: Attrs };
-    let type = this.#typeOf(embed);
-    if (table && !(type && isTable(type))) type = embed.span ? undefined : usualType(typesOf(this.#schema).filter(isTable), "table");
+    const [{ embed, table, marks }, type] = [run as Run & { embed: Attrs }, this.#typeOfEmbed(run)];
     const fits = type && (table || (isShown(run) && !type.isText && !type.isTextblock && !type.spec.tableRole && type.contentMatch.validEnd));
     const empty = fits ? created(type!, embed)?.mark(shownMarks(marks, this.#schema)) : undefined;
     return empty && table ? this.#table(empty, table) : empty;

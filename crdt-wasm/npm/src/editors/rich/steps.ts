@@ -5,7 +5,8 @@ import { commonEnds, equal, sharedEnds } from "../../fields/rich/blocks.js";
 import { cut, type Ids, overlaps, type Span } from "../../fields/rich/spans.js";
 import { storedMarks } from "./attrs.js";
 import { childrenOf } from "./flatten.js";
-import { flows, type Source, sources, widthOf } from "./render.js";
+import { positionOf } from "./pieces.js";
+import { flows, type Source, sources } from "./render.js";
 
 /** For a rendered node, an equal one of an editor. So no block is compared twice. */
 const twins = new WeakMap<Node, Node>();
@@ -58,35 +59,38 @@ export interface Level {
   readonly to: number;
 }
 
-/** How many positions at the start and at the end of a rendered text block are known to be those of an earlier one. */
+/** How many code units at the start and at the end of a rendered text block are known to be those of an earlier one. */
 function keptOf(old: Source | undefined, now: Source | undefined): [head: number, tail: number] {
-  if (!old?.isPlain || !now?.isPlain || !now.line.parts) return [0, 0];
+  if (!old?.isWhole || !now?.isWhole || !now.line.parts) return [0, 0];
   const [{ runs, text }, [before, head, , behind, tail]] = [old.line, now.line.parts];
   return [before === runs ? head : 0, behind === runs ? text.length - tail : 0];
 }
 
 /** As {@link unknownChildren} for text blocks, with the size of what stands before them. */
 function unknownText(rendered: Node, shown: Node, [old, twin]: Twins = [undefined, undefined]): [ours: readonly Node[], theirs: readonly Node[], size: number, inner?: Twins] {
-  const [head, tail] = twin === shown && old?.type === shown.type ? keptOf(sources.get(old), sources.get(rendered)) : [0, 0];
-  const { size } = rendered.content;
-  const [first, last] = [rendered.childBefore(head), rendered.childAfter(size - tail)];
+  const [now, { size }] = [sources.get(rendered)!, rendered.content];
+  const [head, tail] = twin === shown && old?.type === shown.type ? keptOf(sources.get(old), now) : [0, 0];
+  const [first, last] = [rendered.childBefore(head && positionOf(now.pieces, head)), rendered.childAfter(tail ? positionOf(now.pieces, now.line.text.length - tail) : size)];
   const rest = size - last.offset - (last.node?.nodeSize ?? 0);
   const [ours, theirs] = [rendered, shown].map(({ content }) => content.cut(first.offset, content.size - rest).content);
   return [ours!, theirs!, first.offset];
 }
 
+const opensAt = (block: Node, pos: number) => pos > 0 && pos < block.content.size && block.childAfter(pos).node?.isLeaf === false;
+
 /**
  * From the outside, for as long as one child holds all differences. Plugins highlight code only if a step has all of its block.
- * With `isRough`, it also stops at other text blocks, unless they may have cells.
+ * With the position at which an edit began, it also stops at other text blocks, unless that lies in an inline node with content.
  */
-export function levelsOf(rendered: Node, shown: Node, start: number, isRough: boolean, known?: Twins): Level[] {
+export function levelsOf(rendered: Node, shown: Node, start: number, edited: number | undefined, known?: Twins): Level[] {
   const [ours, theirs, skipped, inner] = rendered.inlineContent ? unknownText(rendered, shown, known) : unknownChildren(rendered, shown, known);
   const [head, tail] = commonEnds(ours, theirs, (one, other) => same(one, other, inner));
   const from = start + (rendered.inlineContent ? skipped + sizeOf(ours, head) : sizeOf(childrenOf(rendered), skipped + head));
   const [nodes, other] = [ours.slice(head, ours.length - tail), theirs[head]!];
   const isOnly = nodes.length === 1 && ours.length === theirs.length && other.sameMarkup(nodes[0]!);
-  const goesOn = isOnly && !other.isLeaf && !other.type.spec.code && !(isRough && other.isTextblock && sources.get(nodes[0]!)?.isPlain && !flows.has(nodes[0]!));
-  return [{ rendered, shown, start, nodes, from, to: from + sizeOf(nodes) }, ...(goesOn ? levelsOf(nodes[0]!, other, from + 1, isRough, inner) : [])];
+  const isInText = (block: Node) => edited !== undefined && block.isTextblock && !flows.has(block) && !opensAt(block, edited - from - 1);
+  const goesOn = isOnly && !other.isLeaf && !other.type.spec.code && !isInText(nodes[0]!);
+  return [{ rendered, shown, start, nodes, from, to: from + sizeOf(nodes) }, ...(goesOn ? levelsOf(nodes[0]!, other, from + 1, edited, inner) : [])];
 }
 
 /**
@@ -94,7 +98,7 @@ export function levelsOf(rendered: Node, shown: Node, start: number, isRough: bo
  * stays. So decorations and positions hold, whatever has happened to the blocks around them.
  */
 export function stepsTo({ tr, doc }: EditorState, target: Node, before: Node | undefined, known: Twins | undefined): Transaction {
-  const { nodes, from, to } = levelsOf(target, doc, 0, false, known).pop()!;
+  const { nodes, from, to } = levelsOf(target, doc, 0, undefined, known).pop()!;
   const end = to + doc.nodeSize - target.nodeSize;
   const [step] = tr.replaceWith(from, end, nodes.map((node) => twins.get(node) ?? node)).steps;
   if (step) {
@@ -122,16 +126,17 @@ const [HEAD, TAIL] = [2 ** 52, 2 ** 52 + 2 ** 32];
 function contentOf(doc: Node, from: number, to: number) {
   const [leaves, starts, ends] = [[] as [Source, Node, pos: number][], new Map<number, Node>(), new Map<number, Node>()];
   const visit = (node: Node, pos: number) => {
-    if (node.isText) return false;
+    if (node.isInline && node.isLeaf) return false;
     starts.set(pos, node);
     if (!node.isLeaf) ends.set(pos + node.nodeSize - 1, node);
-    if (sources.has(node)) leaves.push([sources.get(node)!, node, pos]);
-    return !sources.get(node)?.isPlain;
+    const source = sources.get(node);
+    if (source) leaves.push([source, node, pos]);
+    return !source?.isWhole || source.line.tables.length > 0;
   };
   visit(doc, -1);
   doc.nodesBetween(from, to, visit);
   const spansOf = (head: number, tail: number) =>
-    leaves.flatMap(([{ line, pieces, isFirst, isPlain }, node, pos], nth) => {
+    leaves.flatMap(([{ line, pieces, isFirst }, node, pos], nth) => {
       const spans: Span[][] = node.inlineContent && pos++ >= from && isFirst && line.id ? [[[line.id, 1, pos - 1]]] : [];
       const [start, end] = [nth ? 0 : head, nth < leaves.length - 1 ? 0 : tail];
       const ids: readonly Ids[] = start + end > 0 ? [[HEAD, start], ...cut(line.spans, start, line.text.length - end), [TAIL, end]] : line.spans;
@@ -140,17 +145,22 @@ function contentOf(doc: Node, from: number, to: number) {
         spans.push(cut(ids, at + skipped, at + Math.min(length, to - pos), pos + skipped));
         pos += width;
       };
-      if (isPlain) {
+      const inner = pos;
+      for (const { at, text, node: own } of pieces) {
+        // What turns a position in this piece into an offset.
+        const [shift, stop, width] = [at - pos, pos + text.length, own?.isLeaf === false ? own.nodeSize : undefined];
+        const [low, high] = [Math.max(pos, from, start - shift), Math.min(stop, to, line.text.length - end - shift)];
         // An embed has a span of its own, as it may have been replaced.
-        const first = pos;
-        node.nodesBetween(start, line.text.length - end, (child, at) => {
-          if (child.isText) return;
-          visit(child, first + at);
-          add(pos - first, first + at - pos);
-          add(at, 1);
-        });
-        add(pos - first, first + line.text.length - pos);
-      } else for (const piece of pieces) add(piece.at, piece.text.length, widthOf(piece));
+        if (node.inlineContent && !width && low < high) {
+          node.nodesBetween(low - inner, high - inner, (child, offset) => {
+            if (child.isText) return;
+            starts.set(inner + offset, child);
+            add(pos + shift, inner + offset - pos);
+            add(pos + shift, 1);
+          });
+        }
+        add(pos + shift, stop - pos, width);
+      }
       return spans.flat();
     });
   return { first: leaves[0]?.[0], last: leaves.at(-1)?.[0], spansOf, starts, ends };

@@ -7,7 +7,8 @@ import { cut, idsOf } from "../../fields/rich/spans.js";
 import { within } from "../../fields/rich/stretches.js";
 import { dialectOf } from "./attrs.js";
 import { childrenOf, inlineOf, type Leaf } from "./flatten.js";
-import { sources, widthOf } from "./render.js";
+import { widthOf } from "./pieces.js";
+import { sources } from "./render.js";
 
 export interface Placed extends Token {
   /** Before it, or inside of it if it has content. */

@@ -1,6 +1,6 @@
 // Keeps the latest moment of a rich text, and reads only the ranges again that Rust names. It asks, and waits for no event: so it is
 // right inside of edits and listeners, too.
-import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, withPart } from "./blocks.js";
+import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, sharedEnds, withPart } from "./blocks.js";
 import { BLANK, extended, type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import type { Ids } from "./spans.js";
 import { END, QUESTION, type Stored } from "./stored.js";
@@ -16,8 +16,14 @@ export interface IndexedFlow extends Flow {
 
 type Range = readonly [from: number, to: number];
 
+/** The flow and the line that have the embed of a table. */
+type Host = readonly [flow: string, line: number];
+
+/** A table that is shown, whether it holds others, and whether a merged cell of it has fallen apart. */
+type Shown = readonly [table: Table, isOuter: boolean, isTorn: boolean, host: Host | undefined];
+
 const tableOfFlow = (id: string) => id.split("/", 1)[0]!;
-const isHolder = (line: Line) => line.isHolder;
+const isHolder = (line: Line) => line.tables.length > 0;
 const sameItems = <T>(one: readonly T[], other: readonly T[], same: (a: T, b: T) => boolean = Object.is) =>
   one === other || (one.length === other.length && one.every((item, at) => same(item, other[at] as T)));
 const sameRun = (one: Run, other: Run) => one.text === other.text && equal(one.marks, other.marks) && equal(one.embed, other.embed);
@@ -34,22 +40,30 @@ function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly L
   if (sameItems(olds, lines)) return flow;
   const put = <T>(all: readonly T[], of: (line: Line) => T) => withPart(all, from, to, lines.map(of));
   const [starts, sizes] = [put(flow.starts, ({ id }) => id), put(flow.sizes, ({ text }) => text.length + 1)];
-  let { holders } = flow;
-  if (olds.some(isHolder) || lines.some(isHolder)) {
-    const before = holders.findIndex(({ id }) => flow.starts.includes(id, from));
-    holders = before < 0 ? holders.concat(lines.filter(isHolder)) : holders.slice(0, before).concat(lines.filter(isHolder), holders.slice(before + olds.filter(isHolder).length));
-  }
-  return { ...flow, lines: put(flow.lines, (line) => line), blocks: put(flow.blocks, ({ block }) => block), starts, sizes, holders };
+  const [all, gone, fresh] = [put(flow.lines, (line) => line), olds.filter(isHolder), lines.filter(isHolder)];
+  const at = flow.holders.indexOf(gone[0]!);
+  const holders = at >= 0 ? withPart(flow.holders, at, at + gone.length, fresh) : fresh.length > 0 ? all.filter(isHolder) : flow.holders;
+  return { ...flow, lines: all, blocks: put(flow.blocks, ({ block }) => block), starts, sizes, holders };
+}
+
+/** Whether the same lines have the same embeds of tables. */
+function sameEmbeds(one: IndexedFlow, other: IndexedFlow): boolean {
+  const [head, tail] = sharedEnds(one.holders, other.holders);
+  const embeds = ({ holders }: IndexedFlow) => holders.slice(head, holders.length - tail).flatMap(({ id, tables }) => [id, ...tables]);
+  return sameItems(embeds(one), embeds(other));
+}
+
+function withTables(line: Line, tableOf: (run: Run) => Table | undefined): Line {
+  const runs = line.runs.map((run) => ({ ...run, table: tableOf(run) }));
+  return sameItems(runs, line.runs, (one, other) => one.table === other.table) ? line : lineOf(line.id, line.attrs, runs, line.spans);
 }
 
 export class Cache {
   readonly #stored: Stored;
   readonly #flows = new Map<string, IndexedFlow>();
-  /** The tables that are shown, and whether each holds others. */
-  #tables = new Map<string, readonly [Table, isOuter: boolean]>();
+  #tables = new Map<string, Shown>();
   #strays = new Map<string, Line>();
   #lastStray = 0;
-  #filled: string[] = [];
   #revision: Uint8Array = new Uint8Array(8);
   #root: IndexedFlow | undefined;
 
@@ -69,15 +83,16 @@ export class Cache {
       const [id, range] = [from.blockText(), [from.u32(), from.u32()] as const];
       if (!changes.get(id)?.push(range)) changes.set(id, [range]);
     }
-    // Most edits in a cell leave all tables, rows and spans as they are. So does the first letter of one that is shown.
+    // Most edits in a cell leave all tables, rows and spans as they are.
     let isReshaped = !isKnown;
     for (const [id, ranges] of changes) {
       const old = this.#flows.get(id);
       const flow = old && this.#reread(old, ranges);
       if (flow) this.#flows.set(id, flow);
-      isReshaped ||= !old || !flow || old.holders !== flow.holders || old.attrs !== flow.attrs || (isEmpty(old) !== isEmpty(flow) && !(isEmpty(old) && this.#isShown(id)));
+      isReshaped ||= !old || !flow || !sameEmbeds(old, flow) || old.attrs !== flow.attrs || (isEmpty(old) !== isEmpty(flow) && !this.#keepsShape(id, isEmpty(old)));
     }
-    if (isReshaped || changes.size > Number(changes.has(""))) this.#placeTables([...changes.keys()], isReshaped);
+    if (isReshaped) this.#placeTables(new Set(Array.from(changes.keys(), tableOfFlow)));
+    else for (const id of changes.keys()) this.#placeCell(id);
     const main = this.flow("");
     this.#revision = revision;
     return (this.#root = replaced(main, main.lines.length, main.lines.length, [...this.#strays.values()]));
@@ -118,71 +133,74 @@ export class Cache {
   }
 
   /** Each table shows at its first embed, so none is inside itself. */
-  #placeTables(flows: readonly string[], isReshaped: boolean): void {
-    const changed = new Set(flows.map(tableOfFlow));
+  #placeTables(changed: ReadonlySet<string>): void {
     // Empty cells take no bytes, so a peer could send millions.
     let cellsLeft = CELLS_MAX;
     const [before, strays, met] = [this.#tables, this.#strays, new Set<string>()];
     [this.#tables, this.#strays] = [new Map(), new Map()];
     const fill = (id: string, depth: number) => {
-      let flow = this.flow(id);
-      for (const line of flow.holders) {
-        const runs = line.runs.map((run) => ({ ...run, table: place(tableIdOf(run), depth) }));
-        if (sameItems(runs, line.runs, (one, other) => one.table === other.table)) continue;
-        const at = flow.lines.indexOf(line);
-        flow = replaced(flow, at, at + 1, [lineOf(line.id, line.attrs, runs, line.spans)]);
-      }
-      this.#flows.set(id, flow);
-      return flow;
+      let at = 0;
+      for (const line of this.flow(id).holders) at = this.#putLine([id, line.id], (run) => place(tableIdOf(run), depth, [id, line.id]), at);
+      return this.flow(id);
     };
-    const place = (id: string | undefined, depth: number): Table | undefined => {
+    const place = (id: string | undefined, depth: number, host?: Host): Table | undefined => {
       if (id === undefined || depth >= NESTING_MAX || cellsLeft <= 0 || met.has(id)) return undefined;
       met.add(id);
       const old = before.get(id);
-      const grid = old && !(isReshaped && changed.has(id)) ? undefined : this.#stored.grid(id);
+      const grid = old && !changed.has(id) ? undefined : this.#stored.grid(id);
       const { tracks } = grid ?? old![0];
       cellsLeft -= tracks[0].length * tracks[1].length;
-      const now =
-        grid || old![1]
-          ? this.#readTable(id, grid ?? gridOf(old![0]), old?.[0], (cell) => fill(cell, depth + 1))
-          : ([(changed.has(id) ? flows : []).reduce((table, cell) => this.#withCell(table, cell), old![0]), false] as const);
-      if (now) this.#tables.set(id, now);
+      const now = grid || old![1] ? this.#readTable(id, grid ?? gridOf(old![0]), old?.[0], (cell) => fill(cell, depth + 1)) : old;
+      if (now) this.#tables.set(id, [now[0], now[1], now[2], host]);
       return now?.[0];
     };
     fill("", 0);
-    if (isReshaped) {
-      this.#filled = [];
-      for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) this.#filled.push(from.blockText());
-    }
-    for (const filled of this.#filled) {
-      const table = place(filled, 0);
+    const filled: string[] = [];
+    for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) filled.push(from.blockText());
+    for (const name of filled) {
+      const table = place(name, 0);
       if (!table) continue;
-      const old = strays.get(table.id);
-      const id = old?.id ?? (this.#lastStray -= 2);
-      const run = { text: EMBED, marks: NONE, embed: { type: "table", table: table.id }, table };
-      this.#strays.set(table.id, old?.runs[0]?.table === table ? old : lineOf(id, NONE, [run], [[id + 1, 1]]));
+      const run = { text: EMBED, marks: NONE, embed: { type: "table", table: name } };
+      const line = strays.get(name) ?? lineOf((this.#lastStray -= 2), NONE, [run], [[this.#lastStray + 1, 1]]);
+      this.#strays.set(name, withTables(line, () => table));
     }
     for (const [id, [old]] of before) this.#forget(old, this.#tables.get(id)?.[0]);
   }
 
-  #isShown(id: string): unknown {
-    const table = this.#tables.get(tableOfFlow(id))?.[0];
+  /** Gives the embeds of a line their tables. @returns its index, which is not below `from`. */
+  #putLine([id, start]: Host, tableOf: (run: Run) => Table | undefined, from?: number): number {
+    const flow = this.flow(id);
+    const at = flow.starts.indexOf(start, from);
+    this.#flows.set(id, replaced(flow, at, at + 1, [withTables(flow.lines[at]!, tableOf)]));
+    return at;
+  }
+
+  /** Whether all rows, columns and spans stay when a cell gets its first letter, or loses its last one. */
+  #keepsShape(id: string, isFirst: boolean): unknown {
+    const [table, , isTorn, host] = this.#tables.get(tableOfFlow(id)) ?? [];
     const [row, column] = table ? placeOf(table, id) : [];
-    return table?.cells[row!]?.[column!];
+    return table?.cells[row!]?.[column!] && (isFirst || (host && !isTorn && table.attrs[0][row!]!.here && table.attrs[1][column!]!.here));
   }
 
-  /** A table with the present text of one flow, if that is among its cells. */
-  #withCell(table: Table, id: string): Table {
-    const [row, column] = placeOf(table, id);
-    const [cell, flow] = [table.cells[row]?.[column], this.#flows.get(id)!];
-    if (cell?.flow.id !== id || cell.flow === flow) return table;
-    return { ...table, cells: withPart(table.cells, row, row + 1, [withPart(table.cells[row]!, column, column + 1, [{ ...cell, flow }])]) };
+  /** Puts the present text of a cell into its table, that into its line, and so on outwards. */
+  #placeCell(id: string): void {
+    const [old, isOuter, isTorn, host] = this.#tables.get(tableOfFlow(id)) ?? [];
+    if (!old) return;
+    const [row, column] = placeOf(old, id);
+    const [cell, flow] = [old.cells[row]?.[column], this.flow(id)];
+    if (!cell || cell.flow === flow) return;
+    const table = { ...old, cells: withPart(old.cells, row, row + 1, [withPart(old.cells[row]!, column, column + 1, [{ ...cell, flow }])]) };
+    const tableOf = (run: Run) => (run.table === old ? table : run.table);
+    this.#tables.set(old.id, [table, isOuter!, isTorn!, host]);
+    if (!host) return void this.#strays.set(old.id, withTables(this.#strays.get(old.id)!, tableOf));
+    this.#putLine(host, tableOf);
+    this.#placeCell(host[0]);
   }
 
-  #readTable(id: string, { tracks, spans }: ReturnType<typeof gridOf>, old: Table | undefined, read: (cell: string) => IndexedFlow): readonly [Table, boolean] | undefined {
+  #readTable(id: string, { tracks, spans }: ReturnType<typeof gridOf>, old: Table | undefined, read: (cell: string) => IndexedFlow): readonly [Table, boolean, boolean] | undefined {
     if (tracks.some(({ length }) => length === 0)) return undefined;
     const olds = new Map(old?.cells.flat().map((cell) => [cell?.flow, cell]));
-    let isOuter = false;
+    let [isOuter, isTorn] = [false, false];
     const attrsOf = (axis: 0 | 1) => tracks[axis].map((track) => this.flow(trackId(id, axis, track)).attrs);
     const [attrs, oldRows] = [[attrsOf(0), attrsOf(1)] as const, new Map(old?.tracks[0].map((track, row) => [track, row]))];
     const cells = spans.map((all, row) => {
@@ -192,12 +210,13 @@ export class Cache {
         const flow = read(flowId(id, tracks[0][row], tracks[1][column]));
         const cell = olds.get(flow);
         isOuter ||= flow.holders.length > 0;
+        isTorn ||= "span" in flow.attrs && rowspan * colspan === 1;
         return cell?.rowspan === rowspan && cell.colspan === colspan ? cell : { flow, rowspan, colspan };
       });
       return old?.attrs[0][was] === attrs[0][row] && sameItems(old!.cells[was]!, own) ? old!.cells[was]! : own;
     });
     const isSame = old && sameItems(old.cells, cells, sameItems) && equal([old.tracks, old.attrs], [tracks, attrs]);
-    return [isSame ? old : { id, tracks, attrs, cells }, isOuter];
+    return [isSame ? old : { id, tracks, attrs, cells }, isOuter, isTorn];
   }
 
   /** Drops the flows of rows and columns that are gone. */

@@ -30,8 +30,8 @@ export interface Line {
   readonly runs: readonly Run[];
   /** Nothing if it is {@link GONE}. */
   readonly block: Block | undefined;
-  /** Whether it has the embed of a table. */
-  readonly isHolder: boolean;
+  /** The embeds of tables among its runs. */
+  readonly tables: readonly Run[];
   readonly parts?: Parts;
 }
 
@@ -79,11 +79,18 @@ export const RUNS_KIND: Kind<Run> = {
   join: (one, next) => !one.embed && !next.embed && equal(one.marks, next.marks) && freeze({ ...one, text: one.text + next.text }),
 };
 
-/** The text and the content are only given for a line without tables. */
-export function lineOf(id: number, attrs: Attrs, runs: readonly Run[], spans: readonly Ids[], text?: string, content?: readonly Inline[]): Line {
-  const block = freeze({ attrs: IDS in attrs || GONE in attrs ? without(attrs, IDS, GONE) : attrs, content: freeze(content ?? runs.filter(isShown).map(inlineOf)) });
-  const isHolder = !content && runs.some((run) => tableIdOf(run) !== undefined);
-  return { id, attrs, spans, runs, isHolder, block: runs.length > 0 || !(GONE in attrs) ? block : undefined, text: text ?? runs.map((run) => run.text).join("") };
+/** The last three follow from the runs. */
+export function lineOf(
+  id: number,
+  attrs: Attrs,
+  runs: readonly Run[],
+  spans: readonly Ids[],
+  text = runs.map((run) => run.text).join(""),
+  content: readonly Inline[] = runs.filter(isShown).map(inlineOf),
+  tables = runs.filter((run) => tableIdOf(run) !== undefined),
+): Line {
+  const block = freeze({ attrs: IDS in attrs || GONE in attrs ? without(attrs, IDS, GONE) : attrs, content: freeze(content) });
+  return { id, attrs, spans, runs, tables, text, block: runs.length > 0 || !(GONE in attrs) ? block : undefined };
 }
 
 export const BLANK = lineOf(0, NONE, [], []);
@@ -92,9 +99,11 @@ export const BLANK = lineOf(0, NONE, [], []);
 export function extended(line: Line, before: Line, head: number, behind: Line, tail: number): Line {
   if (head === 0 && tail === behind.text.length) return line;
   const all = <T>(kind: Kind<T>, of: (part: Line) => readonly T[]) => spliced(kind, of(before), head, of(line), of(behind), tail);
-  const content = before.isHolder || line.isHolder || behind.isHolder ? undefined : all(RUNS_KIND, ({ block }) => (block?.content ?? []) as Run[]);
+  const [parts, runs] = [[before, line, behind], all(RUNS_KIND, (part) => part.runs)];
+  const content = parts.every(({ tables }) => tables.every(isShown)) ? all(RUNS_KIND, ({ block }) => (block?.content ?? []) as Run[]) : undefined;
+  const tables = [...new Set(parts.flatMap((part) => part.tables))].filter((run) => runs.includes(run));
   const text = before.text.slice(0, head) + line.text + behind.text.slice(tail);
-  const whole = lineOf(line.id, line.attrs, all(RUNS_KIND, ({ runs }) => runs), all(IDS_KIND, ({ spans }) => spans), text, content as Inline[] | undefined);
+  const whole = lineOf(line.id, line.attrs, runs, all(IDS_KIND, ({ spans }) => spans), text, content as Inline[] | undefined, tables);
   return { ...whole, parts: [before.runs, head, line.runs, behind.runs, tail] };
 }
 

@@ -1,0 +1,38 @@
+// What a leaf shows of its line. An offset counts code units of the line, and a position counts as ProseMirror does.
+import type { Node } from "prosemirror-model";
+import { NONE } from "../../fields/rich/blocks.js";
+import type { Run } from "../../fields/rich/lines.js";
+
+export interface Piece extends Run {
+  /** Its offset. */
+  readonly at: number;
+  readonly node?: Node | undefined;
+}
+
+/** How many positions it takes. */
+export const widthOf = ({ node, text }: Piece): number => node?.nodeSize ?? text.length;
+
+/** How many positions lie before an offset. */
+export const positionOf = (pieces: readonly Piece[], offset: number): number =>
+  pieces.reduce(
+    (sum, piece) => sum + (offset >= piece.at + piece.text.length ? widthOf(piece) : Math.max(0, offset - piece.at)),
+    0,
+  );
+
+/** Those between two offsets, moved by a distance. */
+export const piecesIn = (pieces: readonly Piece[], from: number, to: number, shift: number): Piece[] =>
+  pieces.flatMap((piece) => {
+    const text = piece.text.slice(Math.max(0, from - piece.at), Math.max(0, to - piece.at));
+    return text ? { ...piece, text, at: Math.max(from, piece.at) + shift } : [];
+  });
+
+/** Makes one piece without marks of each stretch in which a code unit takes one position. */
+export function merged(pieces: readonly Piece[]): Piece[] {
+  const all: Piece[] = [];
+  for (const piece of pieces) {
+    const [last, isLeaf] = [all.at(-1), piece.node?.isLeaf !== false];
+    const before = isLeaf && last && !last.node && last.at + last.text.length === piece.at ? all.pop()!.text : "";
+    all.push(isLeaf ? { text: before + piece.text, marks: NONE, at: piece.at - before.length } : piece);
+  }
+  return all;
+}
