@@ -20,6 +20,8 @@ const schema = {
   inUse: t.orSet<string>(),
   /** Documents that are known to have unsent edits. */
   unsent: t.orSet<string>(),
+  /** Documents that all tabs are to close, so that one can look at them and delete them. */
+  closing: t.orSet<string>(),
   /** Whether the user works offline by choice. */
   paused: t.ewFlag(),
   /** Names the time from the first opening to the logout. So a late tab cannot pass a logout on to the next user. */

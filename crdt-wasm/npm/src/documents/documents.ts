@@ -8,7 +8,7 @@ import { type DocOptions, openDoc, type StoredDoc } from "../document/doc.js";
 import type { Hub } from "../document/port.js";
 import type { Status } from "../document/status.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
-import type { Lease } from "../store/locks.js";
+import { type Lease, take } from "../store/locks.js";
 import type { Store } from "../store/store.js";
 import { alone, type Catalog, CATALOG_ID, deleteAll, deleteOne, hasEnded, inTime, isUnsent, openCatalog, reread, unknownTo } from "./catalog.js";
 import { gated } from "./gate.js";
@@ -48,7 +48,7 @@ export interface DocumentsStatus {
 
 /** What became of a deletion or a logout. */
 export interface Removal {
-  /** If `false`, nothing has changed, except after a logout during which another tab has edited: see {@link Documents.logout}. */
+  /** If `false`, nothing has changed, unless another tab has edited meanwhile: see {@link Documents.delete} and {@link Documents.logout}. */
   readonly done: boolean;
   /** The documents that were in the way: they have unsent edits, or can't be read. */
   readonly unsent: readonly string[];
@@ -142,22 +142,40 @@ export class Documents {
     });
   }
 
-  /** Deletes a document from this device, and closes it in all tabs. The server keeps it. Unsent edits prevent this, unless you `discard` them. */
+  /**
+   * Deletes a document from this device, and closes it in all tabs. The server keeps it. Unsent edits prevent this, unless you `discard` them.
+   * If another tab makes some while the deletion begins, the document is closed, but stays: `done` is `false`.
+   */
   delete(documentId: string, { discard = false }: { discard?: boolean } = {}): Promise<Removal> {
     return this.#turns.take(documentId, async () => {
       this.#alive();
       checkName(documentId);
-      const { known, inUse, unsent } = this.#catalog.root;
-      if (!discards(discard)) {
-        if (!known.has(documentId) && !this.#open.has(documentId)) await (await this.#enrol(documentId, {})).dispose();
+      const { known, inUse, unsent, closing } = this.#catalog.root;
+      const isInTheWay = async () => {
         await inTime(() => this.#visit(documentId));
         this.#alive();
-        if (this.#unsent().includes(documentId)) return { done: false, unsent: [documentId] };
+        return this.#unsent().includes(documentId);
+      };
+      const refusal = { done: false, unsent: [documentId] };
+      if (!discards(discard)) {
+        if (!known.has(documentId) && !this.#open.has(documentId)) await (await this.#enrol(documentId, {})).dispose();
+        if (await isInTheWay()) return refusal;
       }
       await inTime(() => this.#close(documentId).catch(() => {}));
-      await deleteOne(this.#options.store, documentId);
-      await this.#catalog.edit(() => [known, inUse, unsent].forEach((set) => set.delete(documentId))).stored;
-      return { done: true, unsent: [] };
+      let lease;
+      try {
+        if (!discard && this.#lease) {
+          closing.add(documentId);
+          lease = await this.#lock(documentId);
+          if (await isInTheWay()) return refusal;
+        }
+        await deleteOne(this.#options.store, documentId);
+        await this.#catalog.edit(() => [known, inUse, unsent].forEach((set) => set.delete(documentId))).stored;
+        return { done: true, unsent: [] };
+      } finally {
+        attempt(() => closing.delete(documentId));
+        lease?.release();
+      }
     });
   }
 
@@ -237,10 +255,16 @@ export class Documents {
     return hub && gated(hub, this.#catalog.root.paused);
   }
 
+  /** Each tab shares this lock while it has the document open. */
+  async #lock(id: string, options?: { mode: "shared" }): Promise<Lease | undefined> {
+    return this.#lease && inTime((signal) => take("crdt ", `${this.#login} ${id}`, { ...options, signal }));
+  }
+
   /** Opens a document, and notes that in the catalog. */
   async #enrol(id: string, schema: Schema, server?: Hub): Promise<StoredDoc<Schema>> {
-    const { known, inUse } = this.#catalog.root;
+    const { known, inUse, closing } = this.#catalog.root;
     const isNew = !known.has(id);
+    closing.delete(id);
     // First, so that no crash leaves edits of which the catalog does not know.
     await this.#catalog.edit(() => [known, inUse].forEach((set) => set.add(id))).stored;
     this.#alive();
@@ -250,8 +274,13 @@ export class Documents {
   }
 
   async #share(id: string, schema: Schema): Promise<Shared> {
-    const doc = await this.#enrol(id, schema, this.#serverOf(id));
-    const shared = new Shared(doc, () => this.#turns.take(id, () => this.#release(id)));
+    const server = this.#serverOf(id);
+    const lease = await this.#lock(id, { mode: "shared" });
+    const doc = await this.#enrol(id, schema, server).catch((error) => {
+      lease?.release();
+      throw error;
+    });
+    const shared = new Shared(doc, () => this.#turns.take(id, () => this.#release(id)), lease);
     this.#open.set(id, shared);
     doc.status.subscribe(this.#changed);
     this.#changed();
@@ -359,11 +388,12 @@ export class Documents {
 
   /** Acts on what other tabs have written into the catalog, and tells them of the documents here. */
   #follow(): void {
-    const { known, ended } = this.#catalog.root;
+    const { known, ended, closing } = this.#catalog.root;
+    const stays = (id: string) => known.has(id) && !closing.has(id);
     if (hasEnded(this.#catalog) || ended.has(this.#login)) return void this.#end("loggedOut").catch(() => {});
     for (const [id, shared] of this.#open) {
-      if (known.has(id)) this.#note(id, shared.news(), true);
-      else this.#turns.take(id, async () => known.has(id) || this.#close(id)).catch(() => {});
+      if (stays(id)) this.#note(id, shared.news(), true);
+      else this.#turns.take(id, async () => stays(id) || this.#close(id)).catch(() => {});
     }
     this.#sender.schedule();
   }

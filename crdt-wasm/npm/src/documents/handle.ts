@@ -2,6 +2,7 @@ import { CrdtError } from "../base/errors.js";
 import type { Within } from "../calls/level.js";
 import type { Inspection, StoredDoc } from "../document/doc.js";
 import type { Schema } from "../fields/schema.js";
+import type { Lease } from "../store/locks.js";
 
 /** One use of a document. All handles of a document share one replica, which is closed with the last of them. */
 export interface DocHandle<S extends Schema> {
@@ -59,6 +60,8 @@ export class Shared {
     readonly doc: StoredDoc<Schema>,
     /** Called when a handle was closed. */
     readonly released: () => Promise<void>,
+    /** A deletion in another tab waits for its release. */
+    readonly lease: Lease | undefined,
   ) {
     countMerges(doc);
   }
@@ -96,6 +99,6 @@ export class Shared {
   dispose(): Promise<void> {
     for (const end of this.#handles) end();
     this.#handles.clear();
-    return this.doc.dispose();
+    return this.doc.dispose().finally(() => this.lease?.release());
   }
 }

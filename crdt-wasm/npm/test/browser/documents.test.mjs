@@ -70,7 +70,7 @@ test("tabs share their documents, send what a closed tab left, and log out toget
   assert.deepEqual(browser.errors, []);
 });
 
-test("a logout beside a halted tab says so, and keeps what is typed there before the tab hears of it", async (context) => {
+test("a logout or a deletion beside a halted tab keeps what is typed there before the tab hears of it", async (context) => {
   const [site, browser] = await Promise.all([startSite(), startBrowser()]);
   context.after(() => Promise.allSettled([browser.stop(), site.stop()]));
   const login = (page) =>
@@ -82,8 +82,8 @@ test("a logout beside a halted tab says so, and keeps what is typed there before
     });
   const logout = (page, discard) => page.evaluate((given) => documents.logout({ discard: given }).catch(({ code, message }) => `${code}: ${message}`), discard);
   const [here, halted] = [await browser.tab(site.url), await browser.tab(site.url)];
-  /** Lets the other tab edit at the last moment: its dialog ends once the logout has begun here. */
-  const race = async (between) => {
+  /** Lets the other tab edit at the last moment: its dialog ends once the removal has begun here. */
+  const race = async (between, remove = () => logout(here, false), hasBegun = () => documents.status.snapshot().state === "loggedOut") => {
     for (const page of [here, halted]) await login(page);
     const shown = halted.waitForEvent("dialog");
     await halted.evaluate(async () => {
@@ -92,13 +92,18 @@ test("a logout beside a halted tab says so, and keeps what is typed there before
       for (const documentId of ["clean", "a", "$documents"]) await (await store.indexedDb().open(documentId)).close();
       setTimeout(() => doc.root.tags.add(prompt()));
     });
-    const [dialog, outcome] = [await shown, logout(here, false)];
-    await until(() => here.evaluate(() => documents.status.snapshot().state === "loggedOut"));
+    const [dialog, outcome] = [await shown, remove()];
+    await until(() => here.evaluate(hasBegun));
     await between?.(outcome);
     await dialog.accept("late");
     return outcome;
   };
   const left = () => here.evaluate(async () => (await indexedDB.databases()).map(({ name }) => name).sort());
+
+  const isClosed = () => doc.encode().then(() => false, () => true);
+  assert.deepEqual(await race(undefined, () => here.evaluate(() => documents.delete("a")), isClosed), { done: false, unsent: ["a"] });
+  assert.deepEqual(await here.evaluate(async () => (await documents.open({ schema, documentId: "a" })).doc.snapshot().tags), ["late"]);
+  assert.equal((await logout(here, true)).done, true);
 
   assert.deepEqual(await race(), { done: false, unsent: ["a"] });
   assert.deepEqual(await left(), ["crdt:$documents", "crdt:a"]);
