@@ -66,9 +66,9 @@ test("the workspace is local-first", async (context) => {
     await ada.page.reload();
     await eventually(async () =>
       assert.deepEqual((await ada.texts(".overruled li > p")).sort(), [
-        "Roadmap: You moved “Test on phones” to position 2 in “Done”. After a move by Bob, it is at position 4 in “To do”.",
+        "Roadmap: You moved “Test on phones” to position 2 in “Done”, and a move by Bob overruled that.",
         "Roadmap: You wrote “For 80 guests” in something that Bob deleted.",
-        "You moved “Welcome” to position 2. After a move by Bob, it is at position 3.",
+        "You moved “Welcome” to position 2, and a move by Bob overruled that.",
       ]),
     );
     await ada.inspect("overruled");

@@ -4,8 +4,8 @@ import { allNodes, type AnyTree, titleOf } from "../data/tree";
 
 const LETTERS_MAX = 120;
 
-/** One sentence for the user. It is made at once, while the document is open and has the titles. */
-export function describe(doc: StoredDoc<Schema>, { kind, path, written, shown, by = "somebody" }: Conflict): string {
+/** One sentence for the user. It is made at once, while the document is open, so it tells nothing that later edits would outdate. */
+export function describe(doc: StoredDoc<Schema>, { kind, path, written, by = "somebody" }: Conflict): string {
   if (kind === "styled") return `You formatted some text (${formatOf(written)}), and ${by} formatted it differently.`;
   if (kind === "removed") return `You wrote ${quote(written)} in something that ${by} deleted.`;
   if (kind === "overruled") return `You wrote ${quote(written)}, and ${by} replaced it.`;
@@ -14,12 +14,10 @@ export function describe(doc: StoredDoc<Schema>, { kind, path, written, shown, b
   const tree = doc.root[path[0] as string] as unknown as AnyTree;
   const nodes = allNodes(tree.snapshot());
   const nameOf = (id: unknown) => `“${titleOf(nodes.find((node) => node.id === id))}”`;
-  const placeOf = ({ parent, index }: { parent: string; index: number }) => {
-    if (parent === "bin" || parent === "strays") return "the bin";
-    return `position ${index + 1}${parent === "root" ? "" : ` in ${nameOf(parent)}`}`;
-  };
-  const [mine, now] = [written, shown].map((place) => placeOf(Object(place)));
-  return `You moved ${nameOf(path[1])} to ${mine}. After a move by ${by}, it is ${now === "the bin" ? "in" : "at"} ${now}.`;
+  const { parent, index } = written as { parent: string; index: number };
+  const position = `position ${index + 1}${parent === "root" ? "" : ` in ${nameOf(parent)}`}`;
+  const place = parent === "bin" || parent === "strays" ? "the bin" : position;
+  return `You moved ${nameOf(path[1])} to ${place}, and a move by ${by} overruled that.`;
 }
 
 function formatOf(style: unknown): string {
