@@ -55,8 +55,10 @@ test("the workspace is local-first", async (context) => {
     await bob.click("History", "Before the hall", "Restore this version");
     await bob.sees(cardsIn(3), ["Choose a name"]);
     // Two moves outweigh one.
-    await bob.pressOn("Test on phones", "Shift+ArrowUp", "Shift+ArrowLeft");
-    await bob.pressOn("Welcome", "Shift+ArrowDown", "Shift+ArrowDown");
+    for (const key of ["Up", "Left"]) await bob.pressOn("Test on phones", `Shift+Arrow${key}`);
+    for (const key of ["Down", "Down"]) await bob.pressOn("Welcome", `Shift+Arrow${key}`);
+    await bob.sees(cardsIn(2), ["Design the home page"]);
+    await bob.sees(".pages > ul > li > .row a", ["Roadmap", "Handbook", "Welcome"]);
     await bob.synced();
 
     line.mend();
