@@ -241,6 +241,24 @@ async fn a_parcel_that_is_too_large_to_join_is_not_asked_for_again() {
 }
 
 #[tokio::test]
+async fn a_node_of_another_type_deletes_nothing_that_it_cannot_read() {
+    for as_parcel in [false, true] {
+        let (model, writer) = (Model::default(), node());
+        let riding = if as_parcel { None } else { Some(visit(&writer, model.clone(), quick()).await) };
+        writer.edit(|names| names.insert("only in the log")).await.unwrap();
+        assert!(riding.unwrap_or_else(|| ride(&writer, model.clone(), quick()).unwrap()).caught_up(LONG).await);
+
+        let stranger = Node::<crdt_core::Document>::open(MemoryStorage::new(), config()).unwrap();
+        let hasty = Ride { patience: Duration::from_millis(2), snapshot_after_bytes: 0, ..quick() };
+        let reads = ride(&stranger, model.clone(), hasty).unwrap();
+        until(|| reads.status().refused > 0).await;
+        sleep(Duration::from_millis(300)).await;
+        assert_eq!(model.server.borrow().log.trimmed, 0);
+        assert!(reads.status().last_error.unwrap().to_string().contains("another data type"));
+    }
+}
+
+#[tokio::test]
 async fn bad_frames_do_not_end_a_hint_link() {
     let (a, b) = (node(), node());
     let foreign = Node::<Names>::open(MemoryStorage::new(), Config::new(crdt_sync::ScopeId::named("other"))).unwrap();

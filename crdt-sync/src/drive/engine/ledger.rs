@@ -22,7 +22,7 @@ pub(super) struct Ledger<S: DotStore> {
     pub(super) wanted: DotSet,
     /// The last message that the node has missed, and when it noticed the first one.
     pub(super) missed: Option<(u64, Instant)>,
-    /// The last message that was too large or too new for this node. The node must neither delete nor skip it.
+    /// The last message that was intact, but of no use to this node. The node must neither delete nor skip it.
     pub(super) unread: Option<u64>,
     /// Records whose causes the log has not brought yet.
     waiting: Inbox<S>,

@@ -57,8 +57,11 @@ impl<S: Data> Rider<S> {
         let is_intact = match Message::read(message) {
             Some(Message::Frames(frames)) => frames.into_iter().all(|frame| {
                 let records = replica.take_hint(self.hint.peer, frame, now);
-                if records.as_ref().is_err_and(FrameError::is_newer) {
-                    self.note_newer(ledger);
+                match &records {
+                    Err(error) if error.is_newer() => self.keep_unread(ledger, NEWER),
+                    // It fits its check, so it was meant as it is.
+                    Err(FrameError::Malformed(_)) => self.keep_unread(ledger, OTHER_TYPE),
+                    _ => {}
                 }
                 records.map(|all| all.into_iter().for_each(|record| ledger.record(record, &self.config))).is_ok()
             }),
@@ -66,7 +69,7 @@ impl<S: Data> Rider<S> {
                 Joined::Whole(note) => {
                     let Some(note) = Note::read(&note) else {
                         // It fits its hash, so it was meant as it is.
-                        self.note_newer(ledger);
+                        self.keep_unread(ledger, NEWER);
                         return false;
                     };
                     // To ask again for a note that is intact and of no use would only bring the same.
@@ -79,12 +82,12 @@ impl<S: Data> Rider<S> {
                 Joined::Waiting => true,
                 Joined::Lost => false,
                 Joined::TooLarge => {
-                    self.note_too_large(ledger);
+                    self.keep_unread(ledger, TOO_LARGE);
                     false
                 }
             },
             Some(Message::Newer) => {
-                self.note_newer(ledger);
+                self.keep_unread(ledger, NEWER);
                 false
             }
             None => false,
@@ -118,31 +121,31 @@ impl<S: Data> Rider<S> {
                         ledger.parcel(&base, dots.intersection(replica.received()), &self.config);
                     }
                     Err(ParcelError::Gap) => ledger.want(&dots),
-                    Err(ParcelError::TooLarge { .. }) => {
-                        self.note_too_large(ledger);
+                    Err(error) => {
+                        match error {
+                            ParcelError::TooLarge { .. } => self.keep_unread(ledger, TOO_LARGE),
+                            _ if error.is_newer() => self.keep_unread(ledger, NEWER),
+                            ParcelError::Incompatible(_) | ParcelError::Frame(FrameError::Malformed(_)) => {
+                                self.keep_unread(ledger, OTHER_TYPE);
+                            }
+                            _ => {}
+                        }
                         return false;
                     }
-                    Err(error) if error.is_newer() => {
-                        self.note_newer(ledger);
-                        return false;
-                    }
-                    Err(_) => return false,
                 }
             }
         }
         true
     }
 
-    fn note_newer(&self, ledger: &mut Ledger<S>) {
+    /// The message is intact, and other nodes can use it.
+    fn keep_unread(&self, ledger: &mut Ledger<S>, why: &str) {
         ledger.unread = Some(ledger.cursor.number);
-        self.report.failed(EngineError::new("a newer version wrote a message in the log: update this node"));
-    }
-
-    fn note_too_large(&self, ledger: &mut Ledger<S>) {
-        ledger.unread = Some(ledger.cursor.number);
-        self.report
-            .failed(EngineError::new("a parcel in the log is too large for this node: raise `staged_bytes_max`"));
+        self.report.failed(EngineError::new(why));
     }
 }
 
+const NEWER: &str = "a newer version wrote a message in the log: update this node";
+const TOO_LARGE: &str = "a parcel in the log is too large for this node: raise `staged_bytes_max`";
+const OTHER_TYPE: &str = "a message in the log is of another data type: give all nodes of the scope the same one";
 const TURN_BYTES: usize = 32 << 10;

@@ -31,7 +31,7 @@ pub struct Status {
     pub gone: u64,
     /// Messages that the node could not use: damaged or too large ones, or those of another data type or version.
     pub refused: u64,
-    /// How often a call to the engine or an export has failed, or the log held something too large or too new.
+    /// How often a call to the engine or an export has failed, or the log held something too large, too new or of another type.
     pub errors: u64,
     /// The reason for the last of these errors.
     pub last_error: Option<EngineError>,
