@@ -26,13 +26,13 @@ export const piecesIn = (pieces: readonly Piece[], from: number, to: number, shi
     return text ? { ...piece, text, at: Math.max(from, piece.at) + shift } : [];
   });
 
-/** Makes one piece without marks of each stretch in which a code unit takes one position. */
-export function merged(pieces: readonly Piece[]): Piece[] {
+/** Makes one piece without marks of each stretch in which a code unit takes one position. Slices of the line's text copy nothing. */
+export function merged(pieces: readonly Piece[], text: string): Piece[] {
   const all: Piece[] = [];
   for (const piece of pieces) {
     const [last, isLeaf] = [all.at(-1), piece.node?.isLeaf !== false];
-    const before = isLeaf && last && !last.node && last.at + last.text.length === piece.at ? all.pop()!.text : "";
-    all.push(isLeaf ? { text: before + piece.text, marks: NONE, at: piece.at - before.length } : piece);
+    const { at } = isLeaf && last && !last.node && last.at + last.text.length === piece.at ? all.pop()! : piece;
+    all.push(isLeaf ? { text: text.slice(at, piece.at + piece.text.length), marks: NONE, at } : piece);
   }
   return all;
 }

@@ -182,14 +182,14 @@ export class Renderer {
   }
 
   /** Makes only what is new in a line without blocks. */
-  #whole({ runs, parts }: Line, type: NodeType): Content {
+  #whole({ runs, parts, text }: Line, type: NodeType): Content {
     const known = (older: readonly Run[]) => (older.length === 0 ? NO_CONTENT : this.#contents.get(older)?.get(type));
     const [before, head, middle, behind, tail] = parts && known(parts[0]) && known(parts[3]) ? parts : [[], 0, runs, [], 0];
     const [[start, first], [end, last], fresh] = [known(before)!, known(behind)!, this.#piecesOf(middle, head)];
-    const shift = middle.reduce((sum, { text }) => sum + text.length, head - tail);
+    const shift = middle.reduce((sum, run) => sum + run.text.length, head - tail);
     const content: Content = [
       start.cut(0, positionOf(first, head)).append(this.#contentOf(fresh, type)).append(end.cut(positionOf(last, tail))),
-      merged(piecesIn(first, 0, head, 0).concat(fresh, piecesIn(last, tail, Infinity, shift))),
+      merged(piecesIn(first, 0, head, 0).concat(fresh, piecesIn(last, tail, Infinity, shift)), text),
     ];
     cached(this.#contents, runs, () => new Map()).set(type, content);
     return content;
