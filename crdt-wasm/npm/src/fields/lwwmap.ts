@@ -1,8 +1,10 @@
 import { Base } from "./base.js";
+import { readData, readIndex, Step } from "./plain/read.js";
 import { type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
+import { Writer } from "../base/bytes.js";
 import { decodeValue, readValue, type Value } from "../base/values.js";
 import { answerOf, seam } from "../seam/wasm.js";
 
@@ -19,7 +21,16 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** The value under a key; `undefined` if there is none, or if it fails the schema's check. Fast, even in a large map. */
   get(key: string): T | undefined {
-    return this.#all.get(key);
+    // What a commit reads after its first edit is forgotten with it, so a copy of the map would serve nobody.
+    if (!this.core.shadow) return this.#all.get(key);
+    if (!this.has(key)) return undefined;
+    const path = new Writer(Infinity);
+    path.byte(1);
+    path.byte(Step.Key);
+    path.raw(this.encode(key, "key"));
+    const from = this.reach((handle) => answerOf(seam.read_plain(this.core.doc, handle, path.done())));
+    readIndex(from);
+    return this.look(key, readData(from) as T);
   }
 
   /** Writes a value under a key. @throws `BAD_VALUE` or `TOO_LARGE` for what a document cannot hold. */

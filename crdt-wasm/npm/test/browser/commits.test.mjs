@@ -57,6 +57,22 @@ test("a commit assigns red data, and one that throws leaves no trace", async () 
   assert.deepEqual(doc.snapshot().all, first);
 });
 
+test("after its first edit, a commit gets a value of a map without reading the others", async () => {
+  let checked = 0;
+  const values = [null, -0.5, 2n ** 60n, "text", new Uint8Array([1]), [1, [2]], { b: { a: [] } }, {}];
+  const doc = cluster.keep(createDoc({ schema: { all: t.lwwMap({ check: () => ++checked > 0 }) }, documentId: "got", voters: cluster.voters }));
+  connect(doc, webSocket(cluster.relays[0].url));
+  const { all } = doc.root;
+  doc.edit(() => Array.from({ length: 100 }, (_, key) => all.set(`${key}`, values[key] ?? null)));
+  const got = await doc.commit(() => {
+    all.set("new", 1);
+    all.delete("99");
+    checked = 0;
+    return [["new", "99", "absent", ...values.keys()].map((key) => all.get(`${key}`)), checked];
+  }, LONG);
+  assert.deepEqual(got, [[1, undefined, undefined, ...values], 1 + values.length]);
+});
+
 test("two tabs and a Node program claim one name at once, and it has one owner", async (context) => {
   const [site, browser] = [await startSite(), await startBrowser()];
   context.after(async () => (await browser.stop(), site.stop()));
