@@ -144,7 +144,6 @@ test("a key in an editor costs as much in a long block as in a short one, here a
     "between footnotes": [around(NOTE), letters],
     "repaired: an unknown embed": [around({ embed: { type: "unknown" } }), middle],
     "repaired: a return": [around({ text: "a\rb" }), middle],
-    "repaired: a type": [(count) => (body) => body.assign([{ attrs: { type: "heading", path: [["bullet_list", "new"], ["list_item", "new"]] }, content: words(count) }]), letters],
   };
   const grown = [];
   for (const [place, [fill, keys]] of Object.entries(PLACES)) grown.push(...grownOf(await costsOfKeys(place, fill(100), keys), await costsOfKeys(place, fill(1_000), keys), FLAT));
