@@ -279,6 +279,26 @@ test("a document whose edits can't be stored stays open, and the status says so"
   assert.equal((await documents.open({ schema, documentId: "a" })).doc.snapshot().body, "precious");
 });
 
+test("a store that is full gives up a document that has nothing unsent", async (context) => {
+  const [store, deleted] = [memoryStore(), []];
+  let isFull = false;
+  const open = async (id) => {
+    const kept = await store.open(id);
+    return { ...kept, tabs: true, append: (rows) => (isFull && id === "$documents" ? Promise.reject(new Error("full")) : kept.append(rows)) };
+  };
+  const locks = { request: async (_name, _options, held) => held({}) };
+  const before = Object.getOwnPropertyDescriptor(globalThis, "navigator");
+  Object.defineProperty(globalThis, "navigator", { value: { locks }, configurable: true });
+  context.after(() => (before ? Object.defineProperty(globalThis, "navigator", before) : delete globalThis.navigator));
+  const documents = await openDocuments({ store: { ...store, open, delete: async (id) => void deleted.push(id) } });
+  await (await documents.open({ schema, documentId: "a" })).close();
+  isFull = true;
+  await assert.rejects(documents.open({ schema, documentId: "b" }), { code: "STORAGE" });
+  await assert.rejects(documents.delete("a"), { code: "STORAGE" });
+  assert.equal(deleted[0], "a");
+  await documents.dispose().catch(() => {});
+});
+
 test("a pause ends all links, outlasts a restart, and holds edits back until it ends", async (context) => {
   const options = { store: memoryStore(), server: serve(context, () => "open") };
   const { links, bodyOf } = options.server;

@@ -166,6 +166,19 @@ test("a removed table goes with its last letter, also if its row and column are 
   assert.deepEqual(b.root.body.snapshot(), [block({})]);
 });
 
+test("the first letter of a table beyond the limit of nesting shows as in a new replica", () => {
+  const [outer, inner] = [make(), make()].sort((one, other) => (one.replicaId < other.replicaId ? 1 : -1));
+  let flow = outer.root.body;
+  for (let depth = 0; depth < 9; depth++) flow = flow.insertTable(0, 1, 1).cell(0, 0);
+  flow.insert(0, "ninth");
+  meet(outer, inner);
+  const { body } = inner.root;
+  const tenth = body.tables()[1].cell(0, 0).insertTable(0, 1, 1);
+  body.snapshot();
+  tenth.cell(0, 0).insert(0, "x");
+  assert.deepEqual(body.snapshot(), make(inner.encode()).root.body.snapshot());
+});
+
 test("a character shows 64 marks at most", () => {
   const { body } = make().root;
   body.insert(0, "a", Object.fromEntries(Array.from({ length: 70 }, (_, at) => [at ? `comment:${at}` : "underline", true])));

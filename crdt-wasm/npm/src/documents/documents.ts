@@ -165,7 +165,8 @@ export class Documents {
       let lease;
       try {
         if (!discard && this.#lease) {
-          closing.add(documentId);
+          // A store that is full must not keep its data.
+          attempt(() => closing.add(documentId));
           lease = await this.#lock(documentId);
           if (await isInTheWay()) return refusal;
         }

@@ -23,7 +23,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
   get(key: string): T | undefined {
     // What a commit reads after its first edit is forgotten with it, so a copy of the map would serve nobody.
     if (!this.core.shadow) return this.#all.get(key);
-    if (!this.has(key)) return undefined;
+    if (typeof key !== "string" || /\p{Cs}/u.test(key) || !this.has(key)) return undefined;
     const path = new Writer(Infinity);
     path.byte(1);
     path.byte(Step.Key);

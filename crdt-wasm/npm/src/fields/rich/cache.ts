@@ -175,11 +175,11 @@ export class Cache {
     return at;
   }
 
-  /** Whether all rows, columns and spans stay when a cell gets its first letter, or loses its last one. */
+  /** Whether all rows, columns and spans stay when a cell gets its first letter, or loses its last one. Text decides which tables are strays. */
   #keepsShape(id: string, isFirst: boolean): unknown {
-    const [table, , isTorn, host] = this.#tables.get(tableOfFlow(id)) ?? [];
+    const [table, , isTorn] = this.#tables.get(tableOfFlow(id)) ?? [];
     const [row, column] = table ? placeOf(table, id) : [];
-    return table?.cells[row!]?.[column!] && (isFirst || (host && !isTorn && table.attrs[0][row!]!.here && table.attrs[1][column!]!.here));
+    return this.#strays.size === 0 && table?.cells[row!]?.[column!] && (isFirst || (!isTorn && table.attrs[0][row!]!.here && table.attrs[1][column!]!.here));
   }
 
   /** Puts the present text of a cell into its table, that into its line, and so on outwards. */
