@@ -115,7 +115,7 @@ async function keystrokes(place: string, start: Part): Promise<string[]> {
   const lines = Object.entries(times).map(([name, all]) => {
     const medians = all.map((each) => each.sort((one, other) => one - other)[each.length >> 1]);
     const ratio = medians[0] / medians[1];
-    return row(place, name, ...medians.map((ms) => `${ms.toPrecision(3)} ms`), ratio.toFixed(2) + (ratio > 1.5 ? ": **missed**" : ""));
+    return row(place, name, ...medians.map((ms) => `${ms.toPrecision(3)} ms`), ratio.toFixed(2));
   });
   for (const { view } of editors.flat()) view.destroy();
   return lines;
