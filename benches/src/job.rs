@@ -113,34 +113,39 @@ impl Job {
         format!("{}/{}", self.row.name, self.who.name())
     }
 
-    /// The job's figure: nanoseconds per unit of work (the median of several
-    /// runs), or the count.
-    pub fn figure(&self) -> f64 {
-        match &self.task {
-            Task::Time { units, start } => {
-                let mut once = start();
-                median(repeat(&mut *once)).as_secs_f64() * 1e9 / *units as f64
+    /// The figures of some jobs: nanoseconds per unit of work (the median of all runs), or the count. The timed ones take turns, as
+    /// the speed of a shared machine changes within seconds.
+    pub fn figures(jobs: &[&Self]) -> Vec<f64> {
+        const TURNS_MIN: usize = 3;
+        const TURNS_MAX: usize = 15;
+        const ENOUGH: Duration = Duration::from_secs(2);
+        let start = |job: &&Self| if let Task::Time { start, .. } = &job.task { Some(start()) } else { None };
+        let mut runs = Vec::from_iter(jobs.iter().map(|job| (start(job), Vec::new())));
+        let begin = Instant::now();
+        for _ in (0..TURNS_MAX).take_while(|turn| *turn < TURNS_MIN || begin.elapsed() < ENOUGH) {
+            for (once, spent) in &mut runs {
+                spent.extend(once.iter_mut().flat_map(|once| turn(once)));
             }
-            Task::Count(figure) => figure(),
         }
+        let figure = |(job, (_, spent)): (&&Self, (_, Vec<Duration>))| match &job.task {
+            Task::Time { units, .. } => median(spent).as_secs_f64() * 1e9 / *units as f64,
+            Task::Count(figure) => figure(),
+        };
+        jobs.iter().zip(runs).map(figure).collect()
     }
 }
 
-/// Runs at least three times, and until enough was measured.
-fn repeat(once: &mut dyn FnMut() -> Duration) -> Vec<Duration> {
-    const ENOUGH: Duration = Duration::from_millis(200);
-    /// Making the inputs may take far longer than the work itself.
-    const WITH_INPUTS: Duration = Duration::from_millis(600);
-    let (begin, mut spent) = (Instant::now(), Vec::new());
-    while spent.len() < 3
-        || (spent.len() < 101 && spent.iter().sum::<Duration>() < ENOUGH && begin.elapsed() < WITH_INPUTS)
-    {
+/// Runs at least once, and until its time is over.
+fn turn(once: &mut dyn FnMut() -> Duration) -> Vec<Duration> {
+    const TURN: Duration = Duration::from_millis(40);
+    let (begin, mut spent) = (Instant::now(), vec![once()]);
+    while spent.len() < 21 && begin.elapsed() < TURN {
         spent.push(once());
     }
     spent
 }
 
-/// The first run has cold caches, which the median leaves out.
+/// The first run of a turn has cold caches, which the median leaves out.
 fn median(mut spent: Vec<Duration>) -> Duration {
     spent.sort_unstable();
     spent[spent.len() / 2]

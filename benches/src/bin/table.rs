@@ -9,7 +9,6 @@ use crdt_benches::report::{Figure, Report, amount};
 use crdt_benches::{Job, Who, machine::Machine, work};
 use std::path::Path;
 use std::process::ExitCode;
-use std::time::Instant;
 use std::{env, fs, io};
 
 const TABLES: [&str; 3] = ["native", "text", "flood"];
@@ -47,18 +46,17 @@ fn table_of(job: &Job) -> &'static str {
 
 fn measure(jobs: &[&Job]) -> Report {
     let mut report = Report { machine: Machine::here(Who::ALL.map(Who::name)), figures: Vec::new() };
-    for (number, job) in (1..).zip(jobs) {
-        let begin = Instant::now();
-        let value = job.figure();
-        let (shown, took) = (amount(job.row.unit, value), begin.elapsed().as_secs_f64());
-        eprintln!("{number:3}/{} {:52} {shown:>9}  ({took:.1} s)", jobs.len(), job.name());
-        report.figures.push(Figure {
-            row: job.row,
-            who: job.who,
-            value,
-            reduced_to: job.reduced_to,
-            does_less: job.does_less,
-        });
+    // Figures that are compared with each other are measured together.
+    let group = |job: &Job| job.row.smaller.unwrap_or(job.row.name);
+    let mut grouped = jobs.to_vec();
+    grouped.sort_by_key(|job| jobs.iter().position(|first| group(first) == group(job)));
+    for row in grouped.chunk_by(|one, next| group(one) == group(next)) {
+        for (job, value) in row.iter().zip(Job::figures(row)) {
+            let (number, shown) = (report.figures.len() + 1, amount(job.row.unit, value));
+            eprintln!("{number:3}/{} {:52} {shown:>9}", jobs.len(), job.name());
+            let Job { row, who, reduced_to, does_less, .. } = **job;
+            report.figures.push(Figure { row, who, value, reduced_to, does_less });
+        }
     }
     report
 }
