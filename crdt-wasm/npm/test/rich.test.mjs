@@ -179,6 +179,19 @@ test("the first letter of a table beyond the limit of nesting shows as in a new 
   assert.deepEqual(body.snapshot(), make(inner.encode()).root.body.snapshot());
 });
 
+test("several new lines end a mark that had expanded over them", () => {
+  for (const places of [[2, 3], [3, 6], [6, 3], [9, 6, 3]]) {
+    const [a, b] = [make(), make()];
+    a.root.body.insert(0, "x", { bold: true });
+    a.root.body.insert(1, " and more words");
+    meet(a, b);
+    assert.equal(b.root.body.snapshot()[0].content.length, 1);
+    a.edit(() => places.forEach((at) => a.root.body.insert(at, "\n")));
+    meet(a, b);
+    assert.deepEqual(b.root.body.snapshot(), make(a.encode()).root.body.snapshot());
+  }
+});
+
 test("a character shows 64 marks at most", () => {
   const { body } = make().root;
   body.insert(0, "a", Object.fromEntries(Array.from({ length: 70 }, (_, at) => [at ? `comment:${at}` : "underline", true])));
