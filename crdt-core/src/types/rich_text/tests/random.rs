@@ -91,17 +91,25 @@ fn merge(state: &mut Causal<RichText>, delta: &Delta<RichText>) {
         text.splice(splice.at.len..splice.at.len + splice.removed.len, splice.text.chars());
     }
     assert!(state.main().text().chars().eq(text));
-    let ranges = Vec::from_iter(state.changed_since(revision).unwrap().into_iter().map(|(_, range)| range));
+    let mut ranges = Vec::from_iter(state.changed_since(revision).unwrap().into_iter().map(|(_, range)| range));
     let told = Vec::from_iter(ranges.iter().map(|range| state.main().excerpt(range.clone())));
     for (id, (start, letters)) in blocks(state) {
         let is_told = told.iter().any(|(Passage { range, .. }, _)| range.start <= start && start <= range.end);
         assert!(is_told || before.get(&id).is_some_and(|(_, old)| *old == letters));
     }
+    // A view joins the ranges that touch one block: a mark may have expanded over all their `\n`.
+    ranges.sort_by_key(|range| range.start);
+    ranges.dedup_by(|next, range| {
+        let is_near = next.start <= state.main().blocks_around(range.clone()).end;
+        range.end = if is_near { range.end.max(next.end) } else { range.end };
+        is_near
+    });
+    for range in &mut ranges {
+        let (blocks, goes_on) = state.main().excerpt(range.clone());
+        range.end = if goes_on { blocks.range.end } else { range.end };
+    }
     for (at, (id, letter)) in letters(state).into_iter().enumerate() {
-        let mut all = ranges.iter().zip(&told);
-        let is_told = all.any(|(range, (blocks, goes_on))| {
-            range.start <= at && at < if *goes_on { blocks.range.end } else { range.end }
-        });
+        let is_told = ranges.iter().any(|range| range.contains(&at));
         assert!(is_told || old_letters.get(&id).is_some_and(|old| old.marks == letter.marks));
     }
 }
