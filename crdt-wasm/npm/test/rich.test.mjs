@@ -182,13 +182,15 @@ test("the first letter of a table beyond the limit of nesting shows as in a new 
 test("several new lines end a mark that had expanded over them", () => {
   for (const places of [[2, 3], [3, 6], [6, 3], [9, 6, 3]]) {
     const [a, b] = [make(), make()];
-    a.root.body.insert(0, "x", { bold: true });
+    a.root.body.insert(0, "x");
+    meet(a, b);
+    b.root.body.mark(0, 1, "bold");
     a.root.body.insert(1, " and more words");
-    meet(a, b);
-    assert.equal(b.root.body.snapshot()[0].content.length, 1);
+    b.merge(a.encode());
+    assert.deepEqual(b.root.body.snapshot(), [block({}, text("x and more words", { bold: true }))]);
     a.edit(() => places.forEach((at) => a.root.body.insert(at, "\n")));
-    meet(a, b);
-    assert.deepEqual(b.root.body.snapshot(), make(a.encode()).root.body.snapshot());
+    b.merge(a.encode());
+    assert.deepEqual(b.root.body.snapshot(), make(b.encode()).root.body.snapshot());
   }
 });
 
