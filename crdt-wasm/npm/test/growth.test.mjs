@@ -93,7 +93,7 @@ async function costsOfKeys(place, fill, keys) {
   const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
   const [{ doc }, sent, counts] = [here.state, [], new Map()];
   // ProseMirror goes through the children of a block whenever it is to cut, compare or search them.
-  const withProseMirror = doc.resolve(doc.nodeSize >> 1).parent.childCount < 10;
+  const withProseMirror = doc.lastChild.childCount < 10;
   here.doc.onDelta((delta) => sent.push(delta));
   for (const [key, press] of [Object.entries(keys)[0], ...Object.entries(keys)]) {
     takeBlocks();
