@@ -102,7 +102,7 @@ impl<S: Data> Rider<S> {
         }
         let cursor = &ledger.cursor;
         let gaps = [repair.wanted.since, ledger.missed.map(|(_, since)| since)];
-        // After a message that this node can't read, the answer would be such a one again.
+        // A node that can't read a message could not read the answer either.
         let has_gap = ledger.unread.is_none() && gaps.into_iter().any(|since| is_older(since, REQUEST_AFTER));
         if is_older(repair.unsent.since, 1) {
             self.append_parcel(&cursor.logged, 0, repair).await?;

@@ -21,8 +21,8 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
 
   /** The value under a key; `undefined` if there is none, or if it fails the schema's check. Fast, even in a large map. */
   get(key: string): T | undefined {
-    // What a commit reads after its first edit is forgotten with it, so a copy of the map would serve nobody.
     if (!this.core.shadow) return this.#all.get(key);
+    // After its first edit, a commit has a cache of its own. To fill that would read the whole map, so this reads one key.
     if (typeof key !== "string" || /\p{Cs}/u.test(key) || !this.has(key)) return undefined;
     const path = new Writer(Infinity);
     path.byte(1);

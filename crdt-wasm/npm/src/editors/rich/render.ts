@@ -16,7 +16,7 @@ export interface Source {
   /** A line is several leaves if it has an embed that is a block, and more. */
   readonly isFirst: boolean;
   readonly pieces: readonly Piece[];
-  /** Whether it is a text block with all of the line that any type could show. Then its pieces are {@link merged}. */
+  /** Whether it is its line's only leaf, and hides no embed for the sake of its type. Then its pieces are {@link merged}. */
   readonly isWhole?: boolean;
 }
 
@@ -211,7 +211,8 @@ export class Renderer {
     const leafWith = (pieces: readonly Piece[]) => leafOf([this.#contentOf(pieces, type), pieces]);
     const { line, pieces, isWhole } = source;
     const leaf = isWhole ? leafOf(this.#whole(line, type), true) : leafWith(pieces);
-    return leaf || !isLoose ? leaf : leafWith((isWhole ? this.#piecesOf(line.runs) : pieces).filter(({ node }) => !node));
+    if (leaf || !isLoose) return leaf;
+    return leafWith((isWhole ? this.#piecesOf(line.runs) : pieces).filter(({ node }) => !node));
   }
 
   #contentOf(pieces: readonly Piece[], type: NodeType): Fragment {

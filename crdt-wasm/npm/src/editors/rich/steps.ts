@@ -80,7 +80,7 @@ const opensAt = (block: Node, pos: number) => pos > 0 && pos < block.content.siz
 
 /**
  * From the outside, for as long as one child holds all differences. Plugins highlight code only if a step has all of its block.
- * With the position at which an edit began, it also stops at other text blocks, unless that lies in an inline node with content.
+ * `edited` is where a local edit began. With it, the search enters a text block only if that position lies in a footnote or the like.
  */
 export function levelsOf(rendered: Node, shown: Node, start: number, edited: number | undefined, known?: Twins): Level[] {
   const [ours, theirs, skipped, inner] = rendered.inlineContent ? unknownText(rendered, shown, known) : unknownChildren(rendered, shown, known);

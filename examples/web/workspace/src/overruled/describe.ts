@@ -4,7 +4,7 @@ import { allNodes, type AnyTree, titleOf } from "../data/tree";
 
 const LETTERS_MAX = 120;
 
-/** One sentence for the user. It is made at once, while the document is open, so it tells nothing that later edits would outdate. */
+/** One sentence for the user. It is made once and stored, so it must stay true after later edits. */
 export function describe(doc: StoredDoc<Schema>, { kind, path, written, by = "somebody" }: Conflict): string {
   if (kind === "styled") return `You formatted some text (${formatOf(written)}), and ${by} formatted it differently.`;
   if (kind === "removed") return `You wrote ${quote(written)} in something that ${by} deleted.`;
