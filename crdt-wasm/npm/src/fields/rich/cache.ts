@@ -20,7 +20,7 @@ type Range = readonly [from: number, to: number];
 type Host = readonly [flow: string, line: number];
 
 /** A table that is shown, whether it holds others, and whether a merged cell of it has fallen apart. */
-type Shown = readonly [table: Table, isOuter: boolean, isTorn: boolean, host: Host | undefined];
+type Shown = [table: Table, isOuter: boolean, isTorn: boolean, host: Host | undefined];
 
 const tableOfFlow = (id: string) => id.split("/", 1)[0]!;
 const isHolder = (line: Line) => line.tables.length > 0;
@@ -44,13 +44,6 @@ function replaced(flow: IndexedFlow, from: number, to: number, lines: readonly L
   const at = flow.holders.indexOf(gone[0]!);
   const holders = at >= 0 ? withPart(flow.holders, at, at + gone.length, fresh) : fresh.length > 0 ? all.filter(isHolder) : flow.holders;
   return { ...flow, lines: all, blocks: put(flow.blocks, ({ block }) => block), starts, sizes, holders };
-}
-
-/** Whether the same lines have the same embeds of tables. */
-function sameEmbeds(one: IndexedFlow, other: IndexedFlow): boolean {
-  const [head, tail] = sharedEnds(one.holders, other.holders);
-  const embeds = ({ holders }: IndexedFlow) => holders.slice(head, holders.length - tail).flatMap(({ id, tables }) => [id, ...tables]);
-  return sameItems(embeds(one), embeds(other));
 }
 
 function withTables(line: Line, tableOf: (run: Run) => Table | undefined): Line {
@@ -89,7 +82,7 @@ export class Cache {
       const old = this.#flows.get(id);
       const flow = old && this.#reread(old, ranges);
       if (flow) this.#flows.set(id, flow);
-      isReshaped ||= !old || !flow || !sameEmbeds(old, flow) || old.attrs !== flow.attrs || (isEmpty(old) !== isEmpty(flow) && !this.#keepsShape(id, isEmpty(old)));
+      isReshaped ||= !old || !flow || !this.#followEmbeds(old, flow) || old.attrs !== flow.attrs || (isEmpty(old) !== isEmpty(flow) && !this.#keepsShape(id, isEmpty(old)));
     }
     if (isReshaped) this.#placeTables(new Set(Array.from(changes.keys(), tableOfFlow)));
     else for (const id of changes.keys()) this.#placeCell(id);
@@ -165,6 +158,19 @@ export class Cache {
       this.#strays.set(name, withTables(line, () => table));
     }
     for (const [id, [old]] of before) this.#forget(old, this.#tables.get(id)?.[0]);
+  }
+
+  /** Notes in which lines the embeds of tables are now. @returns whether they are the same embeds. */
+  #followEmbeds(old: IndexedFlow, now: IndexedFlow): boolean {
+    const [head, tail] = sharedEnds(old.holders, now.holders);
+    const [gone, fresh] = [old, now].map(({ holders }) => holders.slice(head, holders.length - tail)) as [Line[], Line[]];
+    for (const { id, tables } of fresh) {
+      for (const { table } of tables) {
+        const shown = table && this.#tables.get(table.id);
+        if (shown?.[3]?.[0] === now.id) shown[3] = [now.id, id];
+      }
+    }
+    return sameItems(gone.flatMap(({ tables }) => tables), fresh.flatMap(({ tables }) => tables));
   }
 
   /** Gives the embeds of a line their tables. @returns its index, which is not below `from`. */
