@@ -17,7 +17,11 @@ const LOCALS: usize = 5;
 const OFFSETS: usize = 6;
 const SUMMANDS: usize = 7;
 const SUMMANDS_IN_FRAME: usize = 9;
-const COLUMNS: usize = 14;
+const CONSTANTS: usize = 10;
+const GROUPS: usize = FINAL_DIGITS;
+const CONSTANT_GROUPS: usize = 14;
+const OFFSET_GROUPS: usize = CONSTANT_GROUPS + GROUPS;
+const COLUMNS: usize = OFFSET_GROUPS + GROUPS;
 
 const FORMS_MAX: usize = 2_048;
 const RECENT_LOCALS: usize = 64;
@@ -52,7 +56,12 @@ unsafe extern "C" fn unpack(text: *const u8, text_len: usize, wasm: *mut u8, was
             if column == LONG {
                 end += from.copy(LONG, &mut wasm[end..]);
             } else if column > LONG {
-                let mut rank = if column == SAME_FRAME { frame } else { from.number(column) };
+                let source = match column {
+                    CONSTANTS => CONSTANT_GROUPS + from.digit(FORMS).min(GROUPS - 1),
+                    OFFSETS => OFFSET_GROUPS + (form + 1).min(GROUPS - 1),
+                    _ => column,
+                };
+                let mut rank = if column == SAME_FRAME { frame } else { from.number(source) };
                 if matches!(column, FRAMES | OFFSETS..=SUMMANDS_IN_FRAME) {
                     let last = &mut lasts[usize::from(matches!(column, OFFSETS | SUMMANDS))];
                     rank = match rank.checked_sub(9) {
@@ -105,11 +114,17 @@ impl<'t> Columns<'t> {
         columns
     }
 
+    /// The next digit of a column, which stays unread.
+    #[inline(always)]
+    fn digit(&self, column: usize) -> usize {
+        self.digits[usize::from(self.text[self.cursors[column]])].into()
+    }
+
     #[inline(always)]
     fn number(&mut self, column: usize) -> usize {
         let mut leading = 0;
         loop {
-            let digit = usize::from(self.digits[usize::from(self.text[self.cursors[column]])]);
+            let digit = self.digit(column);
             self.cursors[column] += 1;
             if digit < FINAL_DIGITS {
                 return leading * FINAL_DIGITS + digit;

@@ -51,6 +51,12 @@ const FINAL_DIGITS: usize = 64;
 /// So many locals are written by how long ago they were used.
 const RECENT_LOCALS: usize = 64;
 
+/// Constants are grouped by the form that follows them, and offsets by their own. Each group is a column behind the named ones.
+/// Rare forms share the last group.
+const GROUPS: usize = FINAL_DIGITS;
+const CONSTANT_GROUPS: usize = Column::Callees as usize + 1;
+const OFFSET_GROUPS: usize = CONSTANT_GROUPS + GROUPS;
+
 /// `local.get 0`; see `locals.rs`.
 const GET_FRAME: &[u8] = &[0x20, 0];
 
@@ -80,7 +86,7 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
     let forms = by_frequency(functions.iter().flat_map(|function| &function.instructions).map(|(form, _)| *form));
     let numbers: BTreeMap<Form<'_>, usize> = forms.iter().copied().zip(1..).collect();
 
-    let mut columns = Columns::default();
+    let mut columns = Columns(std::array::from_fn(|_| Vec::new()));
     columns.number(Column::Outline, forms.len());
     for (bytes, column) in forms {
         columns.number(Column::Outline, column.map_or(0, |column| column as usize));
@@ -92,7 +98,8 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
         columns.bytes(Column::Outline, function.locals);
         let (mut last, mut last_in_frame, mut recent) = (0, 0, Vec::from_iter(0..RECENT_LOCALS));
         let (mut has_frame, mut is_in_frame) = (false, false);
-        for (form, operand) in function.instructions {
+        let group = |at: usize| numbers[&function.instructions[at].0].min(GROUPS - 1);
+        for (at, &(form, operand)) in function.instructions.iter().enumerate() {
             columns.number(Column::Forms, numbers[&form]);
             let column = match form.1 {
                 Some(Column::Offsets) if is_in_frame => Some(Column::OffsetsInFrame),
@@ -107,9 +114,9 @@ fn text(wasm: &[u8]) -> Result<String, Box<dyn Error>> {
                 Some(column @ (Column::Frames | Column::OffsetsInFrame | Column::SummandsInFrame)) => {
                     columns.number(column, relative(rank(operand), &mut last_in_frame));
                 }
-                Some(column @ (Column::Offsets | Column::Summands)) => {
-                    columns.number(column, relative(rank(operand), &mut last));
-                }
+                Some(Column::Offsets) => columns.0[OFFSET_GROUPS + group(at)].push(relative(rank(operand), &mut last)),
+                Some(Column::Summands) => columns.number(Column::Summands, relative(rank(operand), &mut last)),
+                Some(Column::Constants) => columns.0[CONSTANT_GROUPS + group(at + 1)].push(rank(operand)),
                 Some(Column::Locals) => columns.number(Column::Locals, by_recency(rank(operand), &mut recent)),
                 Some(column) => columns.number(column, rank(operand)),
             }
@@ -208,8 +215,7 @@ fn by_frequency<'w>(forms: impl Iterator<Item = Form<'w>>) -> Vec<Form<'w>> {
     forms
 }
 
-#[derive(Default)]
-struct Columns([Vec<usize>; Column::Callees as usize + 1]);
+struct Columns([Vec<usize>; OFFSET_GROUPS + GROUPS]);
 
 impl Columns {
     fn number(&mut self, column: Column, number: usize) {
