@@ -10,8 +10,10 @@ use hashbrown::hash_table::Entry;
 use crate::hash;
 use crate::nested::Nested as _;
 use crate::slab::Slab;
-use crate::small::SmallVec;
 use crate::sort::Sort as _;
+
+/// Up to so many keys are compared one by one. Each item of a list is such a map, and so are most structs.
+const SCANNED_KEYS_MAX: usize = 4;
 
 /// key → item, where each pair sits in a slot that a dot can name. The hash is keyed, so nobody outside can choose keys
 /// that collide; nothing that leaves depends on the layout.
@@ -21,7 +23,8 @@ use crate::sort::Sort as _;
 pub(crate) struct Keyed<K, V> {
     keys: Slab<K>,
     /// By slot. That of a free slot is what its last user left.
-    items: SmallVec<[V; 1]>,
+    items: Vec<V>,
+    /// Empty as long as the keys are scanned.
     table: HashTable<Found>,
     seed: u64,
 }
@@ -55,7 +58,7 @@ impl Half {
 
 impl<K: Eq + Hash, V> Keyed<K, V> {
     pub(crate) fn with_seed(seed: u64) -> Self {
-        Self { keys: Slab::default(), items: SmallVec::new(), table: HashTable::new(), seed }
+        Self { keys: Slab::default(), items: Vec::new(), table: HashTable::new(), seed }
     }
 
     /// Makes one of `len` pairs. None if a key is there twice.
@@ -66,14 +69,28 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
             keyed.keys.insert(key);
             keyed.items.push(item);
         }
+        let are_distinct = if keyed.len() > SCANNED_KEYS_MAX {
+            keyed.fill_table()
+        } else {
+            keyed.keys.iter().all(|(slot, key)| keyed.slot(key) == Some(slot))
+        };
+        are_distinct.then_some(keyed)
+    }
+
+    /// Puts all keys into the empty table. False if one is there twice.
+    #[inline(never)]
+    fn fill_table(&mut self) -> bool {
+        // If the user's hash panics, the keys are still scanned.
+        let mut table = core::mem::take(&mut self.table);
         // Each insert misses the cache. In a loop of their own, the processor waits for many at once.
-        for (slot, key) in keyed.keys.iter() {
-            let half = keyed.half(key);
-            let is_it = |found: &Found| found.half == half.0 && keyed.keys.get(found.slot) == key;
-            let Entry::Vacant(room) = keyed.table.entry(half.hash(), is_it, Found::hash) else { return None };
+        for (slot, key) in self.keys.iter() {
+            let half = self.half(key);
+            let is_it = |found: &Found| found.half == half.0 && self.keys.get(found.slot) == key;
+            let Entry::Vacant(room) = table.entry(half.hash(), is_it, Found::hash) else { return false };
             room.insert(Found { half: half.0, slot });
         }
-        Some(keyed)
+        self.table = table;
+        true
     }
 
     /// What is in so many slots from one on, going round.
@@ -86,6 +103,9 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     /// A key that hashes like this one, and passes a test.
     pub(crate) fn find(&self, like: &K, is_it: &dyn Fn(&K) -> bool) -> Option<&K> {
         let half = self.half(like);
+        if self.table.is_empty() {
+            return self.keys.iter().map(|(_, key)| key).find(|key| self.half(*key).0 == half.0 && is_it(key));
+        }
         Some(
             self.keys.get(
                 self.table.find(half.hash(), |found| found.half == half.0 && is_it(self.keys.get(found.slot)))?.slot,
@@ -111,6 +131,9 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     }
 
     pub(crate) fn reserve(&mut self, additional: usize) {
+        if self.len() + additional <= SCANNED_KEYS_MAX {
+            return self.items.reserve_exact(additional);
+        }
         self.table.reserve(additional, Found::hash);
         self.keys.reserve(additional);
         self.items.reserve(additional.saturating_sub(self.items.len() - self.keys.len()));
@@ -122,6 +145,9 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         K: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
+        if self.table.is_empty() {
+            return (0..self.items.len() as u32).find(|slot| self.keys.peek(*slot).map(K::borrow) == Some(key));
+        }
         let half = self.half(key);
         let is_it = |found: &Found| found.half == half.0 && self.keys.get(found.slot).borrow() == key;
         self.table.find(half.hash(), is_it).map(|found| found.slot)
@@ -136,30 +162,42 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     /// The slot of a key; where it is absent, `make` fills a new one.
     #[inline]
     pub(crate) fn slot_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
-        let half = self.half(&key);
-        let keys = &self.keys;
-        let is_it = |found: &Found| found.half == half.0 && *keys.get(found.slot) == key;
-        match self.table.entry(half.hash(), is_it, Found::hash) {
-            Entry::Occupied(found) => found.get().slot,
-            Entry::Vacant(room) => {
-                let slot = self.keys.insert(key);
-                match self.items.get_mut(slot as usize) {
-                    Some(item) => *item = make(),
-                    None => self.items.push(make()),
-                }
-                room.insert(Found { half: half.0, slot });
-                slot
+        let mut room = None;
+        if self.table.is_empty() {
+            match self.slot(&key) {
+                Some(slot) => return slot,
+                None if self.len() == SCANNED_KEYS_MAX => _ = self.fill_table(),
+                None => self.items.reserve_exact(1),
             }
         }
+        if !self.table.is_empty() {
+            let half = self.half(&key);
+            let is_it = |found: &Found| found.half == half.0 && *self.keys.get(found.slot) == key;
+            match self.table.entry(half.hash(), is_it, Found::hash) {
+                Entry::Occupied(found) => return found.get().slot,
+                Entry::Vacant(vacant) => room = Some((vacant, half)),
+            }
+        }
+        let slot = self.keys.insert(key);
+        match self.items.get_mut(slot as usize) {
+            Some(item) => *item = make(),
+            None => self.items.push(make()),
+        }
+        if let Some((room, Half(half))) = room {
+            room.insert(Found { half, slot });
+        }
+        slot
     }
 
     /// Forgets the key in a slot. Its item stays until the slot is used again: empty it before.
     pub(crate) fn remove_slot(&mut self, slot: u32) {
-        let half = self.half(self.keys.get(slot));
-        forget(&mut self.table, half, slot);
+        if !self.table.is_empty() {
+            let half = self.half(self.keys.get(slot));
+            forget(&mut self.table, half, slot);
+        }
         self.keys.remove(slot);
         if self.keys.is_empty() {
-            self.items = SmallVec::new();
+            self.items = Vec::new();
         }
     }
 
@@ -206,8 +244,7 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     }
 
     pub(crate) fn heap_bytes(&self) -> usize {
-        let items = if self.items.spilled() { self.items.capacity() * size_of::<V>() } else { 0 };
-        self.keys.heap_bytes() + items + self.table.allocation_size()
+        self.keys.heap_bytes() + self.items.capacity() * size_of::<V>() + self.table.allocation_size()
     }
 }
 
@@ -223,7 +260,7 @@ fn forget(table: &mut HashTable<Found>, half: Half, slot: u32) {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
+    use alloc::collections::{BTreeMap, BTreeSet};
 
     use super::*;
 
@@ -236,6 +273,7 @@ mod tests {
         let alike: Vec<[u64; 2]> =
             halves.windows(2).filter(|pair| pair[0].0 == pair[1].0).map(|pair| [pair[0].1, pair[1].1]).collect();
         assert!(!alike.is_empty());
+        (0..=SCANNED_KEYS_MAX as u64).for_each(|nth| _ = keyed.slot_or_insert_with(!nth, || 0));
         for [one, other] in alike {
             let slot = keyed.slot_or_insert_with(one, || one);
             assert_eq!(keyed.slot(&other), None);
@@ -245,6 +283,31 @@ mod tests {
             assert_eq!((keyed.slot(&one), keyed.slot(&other)), (None, Some(another)));
         }
     }
+
+    #[test]
+    fn keys_keep_their_slots_while_the_table_comes_and_goes() {
+        fn holds(start: Vec<u8>, steps: Vec<(bool, u8)>) -> bool {
+            const KEYS: u8 = SCANNED_KEYS_MAX as u8 + 2;
+            let start = Vec::from_iter(start.iter().take(start.len() % 7).map(|key| key % KEYS));
+            let mut slots = BTreeMap::from_iter(start.iter().copied().zip(0..));
+            let Some(mut keyed) = Keyed::of(start.iter().map(|key| (*key, *key)), start.len(), 0) else {
+                return slots.len() < start.len();
+            };
+            steps.into_iter().all(|(comes, key)| {
+                let key = key % KEYS;
+                if comes {
+                    slots.entry(key).or_insert(keyed.slot_or_insert_with(key, || key));
+                } else if let Some(slot) = slots.remove(&key) {
+                    keyed.remove_slot(slot);
+                }
+                keyed.len() == slots.len()
+                    && (0..KEYS).all(|key| keyed.slot(&key) == slots.get(&key).copied())
+                    && slots.keys().all(|key| keyed.get(key) == Some(key) && keyed.find(key, &|_| true) == Some(key))
+            })
+        }
+        quickcheck::QuickCheck::new().tests(500).quickcheck(holds as fn(_, _) -> bool);
+    }
+
     /// foldhash multiplied one word that was keyed by another one that was not. Keys with its own constant there made the
     /// product 0, whatever the seed.
     #[test]

@@ -400,7 +400,7 @@ impl Rope {
         self.len += len;
         if self.blocks.is_empty() {
             let leaf = Leaf { spans: Vec::from([span]), text: text.into(), len, has_break };
-            self.blocks.push(Block { leaves: Vec::from([leaf]), len, has_break });
+            self.blocks = Vec::from([Block { leaves: Vec::from([leaf]), len, has_break }]);
             return self.settle(Gap::default());
         }
         let before = self.approach(gap);
