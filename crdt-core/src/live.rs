@@ -78,7 +78,8 @@ fn count(bits: &Bits) -> usize {
 
 /// How many bits are set before `at`.
 fn rank(bits: &Bits, at: usize) -> usize {
-    let whole: u32 = bits[..at / 64].iter().map(|word| word.count_ones()).sum();
+    // Where one value is overwritten again and again, most words are empty.
+    let whole: u32 = bits[..at / 64].iter().filter(|word| **word != 0).map(|word| word.count_ones()).sum();
     (whole + (bits[at / 64] & ((1 << (at % 64)) - 1)).count_ones()) as usize
 }
 
@@ -281,6 +282,12 @@ impl<P: Place> Places<P> {
 }
 
 impl<P: Place> Page<P> {
+    /// The place of all its dots, if it is full, they share one, and all are wanted.
+    fn only_place(&self, wanted: Bits) -> Option<&P> {
+        let Places::Line { origin, axis: 0 } = &self.places else { return None };
+        (0..WORDS).all(|word| self.bits[word] & wanted[word] == u64::MAX).then_some(origin)
+    }
+
     fn has(&self, at: usize) -> bool {
         self.bits[at / 64] >> (at % 64) & 1 == 1
     }
@@ -602,9 +609,24 @@ impl<P: Place> Live<P> {
             // Nothing is unseen before the first gap.
             let skipped = seen.filter(|_| turned != 0).map_or(0, Runs::prefix);
             let (Ok(from) | Err(from)) = pages.position(skipped / PAGE);
-            for page in pages.0.iter_from(from) {
+            let wanted = |page: &Page<P>| {
                 let seen = seen.map_or([0; WORDS], |runs| mask(runs, page.number));
-                visit_bits(replica, page, seen.map(|word| word ^ turned), visit);
+                seen.map(|word| word ^ turned)
+            };
+            let mut pages = pages.0.iter_from(from).peekable();
+            while let Some(page) = pages.next() {
+                let bits = wanted(page);
+                let Some(place) = page.only_place(bits) else {
+                    visit_bits(replica, page, bits, visit);
+                    continue;
+                };
+                // A long text is copied as one run, and not page by page.
+                let mut end = page.number + 1;
+                while pages.next_if(|next| next.number == end && next.only_place(wanted(next)) == Some(place)).is_some()
+                {
+                    end += 1;
+                }
+                visit(DotRun::known(Dot::known(replica, page.number * PAGE), (end - page.number) * PAGE), place);
             }
         }
     }

@@ -215,3 +215,17 @@ fn a_claimed_run_of_any_length_costs_only_what_is_live() {
     live.among(&claimed, |dots, _| found.extend(dots.iter().map(Dot::counter)));
     assert_eq!(found, [5, 1 << 40]);
 }
+
+#[test]
+fn full_pages_of_one_place_are_visited_as_one_run() {
+    let pages = |first, count| DotRun::known(dot(first * PAGE), count * PAGE);
+    let mut live = Live::<u32>::with_seed(0);
+    // A run ends at another place, at a missing page, and at a dot that was seen.
+    for (dots, place) in [(pages(1, 3), 1), (pages(4, 2), 2), (pages(7, 5), 2)] {
+        assert!(live.insert_run(dots, place));
+    }
+    let mut runs = Vec::new();
+    live.unseen_by(&DotSet::from_iter([dot(9 * PAGE)]), |dots, place| runs.push((dots, *place)));
+    let rest = DotRun::known(dot(9 * PAGE + 1), PAGE - 1);
+    assert_eq!(runs, [(pages(1, 3), 1), (pages(4, 2), 2), (pages(7, 2), 2), (rest, 2), (pages(10, 2), 2)]);
+}

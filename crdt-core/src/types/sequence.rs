@@ -394,7 +394,7 @@ impl Sequence {
 
     /// Gives the elements their characters, where they were put in without. False if there are more or fewer.
     pub(crate) fn fill(&mut self, text: &str) -> bool {
-        let all = text.chars().count();
+        let all = if text.is_ascii() { text.len() } else { text.chars().count() };
         let fits = all == self.len().len + self.covered.len();
         if fits {
             let (shown, covered) = text.split_at(byte_at(text, all, self.len().len));

@@ -6,15 +6,21 @@ use super::Sequence;
 use super::grouped::Grouped;
 use super::order::ROOT;
 use super::rope::{Rope, Span};
+use crate::nested::Nested as _;
 use crate::sort::Sort as _;
+
+/// So many elements fill several leaves of the rope.
+const LONG: u32 = 1_024;
 
 impl Sequence {
     /// Puts elements without text into a sequence that has branches and no elements yet. The spans of a branch must stand
     /// beside each other, ascending.
     pub(super) fn load(&mut self, mut spans: Vec<Span>) {
-        // The walk pays only for many spans. The build for browsers leaves it out, to keep the download small.
-        if cfg!(not(crdt_small)) && spans.len() > 1 {
-            let restored = spans.extract_if(.., |span| self.branch(span.branch).is_restored()).collect();
+        // The walk pays only for several spans, or a long one.
+        if spans.len() > 1 || spans.first().is_some_and(|only| only.len > LONG) {
+            let is_restored = |span: &Span| self.branch(span.branch).is_restored();
+            let restored = spans.iter().copied().filter(is_restored).into_vec();
+            spans.retain(|span| !is_restored(span));
             self.walk(core::mem::replace(&mut spans, restored));
         }
         spans.into_iter().for_each(|span| self.put(self.placed(span), ""));
@@ -27,7 +33,7 @@ impl Sequence {
         let children: Vec<(u32, u32)> = (1..order.slots() as u32)
             .filter(|slot| !order.known(*slot).is_restored())
             .map(|slot| (order.hook(slot).1.after(), slot))
-            .collect();
+            .into_vec();
         let mut ordered = Vec::with_capacity(spans.len() + children.len());
         let mut children = Grouped::new(&children, order.slots(), |(_, slot)| order.above(*slot));
         let place = |slot| (order.hook(slot).1, order.known(slot).head());
