@@ -77,6 +77,12 @@ impl<T> Slab<T> {
         }
     }
 
+    /// The item, if it has the only slot.
+    #[inline]
+    pub(crate) fn only_mut(&mut self) -> Option<&mut T> {
+        if let [Slot::Full(only)] = self.slots.as_mut_slice() { Some(only) } else { None }
+    }
+
     /// The item in a slot that may be free or gone.
     #[inline]
     pub(crate) fn peek(&self, at: u32) -> Option<&T> {

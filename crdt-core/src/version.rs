@@ -2,10 +2,10 @@
 
 use core::cmp::Ordering;
 use core::fmt;
-
-use alloc::collections::BTreeMap;
+use core::hash::{Hash, Hasher};
 
 use crate::dot::COUNTER_MAX;
+use crate::ordered::{At, Ordered};
 use crate::{Merge, ReplicaId};
 
 /// A version vector: for each replica, how many of its events were seen without a gap (Parker et al. 1983). A missing
@@ -23,10 +23,12 @@ use crate::{Merge, ReplicaId};
 /// assert_eq!(left.compare(&right), Causality::Before);           // a missing entry counts as 0
 /// assert_eq!(left.compare(&left), Causality::Equal);             // equal is not "before"
 /// ```
-#[derive(Clone, PartialEq, Eq, Hash, Default)]
+#[derive(Clone, Default)]
 pub struct VersionVector {
-    // Never holds a 0, so equal versions are equal maps.
-    entries: BTreeMap<ReplicaId, u64>,
+    // By replica. Never holds a 0, so equal versions have equal entries.
+    entries: Ordered<(ReplicaId, u64)>,
+    // Where the entry lay that was raised last. Mostly the same replica counts again.
+    recent: At,
 }
 
 /// How one version relates to another in causal order.
@@ -53,7 +55,15 @@ impl VersionVector {
     /// Returns how many events of a replica were seen without a gap.
     #[must_use]
     pub fn get(&self, replica: ReplicaId) -> u64 {
-        self.entries.get(&replica).copied().unwrap_or(0)
+        self.entries.get(self.position(replica)).filter(|(found, _)| *found == replica).map_or(0, |(_, count)| *count)
+    }
+
+    /// Where the entry of a replica lies, or would go.
+    fn position(&self, replica: ReplicaId) -> At {
+        match self.entries.get(self.recent) {
+            Some((found, _)) if *found == replica => self.recent,
+            _ => self.entries.find(|(other, _)| *other < replica),
+        }
     }
 
     /// Raises a replica's entry to `count`. Returns true if it was lower; otherwise nothing changes.
@@ -62,12 +72,20 @@ impl VersionVector {
     /// If `count` is above [`COUNTER_MAX`].
     pub fn raise(&mut self, replica: ReplicaId, count: u64) -> bool {
         assert!(count <= COUNTER_MAX, "a replica makes at most 2^48 edits");
-        count > 0 && keep_greater(self.entries.entry(replica).or_default(), count)
+        self.recent = self.position(replica);
+        match self.entries.get_mut(self.recent) {
+            Some((found, mine)) if *found == replica => keep_greater(mine, count),
+            _ if count == 0 => false,
+            _ => {
+                self.entries.insert(self.recent, (replica, count));
+                true
+            }
+        }
     }
 
     /// Iterates over the entries above 0, ordered by replica.
     pub fn iter(&self) -> impl Iterator<Item = (ReplicaId, u64)> + '_ {
-        self.entries.iter().map(|(replica, count)| (*replica, *count))
+        self.entries.iter().copied()
     }
 
     /// Returns whether no event was seen.
@@ -111,6 +129,21 @@ fn keep_greater(mine: &mut u64, theirs: u64) -> bool {
     grew
 }
 
+impl PartialEq for VersionVector {
+    fn eq(&self, other: &Self) -> bool {
+        self.entries == other.entries
+    }
+}
+
+impl Eq for VersionVector {}
+
+impl Hash for VersionVector {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.entries.len().hash(state);
+        self.iter().for_each(|entry| entry.hash(state));
+    }
+}
+
 impl PartialOrd for VersionVector {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         match self.compare(other) {
@@ -136,7 +169,7 @@ impl Merge<&VersionVector> for VersionVector {
     fn merge(&mut self, other: &VersionVector) -> bool {
         let (mut theirs, mut grew) = (other.iter().peekable(), false);
         // Mostly both have the same replicas. As far as they do, it takes no search.
-        for (replica, mine) in &mut self.entries {
+        for (replica, mine) in self.entries.chunks_mut().flatten() {
             let Some((_, count)) = theirs.next_if(|(same, _)| same == replica) else { break };
             grew |= keep_greater(mine, count);
         }
@@ -159,6 +192,16 @@ impl fmt::Debug for VersionVector {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_large_version_is_the_same_in_whatever_order_it_was_raised() {
+        let entry = |nth: u64| (ReplicaId::from_u128(nth.into()), nth + 1);
+        let [ascending, scattered] =
+            [1, 1_777].map(|step| VersionVector::from_iter((0..6_000).map(|nth| entry(nth / 2 * step % 3_000))));
+        assert!(scattered.iter().eq((0..3_000).map(entry)));
+        assert!((0..3_000).map(entry).all(|(replica, count)| scattered.get(replica) == count));
+        assert_eq!((&scattered, crate::hash::of(0, &scattered)), (&ascending, crate::hash::of(0, &ascending)));
+    }
 
     #[test]
     fn all_small_versions_compare_and_merge_entry_by_entry() {

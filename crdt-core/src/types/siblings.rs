@@ -45,6 +45,12 @@ impl<T> Siblings<T> {
         &self.entries.get(slot).1
     }
 
+    /// A shortcut to an entry that never had a sibling.
+    #[inline]
+    pub(crate) fn only_mut(&mut self) -> Option<&mut (Dot, T)> {
+        self.entries.only_mut()
+    }
+
     /// In any order: only where order cannot be seen.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &(Dot, T)> + Clone {
         self.entries.iter().map(|(_, entry)| entry)

@@ -111,6 +111,8 @@ pub(super) struct Totals<T: Total> {
     /// Of the amounts that count.
     sum: T::Sum,
     parts: Option<Box<Parts>>,
+    /// Where the row lay that was changed last without a dot. It may have moved since.
+    recent: At,
 }
 
 #[derive(Clone)]
@@ -130,7 +132,7 @@ impl<T> Row<T> {
 
 impl<T: Total> Default for Totals<T> {
     fn default() -> Self {
-        Self { rows: Ordered::default(), sum: T::Sum::default(), parts: None }
+        Self { rows: Ordered::default(), sum: T::Sum::default(), parts: None, recent: At::default() }
     }
 }
 
@@ -200,9 +202,9 @@ impl<T: Total> Totals<T> {
     /// A replica's row that stands alone, and the sum. All of the search is out of line, so that an increment can be inlined.
     #[inline]
     fn alone_mut(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
-        // A counter that one replica counts for takes no search.
-        if self.rows.last().is_some_and(|last| last.key() == (replica, 0)) {
-            return (self.rows.last_mut().expect("it was just read"), &mut self.sum);
+        // Mostly the same replica counts again.
+        if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
+            return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
         }
         self.find_alone(replica)
     }
@@ -218,6 +220,7 @@ impl<T: Total> Totals<T> {
             self.insert(Row { replica, counter: 0, total });
             at = self.position(replica, 0);
         }
+        self.recent = at;
         (self.rows.get_mut(at).expect("the row is there now"), &mut self.sum)
     }
 
@@ -247,7 +250,7 @@ impl<T: Total> Totals<T> {
     pub(super) fn single(replica: ReplicaId, total: T) -> Self {
         let mut sum = T::Sum::default();
         total.add_to(replica, &mut sum, 1);
-        Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, parts: None }
+        Self { rows: Ordered::of(Row { replica, counter: 0, total }), sum, parts: None, recent: At::default() }
     }
 
     /// What a replica has counted.

@@ -123,6 +123,10 @@ impl<T: Element> LwwRegister<T> {
     /// Takes a write that ranks above all here, and then stands alone. Returns whether it did.
     #[inline]
     fn keep_later(&mut self, stamp: Timestamp, replica: ReplicaId, value: &T) -> bool {
+        if let Some(only) = self.siblings.only_mut().filter(|(_, (before, _))| *before < stamp) {
+            *only = (Dot::known(replica, 1), (stamp, value.clone()));
+            return true;
+        }
         let is_later = Some((stamp, replica, value)) > self.rank();
         if is_later {
             *self = Self::alone(stamp, replica, value.clone());
