@@ -31,6 +31,10 @@ impl Out {
         self.bytes
     }
 
+    pub(crate) fn reserve(&mut self, bytes: usize) {
+        self.bytes.reserve(bytes);
+    }
+
     pub(crate) fn u8(&mut self, byte: u8) {
         self.bytes.push(byte);
     }

@@ -22,6 +22,9 @@ const PACKED: u8 = 16;
 /// Trees and rich texts take more levels as plain data than in a document.
 const LEVELS_MAX: usize = 2 * DEPTH_MAX;
 
+/// A short list gets exactly its room. A long one grows, as its count may be wrong.
+const RESERVED_MAX: usize = 1_024;
+
 impl In<'_> {
     fn text(&mut self) -> Result<String, Code> {
         Ok(str::from_utf8(self.bytes()?).map_err(|_| Code::BadValue)?.into())
@@ -78,8 +81,9 @@ impl In<'_> {
                 Snapshot::map(entries)
             }
             tag @ (LIST | PACKED) => {
-                let (mut items, mut ids) = (Vec::new(), Vec::new());
-                for _ in 0..self.u32()? {
+                let count = self.u32()?;
+                let (mut items, mut ids) = (Vec::with_capacity(count.min(RESERVED_MAX)), Vec::new());
+                for _ in 0..count {
                     items.push(self.data(levels + 1)?);
                 }
                 for index in 0..if tag == LIST { self.u32()? } else { items.len() } {

@@ -65,8 +65,7 @@ fn apply_in_list(list: &mut Edit<'_, DocumentList>, way: &[&Handle], op: &Op<'_>
     let Some((first, rest)) = way.split_first() else { return self::list(list, op) };
     let Name::Item(id) = first.name else { return Err(Code::Schema) };
     // It may have been removed since somebody looked.
-    let index = list.view().and_then(|list| list.position(id)).ok_or(Code::OutOfRange)?;
-    inside(&mut list.at(index), ().into(), first, rest, op)
+    inside(&mut list.at_id(id).ok_or(Code::OutOfRange)?, ().into(), first, rest, op)
 }
 
 fn apply_in_tree(tree: &mut Edit<'_, DocumentTree>, way: &[&Handle], op: &Op<'_>) -> Done {

@@ -56,7 +56,8 @@ impl Plan {
                     Some(kind) => {
                         out.u8(kind);
                         out.u32(number);
-                        runs.push(Vec::new());
+                        // A run in JSON has one edit.
+                        runs.push(Vec::with_capacity(1));
                     }
                     None => out.op(&op)?,
                 }

@@ -46,9 +46,7 @@ impl<'s> Place<'s> {
                 (Self::Map(map), Name::Key(key)) if handle.in_whole => map.whole(key.clone())?.get((), handle.kind),
                 (Self::Map(map), Name::Key(key)) => map.get(key.clone(), handle.kind),
                 (Self::Tree(tree), Name::Item(id)) => tree.data(*id)?.get((), handle.kind),
-                (Self::List(list), Name::Item(id)) => {
-                    list.position(*id).and_then(|index| list.data_at(index)?.get((), handle.kind))
-                }
+                (Self::List(list), Name::Item(id)) => list.data_of(*id)?.get((), handle.kind),
                 _ => None,
             };
             place = Self::of(node?);
@@ -153,7 +151,10 @@ impl<'s> Place<'s> {
                     out.value(value);
                 }
             }
-            Self::Leaf(Node::Text(text)) => text.chunks().for_each(|piece| out.raw(piece.as_bytes())),
+            Self::Leaf(Node::Text(text)) => {
+                out.reserve(text.len());
+                text.chunks().for_each(|piece| out.raw(piece.as_bytes()));
+            }
             Self::Leaf(_) => out.i128(self.number().unwrap_or(0)),
         }
     }
@@ -300,7 +301,7 @@ pub(crate) fn observe(
             }
         }
         (Place::List(list), Step::Item { id, .. }) => {
-            if let Some(data) = list.position(*id).and_then(|index| list.data_at(index)) {
+            if let Some(data) = list.data_of(*id) {
                 see(path, Observed::Present);
                 if deep {
                     observe_item(data, path, see);

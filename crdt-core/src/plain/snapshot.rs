@@ -57,7 +57,7 @@ impl Snapshot {
             Self::Absent | Self::Same(_) => Value::Null,
             Self::Scalar(value) => value.clone(),
             Self::Foreign(_, blocks) => blocks.to_value(),
-            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).into_vec()),
+            Self::List(items, _) => Value::List(items.iter().map(Self::to_value).collect()),
             Self::Map(entries) => {
                 let there = entries.iter().filter(|(_, data)| !data.is_absent());
                 let mut names = there.clone().filter_map(|(key, data)| Some((name_of(key)?, data))).into_vec();

@@ -138,7 +138,7 @@ impl<'a> View<'a> {
                     _ => Slot::Key(map, key),
                 }
             }
-            (Stored::List(list), Step::Item { id, .. }) => Slot::Item(list.data_at(list.position(*id)?)?),
+            (Stored::List(list), Step::Item { id, .. }) => Slot::Item(list.data_of(*id)?),
             (Stored::Tree(tree), Step::Item { id, .. }) => Slot::Item(tree.data(*id)?),
             _ => return None,
         })
@@ -289,8 +289,12 @@ impl<'a> View<'a> {
             (Stored::Json(Shown::Long(pieces)), _) => Snapshot::Scalar(pieces.text().into()),
             (Stored::List(_) | Stored::Json(Shown::Array(_)), _) => {
                 let items = self.items();
-                let data = items.iter().map(|(_, item)| item.read_fields(with_empty)).into_vec();
-                Snapshot::List(data, items.iter().map(|(id, _)| *id).into_vec())
+                let (mut data, mut ids) = (Vec::with_capacity(items.len()), Vec::with_capacity(items.len()));
+                for (id, item) in items {
+                    data.push(item.read_fields(with_empty));
+                    ids.push(id);
+                }
+                Snapshot::List(data, ids)
             }
             (Stored::Tree(_), _) | (_, Some(Kind::Tree)) => Snapshot::map(
                 TOPS.iter().map(|(name, top)| ((*name).into(), self.outline(*top, with_empty))).into_vec(),

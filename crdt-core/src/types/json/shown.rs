@@ -111,7 +111,7 @@ impl<'j> Shown<'j> {
             (Self::Object(object), Step::Key(key @ Value::Text(_))) => object.value(Slot::under(object.map, key), None),
             (Self::Array(array), Step::Item { id, .. }) => match packed_index(*id) {
                 Some(index) => array.packed_item(index),
-                None => Some(array.listed_item(array.list?.data_at(array.list?.position(*id)?)?)),
+                None => Some(array.listed_item(array.list?.data_of(*id)?)),
             },
             _ => None,
         }

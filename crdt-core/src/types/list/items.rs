@@ -87,9 +87,20 @@ impl<M: Removable> Items<M> {
     /// Returns the index of the item with this id, or `None` if it was removed. Takes O(log n).
     #[must_use]
     pub fn position(&self, id: Dot) -> Option<usize> {
+        self.index_of(self.items.at(self.slot_by_id(id)?).1)
+    }
+
+    fn slot_by_id(&self, id: Dot) -> Option<u32> {
         let found = self.by_id.range((id, 0)..=(id, u32::MAX));
+        let there = found.filter_map(|(_, slot)| Some((*slot, self.items.at(*slot).1.place?)));
         // Two items have one id only if two replicas write under one id.
-        found.filter_map(|(_, slot)| self.index_of(self.items.at(*slot).1)).min()
+        there.min_by(|one, other| self.order().compare(one.1, other.1)).map(|(slot, _)| slot)
+    }
+
+    /// Returns the data of the item with this id, or `None` if it was removed.
+    #[must_use]
+    pub fn data_of(&self, id: Dot) -> Option<&M> {
+        self.slot_by_id(id).map(|slot| &self.items.at(slot).1.data)
     }
 
     /// Returns the data of each item, in order.
@@ -137,7 +148,7 @@ impl<M: Removable> Items<M> {
     }
 
     pub(crate) fn name_by_id(&self, id: Dot) -> Option<Name> {
-        self.slots_from(self.position(id)?).next().map(|slot| self.name_of(slot))
+        self.slot_by_id(id).map(|slot| self.name_of(slot))
     }
 
     pub(super) fn index_of(&self, item: &Item<M>) -> Option<usize> {

@@ -13,7 +13,7 @@ use crate::change::{Extent, Observed, Path, Step};
 use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, NAME_BYTES_MAX};
 use crate::edit::history::Task;
 use crate::keyed::Keyed;
-use crate::small::BTreeSet;
+use crate::small::{BTreeMap, BTreeSet};
 use crate::sort::Sort as _;
 use crate::twins::Twins;
 use crate::types::counter::Rights;
@@ -444,16 +444,15 @@ impl Document {
     /// Adds all fields of several documents to what is to be written.
     #[doc(hidden)]
     pub fn add_columns<'s>(documents: &[&'s Self], columns: &mut Columns<'s>) {
-        let mut fields = Vec::new();
+        let mut fields = BTreeMap::<_, (Vec<usize>, Vec<&'s Node>)>::new();
         for (at, document) in documents.iter().enumerate() {
             for (_, (name, node)) in document.nodes.slots() {
-                fields.push((name, at, node));
+                let (present, nodes) = fields.entry(name).or_default();
+                present.push(at);
+                nodes.push(node);
             }
         }
-        fields.order_by_key(|(name, at, _)| (*name, *at));
-        for field in fields.chunk_by(|left, right| left.0 == right.0) {
-            let name = field[0].0;
-            let (present, nodes): (Vec<usize>, Vec<&'s Node>) = field.iter().map(|(_, at, node)| (*at, *node)).unzip();
+        for (name, (present, nodes)) in fields {
             columns.push(name.0.as_str().into(), name.1, present, move |to| Node::encode_many(name.1, &nodes, to));
         }
     }

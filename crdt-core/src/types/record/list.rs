@@ -8,7 +8,7 @@ use crate::change::Step;
 use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::types::list::{ItemEntry, Items, Rule};
 use crate::types::sequence::Name;
-use crate::{Edit, Element, Removable, Value};
+use crate::{Dot, Edit, Element, Removable, Value};
 
 /// A [`List`](crate::List) whose items have types that are known only at run time.
 ///
@@ -119,6 +119,12 @@ impl Edit<'_, DocumentList> {
     pub fn at(&mut self, index: usize) -> Edit<'_, DocumentItem> {
         let name = self.name_at(index);
         self.item(name)
+    }
+
+    /// Returns a cursor to edit the item with this id, or `None` if it was removed.
+    pub fn at_id(&mut self, id: Dot) -> Option<Edit<'_, DocumentItem>> {
+        let name = self.view()?.name_by_id(id)?;
+        Some(self.item(name))
     }
 
     fn item(&mut self, name: Name) -> Edit<'_, DocumentItem> {
