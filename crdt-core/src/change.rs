@@ -8,6 +8,19 @@ use crate::small::BTreeSet;
 use crate::sort::Sort as _;
 use crate::{Dot, Parent, Value};
 
+/// What a merge reports as one change if it is new, whatever it holds.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Outline {
+    /// Every place is reported.
+    Nothing,
+    /// Items of lists and nodes of trees that the state has never seen.
+    Items,
+    /// Those, and the values of whole maps whose keys were absent.
+    ItemsAndValues,
+}
+
 /// The path from the root of a state to a place in it: field names, map keys, list items and set elements.
 pub type Path = Vec<Step>;
 

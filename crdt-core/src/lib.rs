@@ -143,6 +143,8 @@ pub use {
 };
 
 pub use causal::{Causal, Summary};
+#[doc(hidden)]
+pub use change::Outline;
 pub use change::{Change, Extent, Observed, Path, Splice, Step};
 pub use clock::{HybridClock, Skew, Timestamp};
 pub use codec::{Canonical, DecodeError, DecodeErrorKind, Kind, decode};

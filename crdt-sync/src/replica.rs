@@ -92,8 +92,7 @@ pub struct Replica<S: DotStore> {
     rights: Rights<S>,
     quota: Quota,
     conflicts: Option<Box<crdt_core::ConflictWatch>>,
-    /// Whether changes also list what lies in new items.
-    is_detailed: bool,
+    outline: crdt_core::Outline,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

@@ -1,7 +1,7 @@
 //! What a reader sees differently.
 
-use crdt_sync::crdt_core::small::Nested as _;
-use crdt_sync::crdt_core::{Change, Document, Dot, DotSet, Extent, Kind, Observed, Path, Splice, Step};
+use crdt_sync::crdt_core::small::{BTreeSet, Nested as _, hash_of};
+use crdt_sync::crdt_core::{Change, Document, Dot, DotSet, Extent, Kind, Observed, Outline, Path, Splice, Step};
 
 use crate::convert::Out;
 use crate::edit::Op;
@@ -24,6 +24,8 @@ pub(crate) struct Touched {
     pub(crate) json: Vec<Change>,
     /// New items and nodes of which only their arrival is told.
     pub(crate) whole: DotSet,
+    /// The same for new keys of whole maps.
+    values: BTreeSet<Path>,
 }
 
 /// What a reader saw at one place before a batch, and what is there after it.
@@ -74,13 +76,21 @@ struct Part {
 }
 
 impl Touched {
-    /// Whether a place lies in an item of which only its arrival is told.
+    /// Whether a place lies in an item or a value of which only its arrival is told.
     pub(crate) fn skips(&self, way: &[&Handle]) -> bool {
-        way.iter().any(|handle| matches!(handle.name, Name::Item(id) if self.whole.contains(id)))
+        way.iter().enumerate().any(|(depth, handle)| match handle.name {
+            Name::Item(id) => self.whole.contains(id),
+            _ => handle.in_whole && self.values.contains(&path_of(&way[..=depth])),
+        })
+    }
+
+    /// From now on, no place is skipped.
+    pub(crate) fn tell_all(&mut self) {
+        (self.whole, self.values) = (DotSet::new(), BTreeSet::new());
     }
 
     /// Notes what is seen before an edit of a place. `item` is the one of a list that the edit names.
-    pub(crate) fn note(&mut self, root: &Document, way: &[&Handle], op: &Op<'_>, item: Option<Dot>) {
+    pub(crate) fn note(&mut self, root: &Document, way: &[&Handle], op: &Op<'_>, item: Option<Dot>, outline: Outline) {
         // An edit below a key may make the key.
         for (depth, handle) in way.iter().enumerate() {
             if let Name::Key(_) = handle.name {
@@ -104,6 +114,15 @@ impl Touched {
             ) => Some(Step::Key((*key).clone())),
             _ => item.map(|id| Step::Item { id, index: None }),
         };
+        if let (Outline::ItemsAndValues, Op::Insert(_), Some(key @ Step::Key(_))) = (outline, op, &step) {
+            self.note_part(root, way, step.clone(), false);
+            let mut path = path_of(way);
+            path.push(key.clone());
+            if self.place((path.clone(), PRESENCE), Observed::Absent).before == Observed::Absent {
+                self.values.insert(path);
+                return;
+            }
+        }
         self.note_part(root, way, step, true);
     }
 
@@ -133,7 +152,7 @@ impl Touched {
         name.u8(way.len() as u8);
         way.iter().for_each(|handle| name.u8(handle.kind as u8));
         path.iter().chain(&step).for_each(|step| write_step(step, &mut name));
-        if self.known.insert((0, name.into_bytes(), kind), 0).is_some() {
+        if self.known.insert(key_of(name, kind), 0).is_some() {
             return;
         }
         let part = Part::new(way, step, deep);
@@ -158,7 +177,7 @@ impl Touched {
         let mut name = Out::default();
         name.u8(at.1);
         at.0.iter().for_each(|step| write_step(step, &mut name));
-        let key = (0, name.into_bytes(), Kind::Record);
+        let key = key_of(name, Kind::Record);
         let row = self.known.get(&key).map_or(self.places.len(), |row| *row as usize);
         if row == self.places.len() {
             self.known.insert(key, row as u32);
@@ -176,8 +195,10 @@ impl Touched {
         }
         // A removal above such an item has looked into it.
         let is_told = |(path, class): &At| {
-            let is_whole = |step: &Step| matches!(step, Step::Item { id, .. } if self.whole.contains(*id));
-            !path[..path.len() - usize::from(*class == PRESENCE)].iter().any(is_whole)
+            !(0..path.len() - usize::from(*class == PRESENCE)).any(|at| match path[at] {
+                Step::Item { id, .. } => self.whole.contains(id),
+                _ => self.values.contains(&path[..=at]),
+            })
         };
         let places = self.places.into_iter().filter(|(at, _)| is_told(at));
         let mut changes = places.filter_map(|(at, seen)| seen.change(at)).into_vec();
@@ -200,6 +221,12 @@ impl Part {
         });
         seen
     }
+}
+
+/// Most names begin alike, so their hashes are compared first.
+fn key_of(name: Out, kind: Kind) -> (u32, Vec<u8>, Kind) {
+    let name = name.into_bytes();
+    (hash_of(0, &name) as u32, name, kind)
 }
 
 fn kind_of(way: &[&Handle]) -> Kind {

@@ -3,7 +3,9 @@
 use std::rc::Rc;
 
 use crdt_sync::crdt_core::plain::{Shape, Type};
-use crdt_sync::crdt_core::{Delta, Document, Dot, DotSet, Float, History, Kind, Path, ReplicaId, Timestamp, Value};
+use crdt_sync::crdt_core::{
+    Delta, Document, Dot, DotSet, Float, History, Kind, Outline, Path, ReplicaId, Timestamp, Value,
+};
 use crdt_sync::{Config, Durability, LinkKind, Now, Own, PeerId, Replica, Role, ScopeId};
 
 use crate::acks::Acks;
@@ -37,7 +39,9 @@ const WHOLE: u32 = 0x100;
 const CHANGES: u32 = 1;
 const NOTHING: u32 = 2;
 /// Changes, but a new item is only one of them, whatever it holds.
-const OUTLINE: u32 = 3;
+const ITEMS: u32 = 3;
+/// The same also for the value under a new key of a whole map.
+const ITEMS_AND_VALUES: u32 = 4;
 
 /// How far another clock may be ahead before it is not followed: browsers' clocks are set by people.
 const SKEW_MS_MAX: u64 = 60_000;
@@ -72,7 +76,7 @@ pub(crate) struct Doc {
     pub(crate) deltas: Option<PeerId>,
     /// What the edits of this batch touch; none if nobody wants to know.
     touched: Option<Touched>,
-    is_outline: bool,
+    outline: Outline,
     written: rows::Written,
     /// The counter of the last dot before the first edit of this batch.
     pub(crate) before: Option<u64>,
@@ -144,7 +148,7 @@ impl Doc {
             links: 0,
             deltas: None,
             touched: Some(Touched::default()),
-            is_outline: false,
+            outline: Outline::Nothing,
             written,
             before: None,
             histories: Table::new(),
@@ -316,7 +320,7 @@ impl Doc {
         let item = if let Op::Arrange { from: Some(from), .. } = op { self.item_at(handle, *from)? } else { None };
         let way = self.handles.way(handle)?;
         let touched = self.touched.as_mut().filter(|touched| !touched.skips(&way));
-        let is_told = touched.map(|touched| touched.note(self.replica.state(), &way, op, item)).is_some();
+        let is_told = touched.map(|touched| touched.note(self.replica.state(), &way, op, item, self.outline)).is_some();
         let at_stake = if is_told { self.items_at_stake(handle, op, item)? } else { Vec::new() };
         let len = if let (Op::Splice(_), true) = (op, is_told) { self.place(handle)?.map_or(0, Place::len) } else { 0 };
         let before = self.own_last();
@@ -342,7 +346,7 @@ impl Doc {
             }
             if let Some(id) = placed {
                 touched.note_item(&way, id, item.is_none());
-                if self.is_outline && item.is_none() {
+                if self.outline != Outline::Nothing && item.is_none() {
                     touched.whole.insert(id);
                 }
             }
@@ -380,13 +384,17 @@ impl Doc {
 
     /// Sets whether it is said what changed, just where, or neither; from now on, within a batch.
     pub(crate) fn set_changes(&mut self, report: u32) {
-        self.is_outline = report == OUTLINE;
-        self.replica.report_changes(report == CHANGES || self.is_outline);
-        self.replica.report_details(!self.is_outline);
+        self.outline = match report {
+            ITEMS => Outline::Items,
+            ITEMS_AND_VALUES => Outline::ItemsAndValues,
+            _ => Outline::Nothing,
+        };
+        self.replica.report_changes(report == CHANGES || self.outline != Outline::Nothing);
+        self.replica.report_outline(self.outline);
         self.replica.report_places(report != NOTHING);
         match report {
-            CHANGES => self.touched.get_or_insert_default().whole = DotSet::new(),
-            OUTLINE => _ = self.touched.get_or_insert_default(),
+            CHANGES => self.touched.get_or_insert_default().tell_all(),
+            ITEMS | ITEMS_AND_VALUES => _ = self.touched.get_or_insert_default(),
             _ => self.touched = None,
         }
     }
@@ -405,7 +413,7 @@ impl Doc {
     pub(crate) fn commit(&mut self, flush: bool, out: &mut Out) -> Result<(), Code> {
         let before = self.before.take();
         let touched = self.touched.as_mut().map(core::mem::take).unwrap_or_default();
-        let changes = touched.changes(self.replica.state(), !self.is_outline);
+        let changes = touched.changes(self.replica.state(), self.outline == Outline::Nothing);
         self.plans.clear();
         let ticket = self.replica.ticket();
         if flush {

@@ -5,7 +5,7 @@ use core::cell::OnceCell;
 use alloc::vec::Vec;
 
 use super::Causal;
-use crate::change::{self, Change, Observed, Path, Piece, Step};
+use crate::change::{self, Change, Observed, Outline, Path, Piece, Step};
 use crate::edit::history::Task;
 use crate::nested::Nested as _;
 use crate::small::BTreeMap;
@@ -65,12 +65,12 @@ impl<S: DotStore> Causal<S> {
     /// If items of lists came, went or moved, the place of one of them follows. [Indexes](Observed::Index) hold for one merge.
     /// Where changes and places of several merges stand in a row, this tells where each merge ends.
     pub fn merge_changes_and_unseen(&mut self, delta: &Delta<S>) -> (Vec<Change>, Vec<Path>) {
-        self.merge_reporting(delta, true)
+        self.merge_reporting(delta, Outline::Nothing)
     }
 
-    /// The same. Without `is_detailed`, an item of a list that this state has never seen is one change, whatever it holds.
+    /// The same, with only one change for each new thing that is outlined.
     #[doc(hidden)]
-    pub fn merge_reporting(&mut self, delta: &Delta<S>, is_detailed: bool) -> (Vec<Change>, Vec<Path>) {
+    pub fn merge_reporting(&mut self, delta: &Delta<S>, outline: Outline) -> (Vec<Change>, Vec<Path>) {
         // Not by path alone: a document may hold stores of two kinds under one name, at any step of the path.
         let mut places = BTreeMap::<Key, Touched<S>>::new();
         let gone = OnceCell::new();
@@ -97,20 +97,31 @@ impl<S: DotStore> Causal<S> {
             let mut kinds = Vec::new();
             S::kinds_of(entry, &mut kinds);
             let mut lists = (0..kinds.len()).filter(|store| matches!(kinds[*store], Kind::List | Kind::Tree));
-            // An edit in an item may bring the item back, or be the last that was left of it.
-            for item in (0..path.len()).filter(|step| matches!(path[*step], Step::Item { .. })) {
-                let list = lists.next().unwrap_or(0);
-                if kinds.get(list) == Some(&Kind::Tree) {
-                    continue;
-                }
-                let around = kinds[..list].to_vec();
-                let touched =
-                    places.entry((path[..=item].to_vec(), Kind::List, around)).or_insert_with(|| touch(Some(item)));
-                if !is_detailed
-                    && list + 1 < kinds.len()
-                    && touched.before == Observed::Absent
-                    && matches!(path[item], Step::Item { id, .. } if !self.seen.contains(id))
-                {
+            for (at, step) in path.iter().enumerate() {
+                let key = |store: usize| (path[..=at].to_vec(), kinds[store], kinds[..store].to_vec());
+                let is_around = |store: usize| store + 1 < kinds.len();
+                let was_absent = |touched: &Touched<S>| touched.before == Observed::Absent;
+                let is_outlined = match step {
+                    Step::Item { id, .. } => {
+                        let list = lists.next().unwrap_or(0);
+                        let is_new = outline != Outline::Nothing && is_around(list) && !self.seen.contains(*id);
+                        if kinds.get(list) == Some(&Kind::Tree) {
+                            is_new && places.get(&key(list)).is_some_and(was_absent)
+                        } else {
+                            // An edit in an item may bring the item back, or be the last that was left of it.
+                            let item = places.entry((path[..=at].to_vec(), Kind::List, kinds[..list].to_vec()));
+                            was_absent(item.or_insert_with(|| touch(Some(at)))) && is_new
+                        }
+                    }
+                    // The value of a whole map counts as a flag around its data.
+                    Step::Key(_) if outline == Outline::ItemsAndValues => (0..kinds.len()).any(|store| {
+                        kinds[store] == Kind::EwFlag
+                            && is_around(store)
+                            && places.get(&key(store)).is_some_and(was_absent)
+                    }),
+                    _ => false,
+                };
+                if is_outlined {
                     return Kind::Record;
                 }
             }

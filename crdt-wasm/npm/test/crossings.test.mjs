@@ -38,6 +38,7 @@ const cardOf = (size) => ({
 for (const [name, type, add, read] of [
   ["push", t.list(card), (list, data) => list.push(data), (list) => list.snapshot()[0]],
   ["assign to a list", t.wholeList(card), (list, data) => list.assign([data]), (list) => list.snapshot()[0]],
+  ["set in a whole map", t.wholeMap(card), (map, data) => map.set("k", data), (map) => map.snapshot().k],
   ["create", t.tree(card), (tree, data) => tree.create("root", data), (tree) => tree.snapshot().root[0].data],
   ["assign to a tree", t.tree(card), (tree, data) => tree.assign({ root: [{ data, children: [{ data }] }] }), (tree) => tree.snapshot().root[0].children[0].data],
 ]) {
@@ -52,13 +53,23 @@ for (const [name, type, add, read] of [
     });
     assert.deepEqual(large, small);
   });
+
+  test(`${name}: nor does the report of its arrival`, () => {
+    const [small, large] = [2, 20].map((size) => {
+      const [here, there, heard] = [open(type), open(type), []];
+      add(here.root.field, cardOf(size));
+      there.root.field.snapshot();
+      there.root.field.subscribe(() => heard.push(read(there.root.field)));
+      const { reported } = counted(() => there.merge(here.encode()));
+      assert.deepEqual(heard, [cardOf(size)]);
+      return reported;
+    });
+    assert.equal(large, small);
+  });
 }
 
-test("the calls for a value of a whole map, and for a whole array, do not grow either", () => {
-  const calls = (size) => [
-    counted(() => open(t.wholeMap(card)).root.field.set("k", cardOf(size))).calls,
-    counted(() => open(t.list(t.lwwRegister())).root.field.assign(times(size, (nth) => nth))).calls,
-  ];
+test("the calls for a whole array do not grow either", () => {
+  const calls = (size) => counted(() => open(t.list(t.lwwRegister())).root.field.assign(times(size, (nth) => nth))).calls;
   assert.deepEqual(calls(20), calls(2));
 });
 
@@ -118,5 +129,68 @@ test("an item that comes and goes within one edit is no change", () => {
     doc.root.field.subscribe(() => assert.fail("nothing has changed"));
     const { reported } = counted(() => doc.edit(() => remove(doc.root.field, doc.root.field.push(cardOf(2)))));
     assert.equal(reported, counted(() => doc.edit(() => {})).reported);
+  }
+});
+
+test("who listens under a key of a whole map hears each value that the key gets", () => {
+  const [here, there] = times(2, () => open(t.wholeMap(card)));
+  const step = (edit) => (edit(here.root.field), there.merge(here.encode()));
+  step((map) => map.set("k", { title: "Tea" }));
+  const heard = [[], []];
+  [here, there].forEach((doc, nth) => doc.root.field.get("k").title.onSplice((splices) => heard[nth].push(...splices)));
+  step((map) => map.delete("k"));
+  step((map) => map.set("k", { title: "Milk" }));
+  assert.deepEqual(heard, times(2, () => [{ delete: 3 }, { insert: "Milk" }]));
+});
+
+test("a text that was read before its item arrived is not patched from that", () => {
+  const [here, there] = times(2, () => open(t.list(card)));
+  const { id, title } = here.root.field.push({ title: "abc" });
+  there.root.field.subscribe(() => {});
+  const early = there.root.field.get(id).title;
+  assert.equal(early.toString(), "");
+  for (const edit of [() => {}, () => title.insert(3, "x"), () => title.delete(1, 3)]) {
+    edit();
+    there.merge(here.encode());
+  }
+  assert.equal(early.toString(), "a");
+});
+
+test("in random histories, a listener of the whole field always shows what a new replica reads", () => {
+  const type = t.wholeMap(t.struct({ title: t.text(), tree: t.tree(t.wholeMap(t.text())) }));
+  const plain = (field) => JSON.stringify(field.snapshot());
+  for (let seed = 1; seed <= 30; seed++) {
+    let state = seed;
+    const random = (below) => (state = (state * 48_271) % 0x7fff_ffff) % below;
+    const replicas = times(2, () => {
+      const doc = open(type);
+      const replica = { doc, history: doc.undo(), shown: plain(doc.root.field) };
+      doc.root.field.subscribe(() => (replica.shown = plain(doc.root.field)));
+      return replica;
+    });
+    const editMap = (map, data, editValue) => {
+      const key = "ab"[random(2)];
+      if (!map.has(key) || random(8) === 0) map.set(key, data);
+      else if (random(6) === 0) map.delete(key);
+      else editValue(map.get(key));
+    };
+    const retype = (text) => text.splice(0, Math.min(text.length, 1), String(random(20)));
+    const editValue = ({ title, tree }) => {
+      const id = tree.snapshot().root[random(2)]?.id;
+      if (random(4) === 0) retype(title);
+      else if (id === undefined) tree.create("root", { a: "node" });
+      else if (random(5) === 0) tree.remove(id);
+      else editMap(tree.get(id), "inner", retype);
+    };
+    for (let step = 0; step < 60; step++) {
+      const [replica, other] = random(2) === 0 ? replicas : replicas.toReversed();
+      const { doc } = replica;
+      if (random(3) === 0) doc.merge(other.doc.encode());
+      else if (random(10) === 0) replica.history.undo();
+      else doc.edit(() => times(1 + random(3), () => editMap(doc.root.field, { title: `value ${step}` }, editValue)));
+      const fresh = open(type, doc.encode());
+      assert.equal(replica.shown, plain(fresh.root.field), `seed ${seed}, step ${step}`);
+      fresh.dispose();
+    }
   }
 });

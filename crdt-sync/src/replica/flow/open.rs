@@ -113,7 +113,7 @@ impl<S: DotStore> Replica<S> {
             order: Order::load(loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
-            is_detailed: true,
+            outline: crdt_core::Outline::Nothing,
             quota: Quota::default(),
             conflicts: None,
             events: VecDeque::new(),

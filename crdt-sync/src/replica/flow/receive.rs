@@ -319,7 +319,7 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn merge_changes(&mut self, delta: &crdt_core::Delta<S>) -> Vec<Change> {
         #[cfg(feature = "feed")]
         let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
-        let (mut changes, unseen) = self.state.merge_reporting(delta, self.is_detailed);
+        let (mut changes, unseen) = self.state.merge_reporting(delta, self.outline);
         #[cfg(feature = "feed")]
         if let Some(fresh) = fresh {
             self.journal.push_to_feed(&fresh, &changes);
@@ -359,10 +359,10 @@ impl<S: DotStore> Replica<S> {
         self.config.report_changes = wanted;
     }
 
-    /// Sets whether changes list what lies in a new item of a list, or only that item.
+    /// Sets what changes report without its content, if it is new.
     #[doc(hidden)]
-    pub fn report_details(&mut self, wanted: bool) {
-        self.is_detailed = wanted;
+    pub fn report_outline(&mut self, outline: crdt_core::Outline) {
+        self.outline = outline;
     }
 
     /// Sets whether [`Event::Changed`] lists the places that may look different; see

@@ -123,6 +123,7 @@ export abstract class Base<V> implements Field<V> {
 
   #listen(listener: () => void): () => void {
     if (this.whyGone()) this.core.awaited.add(this as Base<unknown>);
+    for (let { up } = this as Base<unknown>; up; up = up.up) if (up.type.whole && up.type.kind === "map") this.core.inValues.add(this as Base<unknown>);
     const all = (this.#read.listeners ??= new Listeners());
     const end = all.add(listener);
     // What is listened to may not be collected: the parent knows it by its key alone.
@@ -130,7 +131,7 @@ export abstract class Base<V> implements Field<V> {
     this.core.watch();
     return () => {
       end();
-      if (all.empty) for (const places of [this.core.watched, this.core.awaited]) places.delete(this as Base<unknown>);
+      if (all.empty) for (const places of [this.core.watched, this.core.awaited, this.core.inValues]) places.delete(this as Base<unknown>);
       this.core.listen();
     };
   }

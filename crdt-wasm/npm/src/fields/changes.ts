@@ -102,8 +102,8 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
     if (!at) return;
     yield at;
   }
-  // All that is below it may be different.
-  at?.drop();
+  // All that is below it may be different. A text follows its splices instead.
+  if (after.tag !== Seen.Splices || at?.type.kind !== "text") at?.drop();
 }
 
 /**

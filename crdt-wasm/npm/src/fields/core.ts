@@ -66,7 +66,9 @@ const enum Report {
   Changes,
   Nothing,
   /** Changes, but a new item is only one. */
-  Outline,
+  Items,
+  /** So is the value under a new key of a whole map. */
+  ItemsAndValues,
 }
 
 /** Places where something is different, and what was replaced there, if it is a text. */
@@ -91,6 +93,8 @@ export class Core {
   readonly watched = new Set<Base<unknown>>();
   /** Those of them that lay in no item yet, or no more. They need to hear what it holds when it comes. */
   readonly awaited = new Set<Base<unknown>>();
+  /** Those of them that lie under a key of a whole map. That key may go, and come again with another value. */
+  readonly inValues = new Set<Base<unknown>>();
   readonly root: StructField;
   /** Nothing is edited any more: it is being closed. */
   closed = false;
@@ -345,7 +349,8 @@ export class Core {
 
   get #wanted(): Report {
     if (this.#telling || this.#isWatchedAnew || this.awaited.size > 0) return Report.Changes;
-    return this.#isLarge || this.watched.size > 0 ? Report.Outline : this.#remembers ? Report.Places : Report.Nothing;
+    if (this.inValues.size > 0) return Report.Items;
+    return this.#isLarge || this.watched.size > 0 ? Report.ItemsAndValues : this.#remembers ? Report.Places : Report.Nothing;
   }
 
   /** Tells what has arrived, before anything is switched: listeners run then, and may subscribe, read or dispose. */
@@ -373,7 +378,7 @@ export class Core {
 
   /** Whether Rust looks at what edits touch. */
   get #telltale(): boolean {
-    return this.#report === Report.Changes || this.#report === Report.Outline;
+    return this.#report === Report.Changes || this.#report >= Report.Items;
   }
 
   /**

@@ -154,6 +154,12 @@ export class TextField extends Base<string> {
     this.#spliced?.emit(splices, batch);
   }
 
+  /** @internal No splices say what a new item holds. */
+  override drop(): void {
+    super.drop();
+    this.#mirror = undefined;
+  }
+
   /** @internal */
   follow(splices: readonly Splice[], local: boolean): void {
     // An edit from `onDelta` or `onNotice` may be reported before older changes. Patching in that order would give a wrong text.
