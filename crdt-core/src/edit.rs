@@ -67,6 +67,10 @@ trait Ledger {
     fn refuse(&mut self, error: EditError);
     fn is_in_order(&mut self) -> bool;
 
+    /// The dots of the field `$voters` at the root. A page can't name a dot to remove, so it needs no such guard.
+    #[cfg(not(crdt_small))]
+    fn voters(&mut self) -> DotSet;
+
     fn retire_hidden(&mut self, dots: DotRun) {
         self.retire_run(dots);
     }
@@ -116,19 +120,18 @@ impl<'a, S: DotStore> Edit<'a, S> {
 
     /// Removes the entry of a dot. Does nothing if this state has no live entry under it.
     ///
-    /// A record keeps its field [`$voters`](crate::Document::VOTERS).
+    /// No cursor removes an entry of the field [`$voters`](crate::Document::VOTERS) at the root.
     pub fn retire(&mut self, dot: Dot) {
-        if !(const { matches!(S::KIND, crate::Kind::Record) } && self.dots_of_voters().contains(dot)) {
-            self.scope_mut().retire(dot);
+        #[cfg(not(crdt_small))]
+        if self.scope_mut().ledger().voters().contains(dot) {
+            return;
         }
+        self.retire_here(dot);
     }
 
-    fn dots_of_voters(&self) -> DotSet {
-        let mut dots = DotSet::new();
-        if let Some(voters) = self.view().and_then(|store| store.untyped()?.g_set(crate::Document::VOTERS)) {
-            voters.visit(&mut |run, _| _ = dots.insert_dots(run));
-        }
-        dots
+    /// The same for a dot that a data type has found in its own entries, without the cost of a look at the voters.
+    pub(crate) fn retire_here(&mut self, dot: Dot) {
+        self.scope_mut().retire(dot);
     }
 
     /// Whether this edit is part of one agreed order.
@@ -142,7 +145,11 @@ impl<'a, S: DotStore> Edit<'a, S> {
     pub fn retire_all(&mut self) -> usize {
         self.retire_unfit(|| None, false);
         let dots = self.view().map(dots_of).unwrap_or_default();
-        let kept = self.dots_of_voters();
+        let kept = match S::KIND {
+            #[cfg(not(crdt_small))]
+            crate::Kind::GSet => self.scope_mut().ledger().voters(),
+            _ => self.view().map(dots_of_voters).unwrap_or_default(),
+        };
         if kept.is_empty() {
             return self.retire_runs(&dots);
         }
@@ -180,7 +187,7 @@ impl<'a, S: DotStore> Edit<'a, S> {
     /// Removes the entries of consecutive dots.
     pub(crate) fn retire_run(&mut self, dots: DotRun) {
         match dots.len() {
-            1 => self.scope_mut().retire(dots.first()),
+            1 => self.retire_here(dots.first()),
             _ => self.scope_mut().ledger().retire_run(dots),
         }
     }
@@ -230,6 +237,15 @@ pub(crate) fn dots_of<S: DotStore>(store: &S) -> SmallVec<[DotRun; 4]> {
     let mut dots = SmallVec::new();
     store.visit(&mut |run, _| dots.push(run));
     dots.order_by_key(|run: &DotRun| run.first());
+    dots
+}
+
+fn dots_of_voters<S: DotStore>(store: &S) -> DotSet {
+    let mut dots = DotSet::new();
+    let fields = store.untyped().filter(|fields| !fields.is_empty());
+    if let Some(voters) = fields.and_then(|fields| fields.g_set(crate::Document::VOTERS)) {
+        voters.visit(&mut |run, _| _ = dots.insert_dots(run));
+    }
     dots
 }
 
@@ -296,7 +312,7 @@ impl<S: DotStore, F: DotStore<Entry = S::Entry>> Scope<F> for Only<'_, S, F> {
     }
 
     fn retire(&mut self, dot: Dot) {
-        self.whole.retire(dot);
+        self.whole.retire_here(dot);
     }
 
     fn ledger(&mut self) -> &mut dyn Ledger {
@@ -504,6 +520,11 @@ impl<S: DotStore> Scope<S> for Transaction<'_, S> {
 }
 
 impl<S: DotStore> Ledger for Transaction<'_, S> {
+    #[cfg(not(crdt_small))]
+    fn voters(&mut self) -> DotSet {
+        dots_of_voters(&self.state.held.store)
+    }
+
     fn is_in_order(&mut self) -> bool {
         self.writer.is_in_order()
     }

@@ -102,3 +102,22 @@ fn retiring_each_dot_of_a_document_leaves_its_voters() {
     let _ = replica.edit(|doc| live.iter().for_each(|dot| doc.retire(dot)));
     assert!(replica.state.live_len() == 1 && replica.state.g_set(crdt_core::Document::VOTERS).is_some());
 }
+
+#[test]
+fn no_nested_cursor_removes_the_voters() {
+    use crdt_core::{Document, Dot, Edit};
+    let removals: [fn(&mut Edit<'_, Document>, Dot); 4] = [
+        |doc, dot| doc.counter("n").retire(dot),
+        |doc, dot| doc.record("inner").retire(dot),
+        |doc, dot| doc.g_set(Document::VOTERS).retire(dot),
+        |doc, _| _ = doc.g_set(Document::VOTERS).retire_all(),
+    ];
+    let left = removals.map(|remove| {
+        let mut replica = crate::replica::Replica::<Document>::new(1);
+        let _ = replica.edit(|doc| _ = doc.g_set(Document::VOTERS).insert(7));
+        let dot = replica.state.live().iter().next().unwrap();
+        let _ = replica.edit(|doc| remove(doc, dot));
+        replica.state.live_len()
+    });
+    assert_eq!(left, [1; 4]);
+}

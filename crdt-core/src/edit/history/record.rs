@@ -211,6 +211,11 @@ impl<S: DotStore> Scope<S> for Recorder<'_, S> {
 }
 
 impl<S: DotStore> Ledger for Recorder<'_, S> {
+    #[cfg(not(crdt_small))]
+    fn voters(&mut self) -> DotSet {
+        self.root.ledger().voters()
+    }
+
     fn is_in_order(&mut self) -> bool {
         self.root.ledger().is_in_order()
     }
