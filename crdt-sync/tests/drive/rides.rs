@@ -258,6 +258,55 @@ async fn a_node_of_another_type_deletes_nothing_that_it_cannot_read() {
     }
 }
 
+/// The log has one edit of 600 bytes, whose writer has left. The reader has a limit below that.
+async fn a_node_keeps_what_exceeds(limits: Limits, name: &str, as_parcel: bool) {
+    let (model, writer, film) = (Model::default(), node(), Filmed(Arc::default()));
+    let patient = Ride { patience: LONG, ..quick() };
+    let riding = if as_parcel { None } else { Some(visit(&writer, model.clone(), patient).await) };
+    writer.edit(|names| (0..10).for_each(|number| _ = names.insert(number.to_string().repeat(60)))).await.unwrap();
+    assert!(riding.unwrap_or_else(|| ride(&writer, model.clone(), quick()).unwrap()).caught_up(LONG).await);
+
+    let reader = Node::<Names>::open(film.clone(), Config { limits, ..config() }).unwrap();
+    let hasty = Ride { patience: Duration::from_millis(2), snapshot_after_bytes: 0, ..quick() };
+    let reads = ride(&reader, model.clone(), hasty).unwrap();
+    until(|| reads.status().refused > 0 && (as_parcel || reads.status().requests > 0)).await;
+    sleep(Duration::from_millis(300)).await;
+    assert_eq!(model.server.borrow().log.trimmed, 0);
+    assert!(reads.status().last_error.unwrap().to_string().contains(name));
+
+    reader.close().await.unwrap();
+    let raised = Node::<Names>::open(film.newest(), config()).unwrap();
+    let _reads = ride(&raised, model, quick()).unwrap();
+    until(|| digest(&raised) == digest(&writer)).await;
+}
+
+#[tokio::test]
+async fn a_record_that_is_too_large_stays_in_the_log() {
+    a_node_keeps_what_exceeds(Limits { record_bytes_max: 400, ..Limits::default() }, "record_bytes_max", false).await;
+}
+
+#[tokio::test]
+async fn a_parcel_with_too_large_a_frame_stays_in_the_log() {
+    a_node_keeps_what_exceeds(Limits { frame_bytes_max: 512, ..Limits::default() }, "frame_bytes_max", true).await;
+}
+
+#[tokio::test]
+async fn a_node_gets_the_entries_of_too_large_a_record_by_a_request() {
+    let (model, limits) = (Model::default(), Limits { record_bytes_max: 100, ..Limits::default() });
+    let writer = written(&model, 10).await;
+    let riding = visit(&writer, model.clone(), Ride { patience: LONG, ..quick() }).await;
+    // Now the entries take fewer bytes than the records, so an answer has those.
+    writer.edit(|names| names.clear()).await.unwrap();
+    writer.edit(|names| names.insert("x".repeat(200))).await.unwrap();
+    assert!(riding.caught_up(LONG).await);
+    drop(riding);
+    let _answers = visit(&writer, model.clone(), quick()).await;
+    let reader = Node::<Names>::open(MemoryStorage::new(), Config { limits, ..config() }).unwrap();
+    let reads = ride(&reader, model, quick()).unwrap();
+    until(|| digest(&reader) == digest(&writer)).await;
+    assert!(reads.status().requests > 0);
+}
+
 #[tokio::test]
 async fn bad_frames_do_not_end_a_hint_link() {
     let (a, b) = (node(), node());

@@ -24,6 +24,9 @@ pub(super) struct Ledger<S: DotStore> {
     pub(super) missed: Option<(u64, Instant)>,
     /// The last message that was intact, but of no use to this node. The node must neither delete nor skip it.
     pub(super) unread: Option<u64>,
+    /// The last message that was above the limits of this node for frames or records. It stays like an unread one. But the node
+    /// still asks for its edits: an answer may bring them in a smaller form.
+    pub(super) oversized: Option<u64>,
     /// Records whose causes the log has not brought yet.
     waiting: Inbox<S>,
 }
@@ -31,7 +34,15 @@ pub(super) struct Ledger<S: DotStore> {
 impl<S: DotStore> Ledger<S> {
     pub(super) fn new(cursor: Cursor, config: &Config) -> Self {
         let pieces = Pieces::new(config.limits.staged_bytes_max.saturating_mul(2));
-        Self { cursor, pieces, wanted: DotSet::new(), missed: None, unread: None, waiting: Inbox::new() }
+        Self {
+            cursor,
+            pieces,
+            wanted: DotSet::new(),
+            missed: None,
+            unread: None,
+            oversized: None,
+            waiting: Inbox::new(),
+        }
     }
 
     /// Moves on to this message.
@@ -82,6 +93,7 @@ impl<S: DotStore> Ledger<S> {
         self.cursor.log_bytes = bytes;
         self.missed.take_if(|(last, _)| *last <= replaces);
         self.unread.take_if(|last| *last <= replaces);
+        self.oversized.take_if(|last| *last <= replaces);
     }
 
     /// Some node could get only these dots from the log, so the others must be appended again.
@@ -104,7 +116,12 @@ impl<S: DotStore> Ledger<S> {
 
     /// Whether the node needs none of the messages up to the cursor any more.
     pub(super) fn is_settled(&self) -> bool {
-        self.wanted.is_empty() && self.missed.is_none() && self.unread.is_none() && self.pieces.is_empty()
+        self.wanted.is_empty() && self.missed.is_none() && self.has_read_all() && self.pieces.is_empty()
+    }
+
+    /// Whether the node could read each intact message that no snapshot has replaced.
+    pub(super) fn has_read_all(&self) -> bool {
+        self.unread.is_none() && self.oversized.is_none()
     }
 
     fn count(&mut self, dots: DotSet, config: &Config) {

@@ -61,6 +61,7 @@ impl<S: Data> Rider<S> {
                     Err(error) if error.is_newer() => self.keep_unread(ledger, NEWER),
                     // It fits its check, so it was meant as it is.
                     Err(FrameError::Malformed(_)) => self.keep_unread(ledger, OTHER_TYPE),
+                    Err(FrameError::TooLarge { limit, .. }) => self.keep_oversized(ledger, limit),
                     _ => {}
                 }
                 records.map(|all| all.into_iter().for_each(|record| ledger.record(record, &self.config))).is_ok()
@@ -124,6 +125,9 @@ impl<S: Data> Rider<S> {
                     Err(error) => {
                         match error {
                             ParcelError::TooLarge { .. } => self.keep_unread(ledger, TOO_LARGE),
+                            ParcelError::Frame(FrameError::TooLarge { limit, .. }) => {
+                                self.keep_oversized(ledger, limit)
+                            }
                             _ if error.is_newer() => self.keep_unread(ledger, NEWER),
                             ParcelError::Incompatible(_) | ParcelError::Frame(FrameError::Malformed(_)) => {
                                 self.keep_unread(ledger, OTHER_TYPE);
@@ -142,6 +146,12 @@ impl<S: Data> Rider<S> {
     fn keep_unread(&self, ledger: &mut Ledger<S>, why: &str) {
         ledger.unread = Some(ledger.cursor.number);
         self.report.failed(EngineError::new(why));
+    }
+
+    fn keep_oversized(&self, ledger: &mut Ledger<S>, limit: &str) {
+        ledger.oversized = Some(ledger.cursor.number);
+        self.report
+            .failed(EngineError::new(format_args!("a message in the log is too large for this node: raise `{limit}`")));
     }
 }
 

@@ -97,7 +97,7 @@ impl<S: Data> Rider<S> {
         if gives_way || repair.is_pausing(patience) {
             return Ok(());
         }
-        if std::mem::take(&mut repair.is_full) && ledger.unread.is_none() && self.refill(ledger, repair).await? {
+        if std::mem::take(&mut repair.is_full) && ledger.has_read_all() && self.refill(ledger, repair).await? {
             return Ok(());
         }
         let cursor = &ledger.cursor;
