@@ -1,10 +1,14 @@
 //! One call changes the voters of nodes that run.
 
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crdt_core::ReplicaId;
-use crdt_sync::drive::{ChangeError, blocking};
-use crdt_sync::{Ack, Level, SealError, Voters};
+use crdt_core::{DotSet, ReplicaId};
+use crdt_sync::drive::sequencer::{Page, Sequencer, SequencerError};
+use crdt_sync::drive::{ChangeError, Node, blocking};
+use crdt_sync::{
+    Ack, Batch, Config, Level, Loaded, LogRecord, MemoryStorage, ScopeId, SealError, Storage, StorageError, Voters,
+};
 
 use super::levels::{listen, voter, voter_of};
 use super::relay::Board;
@@ -46,4 +50,73 @@ fn a_bare_set_has_no_room_for_voters() {
     let _link = blocking::connect(&other, address).unwrap();
     let refused = one.change_voters(&set([1, 2, 3]), &set([1, 2, 2]), LONG).wait();
     assert!(matches!(refused, Err(ChangeError::NotBegun(SealError::NotARecord))), "{refused:?}");
+}
+
+/// A store that outlasts its node.
+#[derive(Clone, Default)]
+struct Disk {
+    store: Arc<Mutex<MemoryStorage>>,
+    was_rebooted: bool,
+}
+
+impl Storage for Disk {
+    fn load(&mut self) -> Result<Loaded, StorageError> {
+        Ok(Loaded { is_newest: !self.was_rebooted, ..self.store.lock().unwrap().load()? })
+    }
+
+    fn commit(&mut self, batches: &[Batch]) -> Result<(), StorageError> {
+        self.store.lock().unwrap().commit(batches)
+    }
+
+    fn records(&self, dots: &DotSet, bytes_max: usize) -> Result<Vec<LogRecord>, StorageError> {
+        self.store.lock().unwrap().records(dots, bytes_max)
+    }
+}
+
+/// A sequencer that takes no commits.
+struct Idle;
+
+impl Sequencer for Idle {
+    fn append(&mut self, _: ScopeId, _: u64, _: u64, _: &[u8], _: Duration) -> Result<bool, SequencerError> {
+        Ok(false)
+    }
+
+    fn read(&mut self, _: ScopeId, _: u64, _: u32, _: Duration) -> Result<Page, SequencerError> {
+        Ok(Page::default())
+    }
+
+    fn trim(&mut self, _: ScopeId, _: u64, _: Duration) -> Result<(), SequencerError> {
+        Ok(())
+    }
+}
+
+/// Links the nodes with each other while `work` runs, and then closes them.
+fn with_links<R>(nodes: [Node<Board>; 3], work: impl FnOnce(&[Node<Board>; 3]) -> R) -> R {
+    let doors = nodes.each_ref().map(listen);
+    let _links = [(0, 1), (0, 2), (1, 2)].map(|(a, b)| blocking::connect(&nodes[a], doors[b].1).unwrap());
+    let result = work(&nodes);
+    nodes.into_iter().for_each(|node| node.close().wait().unwrap());
+    result
+}
+
+#[test]
+fn changed_voters_with_a_sequencer_answer_after_a_reboot() {
+    let disks: [Disk; 3] = Default::default();
+    let open = |config: &Config| disks.clone().map(|disk| Node::open(disk, config.clone()).unwrap());
+    let ids = with_links(open(&super::config()), |nodes| nodes.each_ref().map(Node::id));
+    let (old, new) = (Voters::new([ids[0], ids[1]]).unwrap(), Voters::new(ids).unwrap());
+    let config = Config { voters: Some(old.clone()), ..super::config() };
+    let write = |node: &Node<Board>| {
+        node.edit(|board| board.notes().entry("note").write("kept")).acked(Ack::All, LONG).wait().unwrap();
+    };
+    with_links(open(&config), |nodes| {
+        nodes[0].change_voters(&old, &new, LONG).wait().unwrap();
+        write(&nodes[0]);
+    });
+
+    let reboot = |disk| Node::open_with_sequencer(Disk { was_rebooted: true, ..disk }, config.clone(), Idle).unwrap();
+    with_links(disks.map(reboot), |nodes| {
+        assert_eq!(nodes[0].read_at(Level::quorum(), LONG, |board| board.notes().len()).wait().unwrap().value, 1);
+        write(&nodes[1]);
+    });
 }

@@ -274,25 +274,46 @@ fn a_voter_that_is_put_back_to_before_a_change_must_hear_the_new_voters() {
     assert!(scene.serves(4));
 }
 
+/// The computer of server 3 restarts. It comes back with links to these servers.
+fn three_and_a_rebooted_server(peers: &[usize]) -> Scene {
+    let mut scene = three(None);
+    scene.hops(300);
+    scene.crash(3);
+    scene.net.reboot(3, scene.net.replicas[3].1.clone(), 77);
+    peers.iter().for_each(|peer| scene.net.link(3, *peer));
+    scene.until(|scene| scene.net.replicas[3].0.id() == id(3));
+    scene.hops(50);
+    scene
+}
+
+#[test]
+fn a_rebooted_server_that_has_synced_with_most_voters_becomes_the_only_voter() {
+    for operator in [0, 3] {
+        let mut scene = three_and_a_rebooted_server(&[0, 1]);
+        scene.change(operator, &[3]).unwrap();
+        assert_eq!(scene.settle(&ALL), set(&[3]));
+        assert!(scene.serves(1));
+    }
+}
+
 /// A voter in doubt needs another voter to recover. Alone, it would stop all commits and quorum reads.
 #[test]
 fn a_server_whose_store_is_in_doubt_does_not_become_the_only_voter() {
     for operator in [0, 3] {
-        let mut scene = three(None);
-        scene.hops(300);
-        scene.crash(3);
-        scene.net.reboot(3, scene.net.replicas[3].1.clone(), 77);
-        scene.keep(&ALL);
-        scene.until(|scene| scene.net.replicas[3].0.id() == id(3));
-        scene.hops(50);
+        let mut scene = three_and_a_rebooted_server(&[0]);
         scene.change(operator, &[3]).unwrap();
-        scene.settle(&ALL);
+        scene.until(|scene| scene.electorate(3).next.is_some());
+        scene.keep(&ALL);
+        assert_eq!(scene.settle(&ALL), set(&[0, 1, 2]));
         assert!(scene.serves(1), "{:?}", scene.electorate(1));
 
+        let mut scene = three_and_a_rebooted_server(&[0]);
         let now = scene.net.now();
         scene.at(3).take_former_id(now);
         scene.hops(5);
         scene.change(operator, &[3]).unwrap();
+        scene.until(|scene| scene.electorate(3).next.is_some());
+        scene.keep(&ALL);
         assert_eq!(scene.settle(&ALL), set(&[3]));
         assert!(scene.serves(1));
     }

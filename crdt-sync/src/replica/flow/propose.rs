@@ -370,7 +370,9 @@ impl<S: DotStore> Replica<S> {
 
     pub(super) fn ask_present_voters(&mut self, now: Now) {
         let (counts, open, is_doubted) = (
-            DECIDES && self.order.knows_order(&self.view()),
+            DECIDES
+                && (self.order.knows_order(&self.view())
+                    || self.is_sequenced() && self.order.knows_edits(&self.view())),
             self.order.open_slot(&self.view()),
             self.order.may_lack_edits(&self.view()),
         );
@@ -408,6 +410,12 @@ impl<S: DotStore> Replica<S> {
 
     /// Works towards the end of a change, after each input.
     pub(super) fn look_at_change(&mut self, now: Now) {
+        if self.order.is_doubted_after_change() && !self.journal.has_failed() {
+            self.with_order(now, Order::end_doubt_by_repairs);
+            if !self.order.is_doubted_after_change() {
+                self.ask_present_voters(now);
+            }
+        }
         let Some(sealed) = self.with_order(now, |order, cx| order.follow_change(cx, now)) else { return };
         if let Some((ask, links)) = self.order.take_question(&view!(self), &sealed, now) {
             // This pushes the seal ahead of the question.

@@ -22,6 +22,8 @@ pub(super) struct Change {
     /// The revision of the last seal that this replica proposed.
     proposed: Option<u32>,
     attempt: Option<Attempt>,
+    /// The id under which this replica has found that it has forgotten no vote that still matters.
+    cleared: Option<ReplicaId>,
 }
 
 /// One attempt to end a change.
@@ -56,8 +58,7 @@ impl<S: DotStore> Order<S> {
         if present.is_sealed() {
             return Err(SealError::UnderWay);
         }
-        let is_synced = |id| view.peers.values().any(|peer| speaker(peer) == Some(id) && peer.is_repaired);
-        if let Some(absent) = next.ids().iter().find(|id| **id != view.id() && !is_synced(**id)) {
+        if let Some(absent) = next.ids().iter().find(|id| **id != view.id() && !is_synced(view, **id)) {
             return Err(SealError::NotLinked(*absent));
         }
         let seal = present.seal(next.clone());
@@ -69,6 +70,28 @@ impl<S: DotStore> Order<S> {
     pub(crate) fn would_stay_in_doubt(&self, view: &View<'_>) -> bool {
         let is_alone = |all: &Electorate| all.next.as_ref().is_some_and(|next| next.ids() == [view.id()]);
         DECIDES && self.is_doubted_after_change() && view.voting.electorate().is_some_and(is_alone)
+    }
+
+    /// Ends the doubt about this store where no vote on slots would: with a sequencer, and before it becomes the only voter.
+    pub(crate) fn end_doubt_by_repairs(&mut self, cx: &mut Context<'_, S>) {
+        let view = cx.view;
+        let ends = if view.voting.is_sequenced() {
+            view.votes() && self.may_lack_edits(view) && has_synced_with_present_voters(view)
+        } else if view.voting.serves() {
+            // As the only voter, a relay would not get its vote back after a reboot.
+            false
+        } else {
+            let me = Some(view.id());
+            let must_recover = self.is_doubted() && view.here().voters().contains(&view.id());
+            if self.change.cleared != me && !must_recover && has_synced_with_present_voters(view) {
+                self.change.cleared = me;
+            }
+            // No sooner: it may yet be opened with another list of voters, under which it has voted.
+            self.change.cleared == me && self.would_stay_in_doubt(view)
+        };
+        if ends {
+            self.doubt_vote(cx, false);
+        }
     }
 
     /// Keeps an attempt going while this replica has a change to end. Returns the sealed voters then.
@@ -143,6 +166,18 @@ impl<S: DotStore> Order<S> {
         attempt.handover.hear(replica, answer.frontier.clone());
         true
     }
+}
+
+/// Whether repairs have brought all that another voter of each majority had, and no change is under way. Later voters take over
+/// only from a sealed majority, so there were none when this replica was opened.
+fn has_synced_with_present_voters(view: &View<'_>) -> bool {
+    let Some(present) = view.voting.electorate().filter(|present| !present.is_sealed()) else { return false };
+    let synced = present.voters.ids().iter().filter(|id| **id != view.id() && is_synced(view, **id));
+    synced.count() >= view.here().others_to_recover() && !view.lacks_a_slot()
+}
+
+fn is_synced(view: &View<'_>, id: ReplicaId) -> bool {
+    view.peers.values().any(|peer| speaker(peer) == Some(id) && peer.is_repaired)
 }
 
 /// The replica on this link, if it can take part in a change.

@@ -58,11 +58,11 @@ impl<S: DotStore> Order<S> {
         cx.actions.push(Action::SaveVote(self.seat.vote.encode()));
     }
 
-    fn is_doubted(&self) -> bool {
+    pub(super) fn is_doubted(&self) -> bool {
         self.seat.vote.is_doubted
     }
 
-    pub(super) fn is_doubted_after_change(&self) -> bool {
+    pub(crate) fn is_doubted_after_change(&self) -> bool {
         self.is_doubted() || self.seat.vote.is_doubted_next
     }
 
@@ -91,7 +91,7 @@ impl<S: DotStore> Order<S> {
     }
 
     /// An older copy of a store names older voters. So the repairs that gave this replica its id back may have been with the
-    /// wrong ones. It makes up for that while it recovers its vote on slots.
+    /// wrong ones. It makes up for that while it recovers its vote on slots, or [by repairs](Self::end_doubt_by_repairs).
     pub(crate) fn may_lack_edits(&self, view: &View<'_>) -> bool {
         DECIDES && self.is_doubted() && view.voting.electorate().is_some_and(|electorate| electorate.revision > 0)
     }
