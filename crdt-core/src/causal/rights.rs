@@ -91,7 +91,7 @@ impl<S: DotStore> Causal<S> {
         let Some(replaced) = counter.complete(writer.id(), row) else { return Ok(delta) };
         let mut transaction = Transaction::new(self, writer, &mut delta, true);
         transaction.root().put(entry);
-        replaced.into_iter().for_each(|dot| transaction.root().retire(dot));
+        replaced.into_iter().for_each(|dot| transaction.root().retire_here(dot));
         if let Some(refusal) = transaction.refusal() {
             return Err(refusal);
         }

@@ -378,7 +378,7 @@ impl Edit<'_, BoundedCounter> {
         let mut row = patch(counter, me)?;
         if let Some(observed) = counter.complete(me, &mut row) {
             self.put(row);
-            observed.iter().for_each(|dot| self.retire(*dot));
+            observed.iter().for_each(|dot| self.retire_here(*dot));
         }
         Ok(())
     }

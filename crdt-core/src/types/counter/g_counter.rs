@@ -87,7 +87,7 @@ impl Edit<'_, GCounter> {
         let (total, observed) =
             self.view().map_or_else(Default::default, |counter| (counter.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(amount).ok_or(EditError::Overflow)?);
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
         Ok(())
     }
 }

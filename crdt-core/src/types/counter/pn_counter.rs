@@ -165,7 +165,7 @@ impl Edit<'_, PnCounter> {
         let (total, observed) =
             self.view().map_or_else(Default::default, |counter| (counter.totals.of(me), counter.totals.dots_of(me)));
         self.put(total.checked_add(up, down)?);
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
         Ok(())
     }
 }

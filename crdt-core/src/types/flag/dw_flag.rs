@@ -67,7 +67,7 @@ impl Edit<'_, DwFlag> {
     fn call(&mut self, enable: bool) {
         let observed = self.view().map(|flag| flag.calls.dots()).unwrap_or_default();
         self.put(enable);
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 }
 

@@ -60,7 +60,7 @@ impl Edit<'_, EwFlag> {
     pub fn enable(&mut self) {
         let observed = self.view().map(|flag| flag.enables.dots()).unwrap_or_default();
         self.put(());
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 
     /// Unsets the flag. A concurrent enable wins over this.

@@ -148,7 +148,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
     fn move_into(&mut self, branch: &Branch, item: &Name) {
         let old = self.view().map(|list| list.moves_of(item)).unwrap_or_default();
         self.put(ItemEntry { item: item.clone(), what: What::Moved(branch.clone()) });
-        old.into_iter().for_each(|dot| self.retire(dot));
+        old.into_iter().for_each(|dot| self.retire_here(dot));
     }
 
     /// Removes moves and remains of items that are gone. Whoever removed the items had not seen them.
@@ -157,7 +157,7 @@ impl<M: Removable> Edit<'_, Items<M>> {
         for (id, dot) in self.view().map(Items::lone_moves).unwrap_or_default() {
             // If the insertion has not arrived, the item is still to come.
             if self.has_seen(id) {
-                self.retire(dot);
+                self.retire_here(dot);
             }
         }
     }

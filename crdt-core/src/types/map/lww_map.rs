@@ -161,7 +161,7 @@ impl<K: Element, T: Element> Edit<'_, LwwMap<K, T>> {
         };
         self.retire_unfit(|| Some(Step::Key(key.to_value())), value.is_some());
         self.put((key, stamp, value));
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 }
 

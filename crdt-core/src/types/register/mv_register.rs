@@ -98,7 +98,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
         let observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
         self.put(value.into());
         self.retire_unfit(|| None, true);
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 
     /// Writes a value that replaces only the values with the given dots. Other values stay beside it. Use this for a
@@ -107,7 +107,7 @@ impl<T: Element> Edit<'_, MvRegister<T>> {
         let mut observed = self.view().map(|register| register.siblings.dots()).unwrap_or_default();
         observed.retain(|dot| dots.contains(*dot));
         self.put(value.into());
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 
     /// Removes all values that this replica has seen. Returns how many there were. Concurrent writes stay.

@@ -271,7 +271,7 @@ impl FlowEdit<'_, '_> {
 
     fn retire(&mut self, mut dots: Vec<Dot>) {
         dots.order();
-        dots.into_iter().for_each(|dot| self.edit.retire(dot));
+        dots.into_iter().for_each(|dot| self.edit.retire_here(dot));
     }
 
     /// Removes the styles within a range that no reader sees. An undo puts them back.

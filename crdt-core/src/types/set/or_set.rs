@@ -173,7 +173,7 @@ impl<T: Element> Edit<'_, OrSet<T>> {
         let element = element.into();
         let observed = self.view().map(|set| set.dots_of(&element)).unwrap_or_default();
         self.put(element);
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
         observed.is_empty()
     }
 
@@ -185,7 +185,7 @@ impl<T: Element> Edit<'_, OrSet<T>> {
         Q: Eq + Hash + ?Sized,
     {
         let observed = self.view().map(|set| set.dots_of(element)).unwrap_or_default();
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
         observed.len()
     }
 

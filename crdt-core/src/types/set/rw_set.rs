@@ -130,7 +130,7 @@ impl<T: Element> Edit<'_, RwSet<T>> {
             None => SmallVec::new(),
         };
         self.put((element, insert));
-        observed.iter().for_each(|dot| self.retire(*dot));
+        observed.iter().for_each(|dot| self.retire_here(*dot));
     }
 }
 

@@ -30,7 +30,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
     pub fn create_stray(&mut self) -> Result<Dot, EditError> {
         let parent = self.create(Parent::Bin, 0)?;
         let node = self.create(Parent::Node(parent), 0)?;
-        self.retire(parent);
+        self.retire_here(parent);
         Ok(node)
     }
 
@@ -149,7 +149,7 @@ impl<M: Removable> Edit<'_, Forest<M>> {
         let stays = |edge: u32| graph.edge(edge).is_birth() || stays(edge) && graph.edge(edge).rank < new.rank;
         let old = graph.edges_of(slot).filter(|edge| !stays(*edge)).map(|edge| graph.dot(edge)).into_vec();
         self.put(TreeEntry { node, what: What::Edge(new) });
-        old.into_iter().for_each(|dot| self.retire(dot));
+        old.into_iter().for_each(|dot| self.retire_here(dot));
         Ok(())
     }
 
