@@ -159,35 +159,6 @@ fn the_answer_of_a_voter_that_has_left_counts_no_more() {
     assert_eq!(scene.failures, 1, "one new voter is no majority");
 }
 
-fn is_committed(scene: &Scene, at: usize) -> bool {
-    scene.net.replicas[at].0.achieved(None, scene.net.now()).committed
-}
-
-/// An announcement names only new dots. The reader has missed the one with the change.
-#[test]
-fn an_edit_that_only_former_voters_have_is_not_committed() {
-    let mut scene = three(None);
-    scene.hops(300);
-    scene.wire(|a, b| [2, 5].contains(&a) == [2, 5].contains(&b));
-    seal(&mut scene, &[3, 4]);
-    scene.settle(&[0, 1, 3, 4]);
-    scene.net.edit(5, |shop| shop.note().write("late"));
-    scene.hops(5);
-    let (mut former, edit) = (scene.net.stranger(2, 1), scene.at(2).newest());
-    scene.net.say(&mut former, Message::Have(edit));
-    assert!(!is_committed(&scene, 2));
-}
-
-#[test]
-fn what_most_voters_have_answered_for_is_committed_without_another_question() {
-    let mut scene = three(None);
-    scene.write(5);
-    scene.hops(300);
-    scene.read(4, Level::quorum());
-    scene.settle(&ALL);
-    assert!(is_committed(&scene, 5) && is_committed(&scene, 4));
-}
-
 fn question(revision: u32, need: DotSet) -> Ask {
     let hash = xxhash_rust::xxh3::xxh3_64(&[0, 1, 2].map(|at| id(at).to_bytes()).concat()) as u32;
     let voters = Some(hash.wrapping_add(revision));

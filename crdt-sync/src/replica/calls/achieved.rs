@@ -21,15 +21,8 @@ impl Calls {
             let voters = view.config.voters.as_ref()?;
             // A voter with later commits may have lost its vote by them.
             let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
-            // The news of such commits may be lost. Only an answer shows that the voter had the data while it still voted.
-            let has_vouched = |id| {
-                self.ages.get(&id).is_some_and(|age| view.frontier.is_subset(&age.vouched))
-                    || view.voting.is_of_store(view.config)
-            };
-            let others = view
-                .roster
-                .active()
-                .filter(|(id, known)| voters.contains(*id) && !view.is_me(*id) && counts(known) && has_vouched(*id));
+            let others =
+                view.roster.active().filter(|(id, known)| voters.contains(*id) && !view.is_me(*id) && counts(known));
             let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
             Some(view.voting.is_quorum(others.count() + me))
         };

@@ -24,8 +24,6 @@ pub(super) struct Age {
     /// What it had at two later times, and has not arrived. The first of them stays until it has: or an answer that comes
     /// every moment would never be reached.
     awaited: [Option<(Steady, DotSet)>; 2],
-    /// The dots of its last answer. It had them before any change of the voters that is unknown here.
-    pub(super) vouched: DotSet,
 }
 
 impl Age {
