@@ -17,8 +17,6 @@
 //!
 //! `cargo xtask bench traces FOLDER`: replays recorded editing with `Text`, and checks the texts.
 //!
-//! `cargo xtask bench relay [seconds]`: what an edit that arrives through a server costs a client in Node, beside yjs.
-//!
 //! `cargo xtask bench server [OPTIONS]`: what the relay costs, beside Hocuspocus.
 
 use crate::figures;
@@ -31,55 +29,25 @@ pub(crate) fn bench(arguments: &[String]) -> Outcome {
     if arguments.iter().any(|argument| argument == "--readme") {
         return figures::write();
     }
-    if let [first, rest @ ..] = arguments
-        && first == "web"
-    {
-        return bundled("workloads", &absolute(rest));
+    let Some((first, rest)) = arguments.split_first() else { return native("table", arguments) };
+    match (first.as_str(), rest) {
+        ("web", _) => bundled("workloads", &absolute(rest)),
+        ("tree", _) => bundled("tree", rest),
+        ("json", _) => bundled("json", &absolute(rest)),
+        ("journeys", _) => journeys(rest),
+        ("server", _) => server(rest),
+        ("traces", _) => native("traces", rest),
+        ("rich", []) => bundled("rich", &[]),
+        ("scale", []) => scale(),
+        ("parallel", []) => parallel(),
+        ("levels", []) => levels(),
+        _ => native("table", arguments),
     }
-    if let [first, rest @ ..] = arguments
-        && first == "relay"
-    {
-        return relay(rest);
-    }
-    if let [first, rest @ ..] = arguments
-        && first == "tree"
-    {
-        return bundled("tree", rest);
-    }
-    if let [first, rest @ ..] = arguments
-        && first == "json"
-    {
-        return bundled("json", &absolute(rest));
-    }
-    if let [first, rest @ ..] = arguments
-        && first == "journeys"
-    {
-        return journeys(rest);
-    }
-    if let [first, rest @ ..] = arguments
-        && first == "server"
-    {
-        return server(rest);
-    }
-    if arguments == ["rich"] {
-        return bundled("rich", &[]);
-    }
-    if arguments == ["scale"] {
-        return scale();
-    }
-    if arguments == ["parallel"] {
-        let mut command = run::cargo(["run", "--locked", "--release", "-p", "crdt-core", "--features", "rayon"]);
-        return run::run(command.args(["--example", "parallel"]));
-    }
-    if arguments == ["levels"] {
-        return levels();
-    }
-    if let [first, rest @ ..] = arguments
-        && first == "traces"
-    {
-        return native("traces", rest);
-    }
-    native("table", arguments)
+}
+
+fn parallel() -> Outcome {
+    let mut command = run::cargo(["run", "--locked", "--release", "-p", "crdt-core", "--features", "rayon"]);
+    run::run(command.args(["--example", "parallel"]))
 }
 
 fn journeys(trace: &[String]) -> Outcome {
@@ -128,11 +96,6 @@ fn scale() -> Outcome {
         "--test-threads=1",
         "scale::up_to",
     ]))
-}
-
-/// What an arrival costs a client. The relay is optimised, as a slow one would gather more edits into each message.
-fn relay(arguments: &[String]) -> Outcome {
-    run::run(web("relay.mjs", arguments)?.env("RELAY", optimised_relay()?))
 }
 
 fn server(arguments: &[String]) -> Outcome {

@@ -64,7 +64,6 @@ usage: cargo xtask COMMAND
   bench web [TRACE]              the public workloads B1 to B4 in Node, beside Yjs, Loro and Automerge
   bench json [file]              writing and loading a file of JSON in Node, beside Yjs
   bench tree [nodes]             creating, moving and loading the nodes of a tree in Node, beside Loro
-  bench relay [seconds]          what an edit that arrives through a server costs a client in Node, beside yjs
   bench traces FOLDER            replay recorded editing with Text, and check the texts
   bench --readme                 write the newest stored figures into the README
   counts [--write]               hold the instructions of the basic operations against the stored counts, or store them
