@@ -72,7 +72,7 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         let are_distinct = if keyed.len() > SCANNED_KEYS_MAX {
             keyed.fill_table()
         } else {
-            keyed.keys.iter().all(|(slot, key)| keyed.slot(key) == Some(slot))
+            keyed.keys.iter().all(|(slot, key)| keyed.scan(key) == Some(slot))
         };
         are_distinct.then_some(keyed)
     }
@@ -139,18 +139,27 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         self.items.reserve(additional.saturating_sub(self.items.len() - self.keys.len()));
     }
 
-    #[inline]
+    #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn slot<Q>(&self, key: &Q) -> Option<u32>
     where
         K: Borrow<Q>,
         Q: Eq + Hash + ?Sized,
     {
         if self.table.is_empty() {
-            return (0..self.items.len() as u32).find(|slot| self.keys.peek(*slot).map(K::borrow) == Some(key));
+            return self.scan(key);
         }
         let half = self.half(key);
         let is_it = |found: &Found| found.half == half.0 && self.keys.get(found.slot).borrow() == key;
         self.table.find(half.hash(), is_it).map(|found| found.slot)
+    }
+
+    /// Apart, so that a look into the table stays short enough to be inlined.
+    #[inline(never)]
+    fn scan<Q: Eq + ?Sized>(&self, key: &Q) -> Option<u32>
+    where
+        K: Borrow<Q>,
+    {
+        (0..self.items.len() as u32).find(|slot| self.keys.peek(*slot).map(K::borrow) == Some(key))
     }
 
     /// Whether a key is in a slot. Any number may be asked for.
@@ -164,7 +173,7 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
     pub(crate) fn slot_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> u32 {
         let mut room = None;
         if self.table.is_empty() {
-            match self.slot(&key) {
+            match self.scan(&key) {
                 Some(slot) => return slot,
                 None if self.len() == SCANNED_KEYS_MAX => _ = self.fill_table(),
                 None => self.items.reserve_exact(1),

@@ -202,9 +202,9 @@ impl<T: Total> Totals<T> {
     /// A replica's row that stands alone, and the sum. All of the search is out of line, so that an increment can be inlined.
     #[inline]
     fn alone_mut(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
-        // Mostly the same replica counts again.
-        if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
-            return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
+        // A counter that one replica counts for takes no search.
+        if self.rows.last().is_some_and(|last| last.key() == (replica, 0)) {
+            return (self.rows.last_mut().expect("it was just read"), &mut self.sum);
         }
         self.find_alone(replica)
     }
@@ -212,6 +212,10 @@ impl<T: Total> Totals<T> {
     #[cold]
     #[inline(never)]
     fn find_alone(&mut self, replica: ReplicaId) -> (&mut Row<T>, &mut T::Sum) {
+        // Mostly the same replica counts again.
+        if self.rows.get(self.recent).is_some_and(|row| row.key() == (replica, 0)) {
+            return (self.rows.get_mut(self.recent).expect("it was just read"), &mut self.sum);
+        }
         let mut at = self.position(replica, 0);
         // A row without a dot is the only one of its replica.
         if self.rows.get(at).is_none_or(|row| row.key() != (replica, 0)) {
