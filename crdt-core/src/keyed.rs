@@ -19,7 +19,6 @@ const SCANNED_KEYS_MAX: usize = 4;
 /// that collide; nothing that leaves depends on the layout.
 ///
 /// Keys and items lie apart: a question about a key touches keys only, which lie denser.
-#[derive(Clone)]
 pub(crate) struct Keyed<K, V> {
     keys: Slab<K>,
     /// By slot. That of a free slot is what its last user left.
@@ -27,6 +26,15 @@ pub(crate) struct Keyed<K, V> {
     /// Empty as long as the keys are scanned.
     table: HashTable<Found>,
     seed: u64,
+}
+
+/// A copy keeps the spare room, so that its first new key does not move all items.
+impl<K: Clone, V: Clone> Clone for Keyed<K, V> {
+    fn clone(&self) -> Self {
+        let mut items = Vec::with_capacity(self.items.capacity());
+        items.extend_from_slice(&self.items);
+        Self { keys: self.keys.clone(), items, table: self.table.clone(), seed: self.seed }
+    }
 }
 
 /// A slot, and the low half of its key's hash. The half costs 4 bytes and saves looking at the key in its slot, most
@@ -136,7 +144,7 @@ impl<K: Eq + Hash, V> Keyed<K, V> {
         }
         self.table.reserve(additional, Found::hash);
         self.keys.reserve(additional);
-        self.items.reserve(additional.saturating_sub(self.items.len() - self.keys.len()));
+        self.items.reserve(self.keys.capacity().saturating_sub(self.items.len()));
     }
 
     #[cfg_attr(not(crdt_small), inline(always))]
@@ -315,6 +323,16 @@ mod tests {
             })
         }
         quickcheck::QuickCheck::new().tests(500).quickcheck(holds as fn(_, _) -> bool);
+    }
+
+    #[test]
+    fn one_more_key_moves_no_items_of_a_copy_or_of_what_was_read() {
+        let read = Keyed::of((0..1_000u64).map(|key| (key, key)), 1_000, 0).unwrap();
+        for mut keyed in [read.clone(), read] {
+            let before = keyed.heap_bytes();
+            keyed.slot_or_insert_with(1_000, || 0);
+            assert_eq!(keyed.heap_bytes(), before);
+        }
     }
 
     /// foldhash multiplied one word that was keyed by another one that was not. Keys with its own constant there made the

@@ -38,6 +38,10 @@ impl<T> Slab<T> {
         self.len == 0
     }
 
+    pub(crate) fn capacity(&self) -> usize {
+        self.slots.capacity()
+    }
+
     pub(crate) fn reserve(&mut self, additional: usize) {
         self.slots.reserve(additional.saturating_sub(self.slots.len() - self.len()));
     }
