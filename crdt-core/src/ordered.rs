@@ -78,6 +78,11 @@ impl<T> Ordered<T> {
         Items { front: [].iter(), chunks: self.before().iter(), back: self.last.iter() }
     }
 
+    /// All items, if they lie in one chunk.
+    pub(crate) fn as_slice(&self) -> Option<&[T]> {
+        self.before.is_none().then(|| self.last.as_slice())
+    }
+
     /// The items, a chunk at a time: a loop over a slice is faster than one over [`Items`].
     pub(crate) fn chunks(&self) -> impl Iterator<Item = &[T]> {
         self.before().iter().chain([&self.last]).map(Chunk::as_slice)

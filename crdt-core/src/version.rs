@@ -26,7 +26,7 @@ use crate::{Merge, ReplicaId};
 #[derive(Clone, Default)]
 pub struct VersionVector {
     // By replica. Never holds a 0, so equal versions have equal entries.
-    entries: Ordered<(ReplicaId, u64)>,
+    entries: Ordered<Entry>,
     // Where the entry lay that was raised last. Mostly the same replica counts again.
     recent: At,
 }
@@ -112,14 +112,23 @@ impl VersionVector {
             Ordering::Less => (false, covers(other, self)),
             Ordering::Greater => (covers(self, other), false),
             // Only if both have the same replicas can one cover the other, and that takes no search.
-            Ordering::Equal => (self.iter().zip(other.iter()))
-                .try_fold((true, true), |(here, there), ((replica, mine), (same, theirs))| {
-                    let (here, there) = (here && mine >= theirs, there && theirs >= mine);
-                    (replica == same && (here || there)).then_some((here, there))
-                })
-                .unwrap_or_default(),
+            Ordering::Equal => match (self.entries.as_slice(), other.entries.as_slice()) {
+                (Some(mine), Some(theirs)) => cover_in_turn(mine.iter().zip(theirs)),
+                _ => cover_in_turn(self.entries.iter().zip(other.entries.iter())),
+            },
         }
     }
+}
+
+type Entry = (ReplicaId, u64);
+
+/// Whether the first entry of each pair covers the second, and whether the second covers the first.
+fn cover_in_turn<'e>(mut pairs: impl Iterator<Item = (&'e Entry, &'e Entry)>) -> (bool, bool) {
+    let covered = pairs.try_fold((true, true), |(here, there), ((replica, mine), (same, theirs))| {
+        let (here, there) = (here && mine >= theirs, there && theirs >= mine);
+        (replica == same && (here || there)).then_some((here, there))
+    });
+    covered.unwrap_or_default()
 }
 
 /// Returns whether `mine` grew.
@@ -198,6 +207,7 @@ mod tests {
         let entry = |nth: u64| (ReplicaId::from_u128(nth.into()), nth + 1);
         let [ascending, scattered] =
             [1, 1_777].map(|step| VersionVector::from_iter((0..6_000).map(|nth| entry(nth / 2 * step % 3_000))));
+        assert_eq!(scattered.compare(&ascending), Causality::Equal);
         assert!(scattered.iter().eq((0..3_000).map(entry)));
         assert!((0..3_000).map(entry).all(|(replica, count)| scattered.get(replica) == count));
         assert_eq!((&scattered, crate::hash::of(0, &scattered)), (&ascending, crate::hash::of(0, &ascending)));
