@@ -50,12 +50,17 @@ pub(crate) fn hunt(filters: &[String]) -> Outcome {
     for test in BTreeSet::from_iter(chosen.iter().map(|fault| &fault.test)) {
         built.insert(test, tree.build(test)?);
     }
-    let red =
-        failing(built.keys().copied().collect(), |test| matches!(tree.run(&built[test], test, ""), Ok(Color::Green)));
+    let red = failing(built.keys().copied().collect(), |test| {
+        let color = tree.run(&built[test], test, "").inspect_err(|failure| println!("without any fault: {failure}"));
+        matches!(color, Ok(Color::Green))
+    });
     let judge = |fault: &Fault, color: &dyn Fn() -> Result<Color, Failure>| {
         let start = Instant::now();
-        let color =
-            if red.contains(&&fault.test) { Err(Failure::new("the test fails without any fault")) } else { color() };
+        let color = if red.contains(&&fault.test) {
+            Err(Failure::new("the test does not pass without the fault"))
+        } else {
+            color()
+        };
         report(fault, &color, start);
         matches!(color, Ok(Color::Red))
     };
