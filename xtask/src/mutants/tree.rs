@@ -10,8 +10,9 @@ use super::switch;
 use crate::run::{self, Failure};
 use crate::{wasm, watchdog};
 
-/// Far above what any named test takes; a fault that makes one run for ever is stopped here and counts as broken.
-const TEST_SECONDS_MAX: u64 = 300;
+/// A fault that makes its test run for ever is stopped here, and counts as broken. A few tests take minutes, as they are not
+/// optimised and share the cores.
+const TEST_SECONDS_MAX: u64 = 1_800;
 
 /// It has a build folder of its own: two copies of a tree must not share one.
 pub(super) struct Tree {
@@ -36,7 +37,7 @@ impl Tree {
         let mut command =
             run::cargo(["test", "--locked", "--all-features", "--no-run", "--color=never", "--message-format=short"]);
         command.arg(if target == "lib" { "--lib".to_owned() } else { format!("--test={target}") });
-        // Each test runs for a moment: what the optimiser saves it does not earn back.
+        // Most tests run for a moment, so the optimiser would take more time than it saves.
         command.envs([("CARGO_PROFILE_TEST_OPT_LEVEL", "0"), ("CARGO_INCREMENTAL", "1")]);
         command.current_dir(self.folder.join(package)).env("CARGO_TARGET_DIR", &self.target).stdin(Stdio::null());
         let output = command.output().map_err(|error| run::could_not_start(&command, &error))?;
