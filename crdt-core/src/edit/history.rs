@@ -1,12 +1,13 @@
 //! Undo and redo.
 //!
 //! ```text
-//! record.rs    notes what an edit does
-//! invert.rs    makes the opposite edit
-//! restore.rs   makes the edit that leads to a saved version
-//! copies.rs    which new dots stand for old ones
-//! origin.rs    the same for the copies that others made
-//! undoing.rs   what both ask the data types
+//! record.rs      notes what an edit does
+//! invert.rs      makes the opposite edit
+//! restore.rs     makes the edit that leads to a saved version
+//! copies.rs      which new dots stand for old ones
+//! origin.rs      the same for the copies that others made
+//! duplicates.rs  which entries share one copy
+//! undoing.rs     what all these ask the data types
 //! ```
 
 use core::fmt;
@@ -15,9 +16,10 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use crate::indexed::Indexed;
-use crate::{DotSet, DotStore, Edit};
+use crate::{DotSet, DotStore, Edit, ReplicaId};
 
 mod copies;
+mod duplicates;
 mod invert;
 mod origin;
 mod record;
@@ -70,7 +72,7 @@ pub(crate) use undoing::{Moves, Task};
 ///
 /// **Limits.** A copy is a new write:
 /// - If two writers remove the same data concurrently and both undo that, it is there once. So the later undo may change
-///   nothing that a reader sees.
+///   nothing that a reader sees. Only an `MvRegister` lists its value for each copy, and a later undo may drop such repeats.
 /// - Text, amounts and removed values also come back under a key that somebody has removed since: an empty value and a
 ///   removed key look the same.
 /// - To the history of another writer, a restored element, flag, amount or value of an `MvRegister` is a new one, unless it came
@@ -86,6 +88,8 @@ pub struct History<S: DotStore> {
     removed: Indexed<S>,
     /// What they wrote.
     written: Indexed<S>,
+    /// The ids under which it has undone steps.
+    writers: Vec<ReplicaId>,
     steps_max: usize,
     /// Whether an edit can join the latest step.
     is_open: bool,
@@ -106,6 +110,7 @@ impl<S: DotStore> History<S> {
             copies: Default::default(),
             removed: Indexed::with_seed(0),
             written: Indexed::with_seed(0),
+            writers: Vec::new(),
             steps_max,
             is_open: false,
         }
@@ -162,6 +167,10 @@ impl<S: DotStore> History<S> {
 
     fn invert(&mut self, stack: usize, root: &mut Edit<'_, S>) -> Noted<'_, S, bool> {
         let mut recorder = Recorder::new(root.scope_mut());
+        if !self.writers.contains(&recorder.root.replica()) {
+            self.writers.push(recorder.root.replica());
+        }
+        recorder.writers = &self.writers;
         let (mut left, mut copies) = (self.stacks[stack].len(), Copies::default());
         while left > 0 && recorder.step.is_empty() {
             left -= 1;

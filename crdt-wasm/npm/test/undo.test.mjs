@@ -183,3 +183,35 @@ test("two undos of one removal bring the text back once, with its anchors", () =
   assert.deepEqual([docs.map((doc) => doc.root.body.toString()), splices], [["one two six", "one two six"], []]);
   assert.equal(b.root.body.resolve(anchor), 5);
 });
+
+const FILLED = {
+  counter: [t.counter(), (it) => [it.increment(5), it.increment(5)]],
+  orSet: [t.orSet(), (it) => [it.add("a"), it.add("b")]],
+  ewFlag: [t.ewFlag(), (it) => it.enable()],
+  lwwRegister: [t.lwwRegister(), (it) => it.set(1)],
+  lwwMap: [t.lwwMap(), (it) => it.assign({ a: 1, b: 1 })],
+  wholeJson: [t.wholeJson(), (it) => it.assign({ a: [1, "b", "b"] })],
+  wholeList: [t.wholeList(t.text()), (it) => [it.assign(["a", "a", "c"]), it.move(2, 0)]],
+  tree: [t.tree(t.text()), (it) => it.move(it.create("root", "a").id, it.create("root", "b").id, 0)],
+  richText: [t.richText(), (it) => [it.insert(0, "one two six"), it.mark(0, 3, "bold", true), it.mark(8, 11, "bold", true)]],
+};
+
+for (const [name, [type, fill]] of Object.entries(FILLED)) {
+  test(`${name} does not double each time that two remove it and both undo that`, () => {
+    const both = [0, 1].map(() => createDoc({ schema: { cards: t.wholeMap(type) }, documentId: "undo" }));
+    fill(both[0].root.cards.set("k"));
+    meet(...both);
+    const before = both[0].snapshot();
+    const sizes = Array.from({ length: 12 }, () => {
+      for (const doc of both) {
+        const history = doc.undo();
+        doc.root.cards.delete("k");
+        history.undo();
+      }
+      meet(...both);
+      assert.deepEqual(both[0].snapshot(), before);
+      return both[0].encode().length;
+    });
+    assert.ok(sizes[11] <= 3 * sizes[5], String(sizes));
+  });
+}

@@ -40,6 +40,10 @@ impl Copies {
         self.appended += 1;
     }
 
+    pub(super) fn copy_of(&self, original: Dot, writer: ReplicaId) -> Dot {
+        Dot::known(writer, original.counter().wrapping_add_signed(self.distances.entry(original, &())))
+    }
+
     /// Replaces originals by their latest copies.
     fn follow(&self, dots: &mut DotSet) {
         let Some(writer) = self.writer else { return };
@@ -48,8 +52,7 @@ impl Copies {
             if originals.is_empty() {
                 return;
             }
-            let copy = |dot: Dot| Dot::known(writer, dot.counter().wrapping_add_signed(self.distances.entry(dot, &())));
-            let copies: DotSet = originals.iter().map(copy).collect();
+            let copies: DotSet = originals.iter().map(|dot| self.copy_of(dot, writer)).collect();
             dots.subtract(&originals);
             dots.union_with(&copies);
             originals = copies.intersection(&self.originals);

@@ -2,6 +2,7 @@
 
 use super::Task;
 use super::copies::Copies;
+use super::duplicates::duplicates;
 use super::origin::copies_of;
 use super::record::{Record, Recorder, Way, first_entry, first_of, runs_among, set_of, way_of, whole};
 use crate::edit::{Ledger as _, Scope as _};
@@ -41,11 +42,8 @@ impl<S: DotStore> Recorder<'_, S> {
                 outdated.insert_dots(*dots);
             }
         }
-        // Ascending, so that of concurrent writes the same one wins as before.
-        for dots in runs_among(removed, &record.removed.difference(&outdated)) {
-            if let Err(error) = self.put_back(dots, removed, copies) {
-                return self.refuse(error);
-            }
+        if let Err(error) = self.put_back(&record.removed.difference(&outdated), removed, copies) {
+            return self.refuse(error);
         }
         let mut added = copies.followed(&added);
         added.union_with(&restored);
@@ -83,7 +81,24 @@ impl<S: DotStore> Recorder<'_, S> {
         self.retire_set(&dependents);
     }
 
-    pub(super) fn put_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
+    pub(super) fn put_back(
+        &mut self,
+        all: &DotSet,
+        removed: &Indexed<S>,
+        copies: &mut Copies,
+    ) -> Result<(), EditError> {
+        let duplicates = duplicates(removed, all, self.writers);
+        // Ascending, so that of concurrent writes the same one wins as before.
+        for dots in runs_among(removed, &all.difference(&duplicates.iter().map(|(dot, _)| *dot).collect())) {
+            self.put_run_back(dots, removed, copies)?;
+        }
+        for (dot, last) in duplicates {
+            copies.note(dot.into(), copies.copy_of(last, self.replica()));
+        }
+        Ok(())
+    }
+
+    fn put_run_back(&mut self, all: DotRun, removed: &Indexed<S>, copies: &mut Copies) -> Result<(), EditError> {
         let mut done = 0;
         while done < all.len() {
             let first = Dot::known(all.first().replica(), all.first().counter() + done);

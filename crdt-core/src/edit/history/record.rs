@@ -106,6 +106,8 @@ pub(super) struct Recorder<'a, S: DotStore> {
     record: Record,
     /// See [`Undoing::stamp`].
     pub(super) stamp: Option<Timestamp>,
+    /// The ids under which its history has written copies.
+    pub(super) writers: &'a [ReplicaId],
     /// The records that have ended.
     pub(super) step: Step,
     pub(super) removed: Indexed<S>,
@@ -115,7 +117,7 @@ pub(super) struct Recorder<'a, S: DotStore> {
 impl<'a, S: DotStore> Recorder<'a, S> {
     pub(super) fn new(root: &'a mut dyn Scope<S>) -> Self {
         let [removed, written] = [(); 2].map(|()| Indexed::with_seed(whole(root).live.seed()));
-        Self { root, record: Record::default(), stamp: None, step: Step::new(), removed, written }
+        Self { root, record: Record::default(), stamp: None, writers: &[], step: Step::new(), removed, written }
     }
 
     pub(super) fn cursor(&mut self) -> S::Cursor<'_> {

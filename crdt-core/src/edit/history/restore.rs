@@ -118,7 +118,7 @@ impl<S: DotStore> Edit<'_, S> {
     ) -> Result<DotSet, EditError> {
         let (mut recorder, mut copies) = (Recorder::new(self.scope_mut()), Copies::default());
         recorder.stamp = stamp;
-        runs_among(from, dots).into_iter().try_for_each(|dots| recorder.put_back(dots, from, &mut copies))?;
+        recorder.put_back(dots, from, &mut copies)?;
         Ok(recorder.added().clone())
     }
 }

@@ -38,6 +38,8 @@ pub struct Undoing {
     pub(crate) stamp: Option<Timestamp>,
     /// The label that has to stand before the copy of an amount.
     pub(crate) label: Option<i64>,
+    /// The answer to [`Task::Identify`].
+    pub(crate) key: Option<[i64; 3]>,
     /// How the entry moves to another id.
     pub(crate) moves: Moves,
     /// The dot of an entry that is issued again, and the new names.
@@ -85,6 +87,9 @@ pub(crate) enum Task {
     Near { dots: DotRun, is_gone: bool },
     /// Name the copies and originals of these dots as dependents. Or name rivals, of which the equal ones count.
     Copies(DotRun),
+    /// Turn the removed entry of this dot into what all copies of it have in common, and give it a key. Equal entries with equal
+    /// keys can share one copy. Give no key if no entry at this place can.
+    Identify(Dot),
     /// Turn the entry into that of its new name. `now` holds the running totals from before the renamed edits,
     /// and `removed` the state with those edits.
     Reissue,
@@ -108,6 +113,7 @@ impl Undoing {
             restorers: DotSet::new(),
             stamp: None,
             label: None,
+            key: None,
             moves: Moves::Whole,
             reissue: None,
             #[cfg(not(crdt_small))]
@@ -126,9 +132,12 @@ impl Undoing {
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that
     /// are live there now.
     ///
-    /// An undo puts such an entry back only if these dots are still those that its edit left there.
+    /// An undo puts such an entry back only if these dots are still those that its edit left there. Equal entries there
+    /// that another replica's undo wrote come back as one.
     pub fn rivals(&mut self, list: impl FnOnce(&mut DotSet)) {
-        if !matches!(self.task, Task::Copy { .. } | Task::Remove(_) | Task::Reveal { .. } | Task::Sight(..)) {
+        if let Task::Identify(_) = self.task {
+            self.key = Some([0; 3]);
+        } else if !matches!(self.task, Task::Copy { .. } | Task::Remove(_) | Task::Reveal { .. } | Task::Sight(..)) {
             list(self.rivals.insert(DotSet::new()));
         }
     }

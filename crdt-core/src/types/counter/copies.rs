@@ -79,6 +79,15 @@ impl Counter {
             (Task::Copy { dots, .. }, _) if old_label(dots.first()).is_none() => {
                 undoing.label = Some(label_of(dots.first()));
             }
+            // Equal amounts are different increments, unless they have the same label.
+            (Task::Identify(dot), _) => {
+                undoing.key = removed.filter(|removed| removed.copies.is_some()).map(|removed| {
+                    let copy = removed.copies_among(dot.into()).pop();
+                    copy.map_or([0, 0, dot.counter() as i64], |(label, amount, first)| {
+                        [label, amount, (dot.counter() - first.counter()) as i64]
+                    })
+                });
+            }
             // A label goes with its amount.
             (Task::Remove(dots), Some(_)) => {
                 for (.., first) in now.map(|now| now.copies_among(dots)).unwrap_or_default() {

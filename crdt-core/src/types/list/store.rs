@@ -276,6 +276,14 @@ impl<M: Removable> DotStore for Items<M> {
             (What::Inserted | What::Kept, Task::Remove(_) | Task::Reveal { .. } | Task::Near { .. }) => {
                 now.into_iter().for_each(|list| list.add_dependents(item, undoing));
             }
+            (What::Kept, Task::Identify(_)) => undoing.key = Some([0; 3]),
+            (What::Moved(branch), Task::Identify(dot)) => {
+                // Each copy has a place of its own, so any branch that names their original stands for them. Deep copies
+                // do not know theirs: of those, only the one that counts comes back.
+                let original = Name::new(branch, dot).original();
+                *branch = Rule::Whole.branch(if original == dot { item.id() } else { original });
+                undoing.key = Some([0; 3]);
+            }
             // A second insertion would make another item.
             (What::Inserted | What::Kept, _) => *what = What::Kept,
             (What::Moved(branch), Task::Copy { dots, next, .. }) => {

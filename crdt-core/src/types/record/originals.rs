@@ -81,7 +81,8 @@ impl Original {
                 undoing.task = Task::Copy { dots: dots.first().into(), next, since };
                 undoing.task
             }
-            Task::Reissue => Task::Reissue,
+            Task::Identify(_) => return self.entry.undo(None, None, undoing),
+            Task::Reissue | Task::Label(_) => undoing.task,
             _ => return,
         };
         let mut own = Undoing { stamp: undoing.stamp, reissue: undoing.reissue.clone(), ..Undoing::new(task) };

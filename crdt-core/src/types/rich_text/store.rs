@@ -215,6 +215,10 @@ impl DotStore for RichText {
                 _ => {}
             }
         }
+        if let (Part::Style(..), Task::Identify(_)) = (&entry.part, undoing.task) {
+            // All styles of a flow have one path. The hash saves comparing each with all others.
+            undoing.key = Some([hash::of(0, entry) as i64, 0, 0]);
+        }
         let Some((_, renaming)) = undoing.reissue() else { return };
         entry.flow = entry.flow.renamed(renaming);
         if let Part::Style(style, names) = &mut entry.part {

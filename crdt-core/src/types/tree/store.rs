@@ -265,6 +265,7 @@ impl<M: Removable> DotStore for Forest<M> {
                 let [now, removed] = [now, removed].map(|tree| tree?.stored(*node));
                 M::undo(data, now, removed, undoing);
             }
+            What::Edge(_) if matches!(undoing.task, Task::Identify(_)) => undoing.key = Some([0; 3]),
             What::Edge(edge) => now.into_iter().for_each(|tree| tree.answer(*node, edge, undoing)),
         }
     }

@@ -103,6 +103,84 @@ fn s29_the_dots_of_a_character_do_not_double_when_two_undo_again_and_again() {
     }
 }
 
+/// Two remove the same data at once and both undo that, round after round.
+fn undo_together(both: &mut [Person; 2], rounds: usize, remove: impl Fn(&mut super::Cursor<'_>)) {
+    for _ in 0..rounds {
+        for person in &mut *both {
+            person.edit(&remove);
+            person.undo();
+        }
+        let [a, b] = both;
+        a.meet(b);
+    }
+}
+
+#[test]
+fn copies_do_not_double_when_two_undo_again_and_again() {
+    let [mut a, mut b] = with_cards("x y");
+    for (person, value) in [(&mut a, 1u64), (&mut b, 2)] {
+        person.edit(|all| {
+            (0..2).for_each(|_| all.counts().entry(0).add(5));
+            all.tags().insert(7u64);
+            all.last().write(Timestamp::new(1, 0), value);
+            all.board().at(0).move_to(1, 0);
+        });
+    }
+    a.meet(&mut b);
+    let (before, mut both) = (a.state.clone(), [a, b]);
+    let sizes = [(); 3].map(|()| {
+        undo_together(&mut both, 2, |all| {
+            all.counts().remove(&0);
+            all.tags().remove(&7);
+            all.last().write(Timestamp::new(2, 0), 0u64);
+            all.board().remove(..);
+        });
+        let now = &both[0].state;
+        assert_eq!((now.counts(), now.tags()), (before.counts(), before.tags()));
+        assert_eq!((now.last(), now.board()), (before.last(), before.board()));
+        now.live_len()
+    });
+    assert!(sizes[2] - sizes[1] <= sizes[1] - sizes[0], "{sizes:?}");
+}
+
+#[test]
+fn deep_copies_of_a_move_do_not_double() {
+    let mut both = with_cards("x y");
+    both[0].edit(|all| all.board().at(0).move_to(1, 0));
+    for round in 1..=80 {
+        undo_together(&mut both, 1, |all| all.board().remove(..));
+        assert!(both[0].state.live_len() <= 20 * round, "{} dots in round {round}", both[0].state.live_len());
+    }
+}
+
+#[test]
+fn an_element_that_two_added_stays_when_one_undoes_theirs_after_it_was_copied() {
+    let [mut a, mut b] = people();
+    a.edit(|all| all.tags().insert(7u64));
+    b.edit(|all| all.tags().insert(7u64));
+    a.meet(&mut b);
+    for id in [3, 4] {
+        a.writer = crate::Writer::new(crate::ReplicaId::from_u128(id));
+        a.edit(|all| all.tags().remove(&7));
+        a.undo();
+    }
+    assert!(a.undo().tags().contains(&7));
+}
+
+#[test]
+fn an_amount_below_a_converted_key_comes_back_once_for_all_readers() {
+    use crate::{Causal, Counter, Float, OrMap};
+    crate::fields! { struct Whole { counts: OrMap<u8, Counter> } }
+    crate::fields! { struct Real { counts: OrMap<Float, Counter> } }
+
+    let ([mut a, mut b], mut whole, mut history) = (people(), Causal::<Whole>::new(), History::new(1));
+    let _ = whole.edit(&mut a.writer, |all| all.counts().entry(2).add(5));
+    let mut real = Causal::<Real>::decode(&whole.encode()).unwrap();
+    real.edit(&mut b.writer, |all| history.record(all, |all| all.counts().clear())).1.keep();
+    assert!(real.edit(&mut b.writer, |all| history.undo(all)).1.keep());
+    assert_eq!(Causal::<Whole>::decode(&real.encode()).unwrap().counts(), whole.counts());
+}
+
 #[test]
 fn s29_anchors_and_what_arrives_late_stand_inside_restored_text() {
     let [mut a, mut b] = people();

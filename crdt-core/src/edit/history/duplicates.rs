@@ -1,0 +1,37 @@
+//! Finds the entries that need no copy of their own.
+//!
+//! If two writers remove an entry at once and both undo that, it has two copies. If each of those came back by itself the next time,
+//! their number would double with each such round.
+
+use alloc::vec::Vec;
+
+use super::record::{first_entry, runs_among};
+use super::{Task, Undoing};
+use crate::indexed::Indexed;
+use crate::sort::Sort as _;
+use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
+
+/// Pairs each of these dots with the last one of its writer that says the same, as the last one wins a tie.
+///
+/// Dots of the `own` ids are left out. Their history may still undo the original of one, and then the others have to stay.
+pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<(Dot, Dot)> {
+    let (empty, mut all) = (S::with_seed(0), Vec::new());
+    for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {
+        for dot in dots.iter() {
+            let (mut entry, mut asked) = (first_entry(held, dot.into()), Undoing::new(Task::Identify(dot)));
+            S::undo(&mut entry, None, Some(&held.store), &mut asked);
+            let Some(key) = asked.key else { break };
+            let mut path = Path::new();
+            empty.observe(&entry, &mut path);
+            all.push(((key, path, dot), entry));
+        }
+    }
+    all.order_by(|one, other| other.0.cmp(&one.0));
+    let mut pairs = Vec::new();
+    for group in all.chunk_by(|(a, _), (b, _)| a.0 == b.0 && a.1 == b.1 && a.2.replica() == b.2.replica()) {
+        for (nth, ((.., dot), entry)) in group.iter().enumerate() {
+            pairs.extend(group[..nth].iter().find(|(_, later)| later == entry).map(|((.., last), _)| (*dot, *last)));
+        }
+    }
+    pairs
+}
