@@ -62,7 +62,7 @@ pub(crate) fn all_tests(scaled: impl Fn(u64) -> String) -> Result<Verdict, Failu
     wasm::build(false)?;
     seam_with(Programs::Build, &SEAM_TESTS)?;
     let seeds = [("EDITOR_SEEDS", scaled(200)), ("RICH_SEEDS", scaled(500))];
-    run::run_tests(with_relay_and_chromium(&["test/run.mjs"])?.envs(seeds))?;
+    run::run_tests(with_relay_and_chromium(&["test/run.mjs"])?.envs(seeds).env("TEST_SECONDS_MAX", "1800"))?;
     Ok(Verdict::Passed)
 }
 
