@@ -11,9 +11,9 @@ use crate::indexed::Indexed;
 use crate::sort::Sort as _;
 use crate::{Dot, DotSet, DotStore, Path, ReplicaId};
 
-/// Pairs each of these dots with the last one of its writer that says the same, as the last one wins a tie.
+/// Finds equal entries of one writer, and pairs each with the last of them. That one is kept, because it wins a tie.
 ///
-/// Dots of the `own` ids are left out. Their history may still undo the original of one, and then the others have to stay.
+/// Entries of the `own` ids are skipped. A later undo may remove one of them, and must not remove the equal ones with it.
 pub(super) fn duplicates<S: DotStore>(held: &Indexed<S>, dots: &DotSet, own: &[ReplicaId]) -> Vec<(Dot, Dot)> {
     let (empty, mut all) = (S::with_seed(0), Vec::new());
     for dots in runs_among(held, dots).into_iter().filter(|dots| !own.contains(&dots.first().replica())) {

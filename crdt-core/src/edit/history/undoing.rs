@@ -132,8 +132,8 @@ impl Undoing {
     /// Says that a write at the place of the entry replaces the others there, as in a register. `list` must add the dots that
     /// are live there now.
     ///
-    /// An undo puts such an entry back only if these dots are still those that its edit left there. Equal entries there
-    /// that another replica's undo wrote come back as one.
+    /// An undo puts such an entry back only if these dots are still those that its edit left there. If one replica has
+    /// several equal entries there, an undo or a restore may put back only one of them.
     pub fn rivals(&mut self, list: impl FnOnce(&mut DotSet)) {
         if let Task::Identify(_) = self.task {
             self.key = Some([0; 3]);

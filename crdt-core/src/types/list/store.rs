@@ -278,8 +278,8 @@ impl<M: Removable> DotStore for Items<M> {
             }
             (What::Kept, Task::Identify(_)) => undoing.key = Some([0; 3]),
             (What::Moved(branch), Task::Identify(dot)) => {
-                // Each copy has a place of its own, so any branch that names their original stands for them. Deep copies
-                // do not know theirs: of those, only the one that counts comes back.
+                // Copies of a move have different places, so they are compared by their original. Deeply nested copies
+                // do not know their original. They all count as equal, and only the winning one comes back.
                 let original = Name::new(branch, dot).original();
                 *branch = Rule::Whole.branch(if original == dot { item.id() } else { original });
                 undoing.key = Some([0; 3]);
