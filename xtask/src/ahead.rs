@@ -27,7 +27,7 @@ struct Report {
 /// for its result and prints it. Does nothing on a system without `nice`.
 pub(crate) fn start(steps: &mut [Step]) {
     let can_yield = run::succeeds(Command::new("nice").args(["-n", "19", "true"]));
-    let Some(xtask) = std::env::current_exe().ok().filter(|_| can_yield) else { return };
+    let Some(xtask) = run::xtask().filter(|_| can_yield) else { return };
     let mut queue = Vec::new();
     for step in steps.iter_mut().filter(|step| step.may_run_ahead) {
         let (sender, report) = mpsc::channel();
@@ -36,7 +36,7 @@ pub(crate) fn start(steps: &mut [Step]) {
     }
     std::thread::spawn(move || {
         for (name, sender) in queue {
-            let _ = sender.send(run_apart(&xtask, name).map_err(|error| Failure::file(&log(), &error)));
+            let _ = sender.send(run_apart(xtask, name).map_err(|error| Failure::file(&log(), &error)));
         }
     });
 }

@@ -81,6 +81,8 @@ fn main() -> ExitCode {
     if let Some(code) = passes::wrap(&arguments) {
         return code;
     }
+    // Before another command can rebuild it.
+    run::xtask();
     setup::extend_paths();
     match dispatch(&arguments) {
         Ok(()) => ExitCode::SUCCESS,

@@ -17,7 +17,7 @@ const OWN_ASSERTIONS: [&str; 4] =
 
 /// Has this cargo compile through [`wrap`].
 pub(crate) fn few(mut cargo: Command) -> Command {
-    if let Ok(xtask) = std::env::current_exe() {
+    if let Some(xtask) = crate::run::xtask() {
         cargo.env("RUSTC_WORKSPACE_WRAPPER", xtask).env(AS_WRAPPER, "1");
     }
     cargo

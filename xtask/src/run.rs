@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// Why a command of ours did not do what it promises, in words for the reader.
@@ -35,6 +36,12 @@ impl fmt::Display for Failure {
 pub(crate) fn root() -> PathBuf {
     let manifest = std::env::var_os("CARGO_MANIFEST_DIR").unwrap_or(env!("CARGO_MANIFEST_DIR").into());
     Path::new(&manifest).parent().expect("xtask is a folder of the workspace").to_path_buf()
+}
+
+/// The path of this program, as of the first call. Once another command has rebuilt it, Linux answers with a path that does not exist.
+pub(crate) fn xtask() -> Option<&'static Path> {
+    static PATH: OnceLock<Option<PathBuf>> = OnceLock::new();
+    PATH.get_or_init(|| std::env::current_exe().ok()).as_deref()
 }
 
 /// Where builds go: scratch copies and tools of ours live in folders of it, so
