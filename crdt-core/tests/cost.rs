@@ -484,11 +484,14 @@ fn changes_at_one_place_are_looked_at_once() {
 
 /// Each of so many writers has made this edit on an empty state. Their deltas arrive one by one at a replica that reports changes.
 fn reported<S: DotStore>(what: &str, edit: impl Fn(&mut S::Cursor<'_>)) {
-    is_even(what, 4_000, |count| {
-        let delta = |id| Causal::<S>::new().edit(&mut Writer::new(ReplicaId::from_u128(id)), &edit).0;
-        let (deltas, mut state): (Vec<_>, _) = ((1..=count.into()).map(delta).collect(), Causal::<S>::new());
-        timed(|| deltas.iter().for_each(|delta| drop(state.merge_changes(delta)))).1
-    });
+    // The smaller size comes first, as a cost that grows with the square takes very long to count at the larger one.
+    for writers in [500, 4_000] {
+        is_even(what, writers, |count| {
+            let delta = |id| Causal::<S>::new().edit(&mut Writer::new(ReplicaId::from_u128(id)), &edit).0;
+            let (deltas, mut state): (Vec<_>, _) = ((1..=count.into()).map(delta).collect(), Causal::<S>::new());
+            timed(|| deltas.iter().for_each(|delta| drop(state.merge_changes(delta)))).1
+        });
+    }
 }
 
 #[test]
