@@ -193,8 +193,8 @@ impl Relay {
 
     /// Replaces the tokens, certificates, origins and limits while the relay runs. Each client is judged again, also by
     /// the hook. One whose access rights have changed is disconnected with code 4002, and reconnects. Changes of
-    /// the addresses, the data folder, the engine, the voters, `vote_alone`, `copy_documents` and the maximum numbers of documents
-    /// take effect only after a restart. New addresses of peers are used for documents that are opened from then on.
+    /// the addresses, the data folder, the engine, the voters, `vote_alone`, `copy_documents`, the log and the maximum numbers of
+    /// documents take effect only after a restart. New addresses of peers are used for documents that are opened from then on.
     ///
     /// Only `others = true` opens unlisted documents that were closed, so a file that has lost lines does not.
     ///
@@ -221,10 +221,13 @@ impl Relay {
                 config.voters_by_document(),
                 config.later_voters.clone(),
                 (config.vote_alone, config.copy_documents),
+                (config.log.level, config.log.format),
             )
         };
         if bound(&new.config) != bound(&old.config) {
-            warn!("new addresses, store, engine, voters or maximum numbers of documents take effect after a restart");
+            warn!(
+                "new addresses, store, engine, voters, log or maximum numbers of documents take effect after a restart"
+            );
         }
         self.cluster.follow_config(&new.config);
         self.documents.follow(&new.config);

@@ -369,7 +369,7 @@ async fn sighup_reads_the_tokens_again() {
     // Nothing has changed, so whoever has the old token still enters.
     tokio::time::sleep(Duration::from_millis(100)).await;
     drop(entered(&program.address, Some("old"), "board").await);
-    configure(folder.path(), "[documents.board]\ntokens = 'new'");
+    configure(folder.path(), "[log]\nformat = 'json'\n[documents.board]\ntokens = 'new'");
     program.signal("HUP");
     assert_eq!(closed(&mut old).await.0, 4002);
     drop(entered(&program.address, Some("new"), "board").await);
@@ -377,6 +377,7 @@ async fn sighup_reads_the_tokens_again() {
     let (code, _, log) = program.end();
     assert_eq!(code, Some(0), "{log}");
     assert!(log.contains("can't be used") && log.contains("line 1") && log.contains("reloaded"), "{log}");
+    assert_eq!(log.matches("take effect after a restart").count(), 1, "the format of the log stays: {log}");
 }
 
 /// Certificates are renewed every few weeks, and nobody should have to leave for that.
