@@ -53,6 +53,9 @@ impl Open {
     /// The feature bit of a replica that takes a large repair as a [transfer](crate::Transfer), and can be told of a quota.
     pub const TRANSFERS: u64 = 8;
 
+    /// The feature bit of a voter that confirms edits, but does not vote on commits. Voters in JavaScript set it.
+    pub const ABSTAINS: u64 = 32;
+
     /// Its id, and its former one.
     pub(crate) fn names(&self) -> impl Iterator<Item = ReplicaId> {
         core::iter::once(self.replica).chain(self.former)

@@ -104,6 +104,9 @@ pub enum SealError {
     NotARecord,
     /// The replica can't commit.
     Refused(crate::terms::EditError),
+    /// Too many of the new voters run in JavaScript, and [do not vote on commits](crate::Open::ABSTAINS). The others are
+    /// no majority, so nobody could commit, or change the voters again.
+    NoMajority,
 }
 
 impl fmt::Display for SealError {
@@ -113,6 +116,7 @@ impl fmt::Display for SealError {
             Self::UnderWay => write!(f, "another change of the voters is under way"),
             Self::NotARecord => write!(f, "the voters can change only if the data is a struct or a document"),
             Self::Refused(error) => error.fmt(f),
+            Self::NoMajority => write!(f, "most new voters must run in Rust, as those in JavaScript decide no commits"),
         }
     }
 }

@@ -6,7 +6,7 @@ mod scene;
 use std::time::Duration;
 
 use crdt_core::{Causal, Delta, Document, Dot, DotSet, Merge as _, Writer};
-use crdt_sync::{Answer, Ask, EditError, Fault, Level, Message, SealError, SlotMessage, Verdict};
+use crdt_sync::{Answer, Ask, EditError, Fault, Level, Message, Open, SealError, SlotMessage, Verdict};
 
 use self::scene::{Scene, id, set};
 use crate::net::Net;
@@ -110,6 +110,22 @@ fn a_change_needs_each_new_voter_and_the_end_of_the_last_change() {
     scene.net.pass(6_000);
     let end = scene.electorate(0);
     assert_eq!((end.revision, &end.voters), (2, &set(&[0, 1, 2])));
+}
+
+#[test]
+fn most_new_voters_must_vote_on_commits() {
+    let mut scene = three(None);
+    scene.keep(&[0, 1, 3]);
+    let mut script = scene.net.stranger(0, 3);
+    let open = Open::new(id(2), 1, scene.at(0).config());
+    scene.net.say(&mut script, Message::Open(Open { features: open.features | Open::ABSTAINS, ..open }));
+    for next in [&[2][..], &[0, 2]] {
+        assert_eq!(scene.change(0, next), Err(SealError::NoMajority));
+    }
+    // These are enough, but the script has not synced.
+    assert_eq!(scene.change(0, &[0, 3, 2]), Err(SealError::NotLinked(id(2))));
+    seal(&mut scene, &[0, 3]);
+    assert_eq!(scene.settle(&[0, 1, 3]), set(&[0, 3]));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crdt_core::{DotSet, DotStore};
 
 use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
-use crate::terms::{Applicant, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
+use crate::terms::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
 use crate::wire::frame::PUSH;
 use crate::wire::{Message, Refuse};
 
@@ -100,6 +100,9 @@ impl<S: DotStore> Replica<S> {
         open.schema = self.schema();
         if self.voting.serves() {
             open.features |= Open::VOTERS;
+        }
+        if !DECIDES && self.view().votes() {
+            open.features |= Open::ABSTAINS;
         }
         open.features |= Open::LONG_FRAMES | Open::TRANSFERS;
         open.former = self.identity.former().map(|former| former.replica);

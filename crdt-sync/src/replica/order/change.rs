@@ -9,7 +9,7 @@ use super::{Context, Order};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
 use crate::strong::{Electorate, Handover};
-use crate::terms::{Call, DECIDES, Now, PeerId, SealError, Steady, Voters};
+use crate::terms::{Call, DECIDES, Now, Open, PeerId, SealError, Steady, Voters};
 use crate::wire::{Answer, Ask, Verdict};
 
 /// A voter leaves the handover to the proposer for so many times [`ask_again`](crate::Timing::ask_again).
@@ -57,6 +57,9 @@ impl<S: DotStore> Order<S> {
     ) -> Result<Electorate, SealError> {
         if present.is_sealed() {
             return Err(SealError::UnderWay);
+        }
+        if next.ids().iter().filter(|id| !abstains(view, **id)).count() < next.majority() {
+            return Err(SealError::NoMajority);
         }
         if let Some(absent) = next.ids().iter().find(|id| **id != view.id() && !is_synced(view, **id)) {
             return Err(SealError::NotLinked(*absent));
@@ -178,6 +181,11 @@ fn has_synced_with_present_voters(view: &View<'_>) -> bool {
 
 fn is_synced(view: &View<'_>, id: ReplicaId) -> bool {
     view.peers.values().any(|peer| speaker(peer) == Some(id) && peer.is_repaired)
+}
+
+fn abstains(view: &View<'_>, id: ReplicaId) -> bool {
+    let says_so = |peer: &Peer| peer.open.as_ref().is_some_and(|open| open.features & Open::ABSTAINS != 0);
+    view.peers.values().any(|peer| speaker(peer) == Some(id) && says_so(peer))
 }
 
 /// The replica on this link, if it can take part in a change.
