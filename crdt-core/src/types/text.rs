@@ -62,13 +62,12 @@ use crate::{Dot, DotRun, DotStore, Edit, EditError, Removable, Undoing};
 /// **Positions** count Unicode scalar values, as [`char`] does. For editors that count UTF-16 code units, such as all
 /// in browsers, there are [`utf16_at`](Self::utf16_at) and [`index_at_utf16`](Self::index_at_utf16).
 ///
-/// **Cost.** An edit, a lookup of a position and the merge of one edit take O(log n). In recorded sessions of up to
-/// 260,000 edits, an edit took 0.2 to 0.7 µs and its merge 0.2 to 0.6 µs (2026-12-26, AMD EPYC). Stored: the text,
-/// 16 bytes for each run that was typed at one place, and about 100 bytes for each place where somebody started to
-/// type. Encoded: the text, and about 4 bytes for each such place. Sent: the text, its dot, and the name of its place.
-/// In those sessions that made 70 to 300 bytes for a letter. The name grows if each edit goes into the middle of the
-/// one before: to about 500 bytes after a hundred such words, and to 2 to 5 kB after two thousand. Inserts at `len() / 2`
-/// stop growing: below 1 kB for the words of one writer, and at about 3 kB if writers take turns.
+/// **Cost.** An edit, a lookup of a position and the merge of one edit take O(log n). Stored: the text, 16 bytes for
+/// each run that was typed at one place, and about 100 bytes for each place where somebody started to type. Encoded:
+/// the text, and about 4 bytes for each such place. Sent: the text, its dot, and the name of its place. The name grows
+/// if each edit goes into the middle of the one before: to about 500 bytes after a hundred such words, and to 2 to 5 kB
+/// after two thousand. Inserts at `len() / 2` stop growing: below 1 kB for the words of one writer, and at about 3 kB
+/// if writers take turns. `benches/results/text.md` in the repository has times and sizes of recorded editing.
 ///
 /// A character that several writers have put back by an undo takes 72 more bytes of memory for each further writer.
 ///
