@@ -59,6 +59,19 @@ test("a write that was refused shows in no snapshot", async () => {
   assert.deepEqual([tags.snapshot(), names.snapshot()], [["a", "b"], { a: 1, b: 1 }]);
 });
 
+test("a voter tells its peers that it decides no commits, so that no change of voters relies on it", async () => {
+  const [FEATURES_AT, ABSTAINS] = [39, 32];
+  const abstains = async (doc) => {
+    const frames = [];
+    const connection = connect(doc, { ordered: true, send: (frame) => frames.push(frame), open: () => () => {} });
+    await until(() => frames.length > 0);
+    connection.close();
+    return (frames[0][FEATURES_AT] & ABSTAINS) !== 0;
+  };
+  const docs = [await server(0, { voters }), await server(0), make({ voters })];
+  assert.deepEqual(await Promise.all(docs.map(abstains)), [true, false, false]);
+});
+
 test("health says who is linked, and whether most voters are", async () => {
   const alone = { isWell: true, takesEdits: true, isStalled: false, violations: 0, linked: [], voters: null };
   assert.deepEqual(make().health(), alone);
