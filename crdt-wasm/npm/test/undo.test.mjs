@@ -4,6 +4,7 @@ import { test } from "node:test";
 
 import { createDoc, openDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
+import { openVersions } from "crdt-wasm/versions";
 import { hex, meet, schema as plain, sleep, until } from "./help.mjs";
 
 const schema = { ...plain, body: t.text(), todo: t.list(t.struct({ title: t.text(), done: t.ewFlag() })) };
@@ -196,22 +197,39 @@ const FILLED = {
   richText: [t.richText(), (it) => [it.insert(0, "one two six"), it.mark(0, 3, "bold", true), it.mark(8, 11, "bold", true)]],
 };
 
+/** Each removes a card at both replicas, and brings it back at both before they hear of each other. */
+const RETURNS = {
+  "undo that": (both) => {
+    for (const doc of both) {
+      const history = doc.undo();
+      doc.root.cards.delete("k");
+      history.undo();
+    }
+  },
+  "restore a version": async (both) => {
+    for (const doc of both) {
+      const versions = await openVersions(doc, { store: memoryStore() });
+      const { id } = await versions.save();
+      doc.root.cards.delete("k");
+      await versions.restore(id);
+    }
+  },
+};
+
 for (const [name, [type, fill]] of Object.entries(FILLED)) {
-  test(`${name} does not double each time that two remove it and both undo that`, () => {
-    const both = [0, 1].map(() => createDoc({ schema: { cards: t.wholeMap(type) }, documentId: "undo" }));
-    fill(both[0].root.cards.set("k"));
-    meet(...both);
-    const before = both[0].snapshot();
-    const sizes = Array.from({ length: 12 }, () => {
-      for (const doc of both) {
-        const history = doc.undo();
-        doc.root.cards.delete("k");
-        history.undo();
-      }
+  for (const [how, bringBack] of Object.entries(RETURNS)) {
+    test(`${name} does not double each time that two remove it and both ${how}`, async () => {
+      const both = [0, 1].map(() => createDoc({ schema: { cards: t.wholeMap(type) }, documentId: "undo" }));
+      fill(both[0].root.cards.set("k"));
       meet(...both);
-      assert.deepEqual(both[0].snapshot(), before);
-      return both[0].encode().length;
+      const [before, sizes] = [both[0].snapshot(), []];
+      while (sizes.length < 12) {
+        await bringBack(both);
+        meet(...both);
+        assert.deepEqual(both[0].snapshot(), before);
+        sizes.push(both[0].encode().length);
+      }
+      assert.ok(sizes[11] <= 3 * sizes[5], String(sizes));
     });
-    assert.ok(sizes[11] <= 3 * sizes[5], String(sizes));
-  });
+  }
 }
