@@ -75,7 +75,7 @@ pub use whole::WholeList;
 /// assert_eq!(a, b);
 /// ```
 ///
-/// **Cost.** Reaching an item by its index or by its id takes O(log n). Stored: the item, and about 360 bytes. Encoded:
+/// **Cost.** Reaching an item by its index or by its id takes O(log n). Stored: the item, and 300 to 400 bytes. Encoded:
 /// the item, and five bytes; if it was moved, about eight more.
 ///
 /// **Source.** That of [`Text`](crate::Text) for the order, and that of [`OrMap`] for what becomes of removed items. The
