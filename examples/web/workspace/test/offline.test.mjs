@@ -41,6 +41,16 @@ test("the workspace is local-first", async (context) => {
     await ada.sees(".status", ["No server · nothing unsent"]);
     await ada.click("History");
     await ada.sees("dialog p", /needs a connection/);
+    await ada.page.$eval("dialog", (dialog) => {
+      globalThis.changes = 0;
+      new MutationObserver(() => globalThis.changes++).observe(dialog, { childList: true });
+    });
+    for (const failures = ada.errors.length; ada.errors.length < failures + 3; ) {
+      const before = ada.errors.length;
+      await ada.page.evaluate(() => dispatchEvent(new Event("online")));
+      await eventually(() => assert.ok(ada.errors.length > before));
+    }
+    assert.equal(await ada.page.evaluate(() => globalThis.changes), 0, "the dialog stays as it is during attempts to connect");
     await ada.click("Close");
   });
 

@@ -9,13 +9,14 @@ import { Dialog } from "../ui/Dialog";
 import { LineForm } from "../ui/LineForm";
 import { Time } from "../ui/Time";
 import { useAction } from "../ui/useAction";
+import { useCutOff } from "../ui/useCutOff";
 import { Past } from "./Past";
 import { type PageVersions, useVersions } from "./versions";
 import "./history.css";
 
 export function History({ doc, isBoard }: { doc: PageDoc; isBoard: boolean }) {
   const versions = useVersions(doc);
-  const isOffline = useField(doc.status, ({ server }) => server === "offline");
+  const isOffline = useCutOff(useField(doc.status, ({ server }) => server));
   const [isOpen, setOpen] = useState(false);
   const close = () => setOpen(false);
   return (

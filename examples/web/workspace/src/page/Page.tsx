@@ -1,6 +1,6 @@
 import type { Presence, Value } from "crdt-wasm";
 import { useDocument, useField, usePresence } from "crdt-wasm/react";
-import { useEffect, useState } from "react";
+import { useEffect } from "react";
 
 import { Board } from "../board/Board";
 import { hasCopy } from "../data/copies";
@@ -13,6 +13,7 @@ import { TextEditor } from "../editor/TextEditor";
 import { History } from "../history/History";
 import { Avatar } from "../ui/Avatar";
 import { Pending } from "../ui/Pending";
+import { useCutOff } from "../ui/useCutOff";
 import { useText } from "../ui/useText";
 import { Address } from "./Address";
 
@@ -54,10 +55,7 @@ function Arrival({ doc, pageKey }: { doc: PageDoc; pageKey: string }) {
   useStarter(doc, pageSchema, STARTER_PAGES.get(pageKey));
   const isHere = useLocal(() => hasCopy(pageKey));
   const isOverQuota = useField(doc.status, ({ overQuota }) => Boolean(overQuota));
-  const server = useField(doc.status, (status) => (status.lastSyncedMs === null ? status.server : "synced"));
-  // It stays during each attempt to connect, or the page below would jump under the pointer.
-  const [isCutOff, setCutOff] = useState(false);
-  if (server !== "connecting" && isCutOff !== (server === "offline")) setCutOff(!isCutOff);
+  const isCutOff = useCutOff(useField(doc.status, (status) => (status.lastSyncedMs === null ? status.server : "synced")));
   const notice = isOverQuota
     ? "This page is too large for the server. Your edits stay on this device until you delete something."
     : isCutOff && `${isHere ? "You see the copy on this device" : "This page has not reached this device yet"}. Edits of others arrive when you are back online.`;
