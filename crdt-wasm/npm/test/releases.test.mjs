@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 
-import { connect, createDoc, openDoc, openPresence, t } from "crdt-wasm";
+import { connect, createDeltaCodec, createDoc, migrate, openDoc, openPresence, t } from "crdt-wasm";
 import { openDocuments } from "crdt-wasm/documents";
 import { memoryStore, splitRows } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
@@ -15,6 +15,7 @@ import { authorsOf, openVersions } from "crdt-wasm/versions";
 import { make, until } from "./help.mjs";
 import { bytesOf, fixture, packedFixtures, placeFiles, RELEASES, writeFiles } from "./releases/fixtures.mjs";
 import { readLibrary } from "./releases/library.mjs";
+import { openNew, runMigration } from "./releases/migration.mjs";
 import { dataOf, documentId, editAll, FIELDS, schemaOf } from "./releases/sample.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));
@@ -92,6 +93,39 @@ for (const [release, { files }] of packedFixtures("library")) {
   test(`the list of documents and the versions of ${release} open whole in a fileStore`, async () => {
     const store = fileStore(writeFiles(join(folder, `library of ${release}`), files.stored));
     assert.deepEqual(await readLibrary({ openDocuments, openVersions, authorsOf, t }, store, files.expected.fields), files.expected);
+  });
+}
+
+// The first three releases have neither a codec nor migrations.
+for (const release of RELEASES.slice(3)) {
+  test(`the packed deltas of ${release} unpack to the very bytes, and merge`, () => {
+    const recorded = fixture(release, "packed");
+    const [codec, doc] = [createDeltaCodec(), createDoc(optionsOf(recorded))];
+    const deltas = recorded.packed.map((message) => codec.unpack(bytesOf(message)));
+    assert.deepEqual(deltas, recorded.deltas.map(bytesOf));
+    assert.ok(recorded.packed.filter((message, at) => 2 * message.length < recorded.deltas[at].length).length > 10, "they were packed");
+    for (const delta of deltas) doc.merge(delta);
+    assert.deepEqual(dataOf(doc), recorded.data);
+  });
+
+  const [crdt, migration] = [{ createDoc, migrate, t }, fixture(release, "migration")];
+
+  test(`a migration that ${release} has run keeps its result, and does not run again`, () => {
+    assert.deepEqual([migration.after.data.title, migration.settled.data.title], ["Plan", "Plan for May!"]);
+    for (const { bytes, data } of [migration.after, migration.settled]) {
+      const doc = openNew(crdt, bytesOf(bytes));
+      assert.deepEqual(dataOf(doc), data);
+      assert.equal(runMigration(crdt, doc), false);
+      assert.deepEqual(dataOf(doc), data);
+    }
+  });
+
+  test(`a migration that ${release} and this version both run counts once`, () => {
+    const doc = openNew(crdt, bytesOf(migration.before));
+    assert.equal(runMigration(crdt, doc), true);
+    doc.merge(bytesOf(migration.after.bytes));
+    runMigration(crdt, doc);
+    assert.deepEqual(dataOf(doc), migration.after.data);
   });
 }
 

@@ -11,6 +11,7 @@ import { apiOf, reportOf } from "./api.mjs";
 import { loadCheckout } from "./checkout.mjs";
 import { PROGRAMS } from "./fixtures.mjs";
 import { fillLibrary, readLibrary } from "./library.mjs";
+import { openNew, openOld, runMigration } from "./migration.mjs";
 import { filesOf, recordRelay } from "./relay.mjs";
 import { dataOf, documentId, editAll, fill, schemaOf } from "./sample.mjs";
 
@@ -56,6 +57,40 @@ async function recordBytes(initial) {
   const recorded = { data: dataOf(doc), deltas: [...deltas], greeting: [...greeting], token: await session?.token(), anchor };
   doc.dispose();
   return { ...recorded, ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, base64(value)])) };
+}
+
+/** Keystrokes and edits of every field, as `onDelta` gives them and as a codec packs them. */
+async function recordPacked() {
+  const [doc, codec, deltas] = [crdt.createDoc(options), crdt.createDeltaCodec(), []];
+  doc.onDelta((bytes) => deltas.push(bytes));
+  const keystrokes = Array.from("Grüße an die ganze 🌍", (letter) => () => doc.root.text.insert(doc.root.text.length, letter));
+  for (const edit of [...keystrokes, () => editAll(doc, 0), () => editAll(doc, 1)]) {
+    const before = deltas.length;
+    edit();
+    await until(() => deltas.length > before);
+  }
+  const recorded = { data: dataOf(doc), deltas: deltas.map(base64), packed: deltas.map((delta) => base64(codec.pack(delta))) };
+  doc.dispose();
+  return recorded;
+}
+
+/** A document before and after a migration, and after it has met the result of a replica whose old data differed. */
+function recordMigration() {
+  const old = openOld(crdt);
+  const [first, second] = [{ title: "Plan", tasks: ["tea"] }, { title: "Plan for May", tasks: ["tea", "milk"] }].map((data) => {
+    old.assign(data);
+    const [before, doc] = [base64(old.encode()), openNew(crdt, old.encode())];
+    runMigration(crdt, doc);
+    return { before, doc };
+  });
+  const stage = ({ doc }) => ({ bytes: base64(doc.encode()), data: dataOf(doc) });
+  const after = stage(first);
+  first.doc.merge(second.doc.encode());
+  runMigration(crdt, first.doc);
+  first.doc.root.title.insert(first.doc.root.title.length, "!");
+  const recorded = { before: first.before, after, settled: stage(first) };
+  for (const doc of [old, first.doc, second.doc]) doc.dispose();
+  return recorded;
 }
 
 async function recordRows(initial) {
@@ -105,6 +140,8 @@ const save = (name, value) => writeFileSync(join(folder, `${name}.json`), `${JSO
 const bytes = await recordBytes(await committed());
 const whole = Buffer.from(bytes.whole, "base64");
 save("bytes", bytes);
+save("packed", await recordPacked());
+save("migration", recordMigration());
 save("rows", await recordRows(whole));
 save("files", await fill(crdt, crdt.fileStore(join(folder, "files")), whole));
 save("indexeddb", await recordDatabase(whole));

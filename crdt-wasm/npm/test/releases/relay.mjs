@@ -17,6 +17,10 @@ const PLANS = "documents/team%2Fplans";
 const schema = { views: "counter", tags: "orSet", title: "text", cards: { wholeList: { struct: { title: "text" } } }, more: "json" };
 const patch = (...ops) => ({ schema, ops });
 const COUNT = ["PATCH", PLANS, patch({ op: "increment", path: ["views"], value: 2 }), { "idempotency-key": "once" }];
+const REPORT = "documents/report";
+const reportSchema = { view: "wholeJson", notes: { wholeMap: "text" }, body: "markdown", seats: "counter" };
+const report = (...ops) => ({ schema: reportSchema, ops });
+const BOOK = ["PATCH", `${REPORT}?level=linearizable&within_ms=30000`, report({ op: "test", path: ["seats"], value: 1 }, { op: "increment", path: ["seats"], value: 1 }), { "idempotency-key": "seat" }];
 
 const WRITES = [
   COUNT,
@@ -24,6 +28,13 @@ const WRITES = [
   ["POST", `${PLANS}/versions`, { name: "Shopping" }],
   ["PATCH", "documents/deleted", COUNT[2]],
   ["DELETE", "documents/deleted"],
+  ["PATCH", REPORT, report(
+    { op: "set", path: ["view"], value: { size: [800, 600], theme: { dark: true } } },
+    { op: "set", path: ["notes"], value: { monday: "Call home" } },
+    { op: "set", path: ["body"], value: "Ask **teh** team\n" },
+    { op: "increment", path: ["seats"], value: 1 },
+  )],
+  BOOK,
 ];
 
 /** Each route and each operation, on the stored documents. Only add to this. */
@@ -59,6 +70,12 @@ const REQUESTS = [
   ["DELETE", `${PLANS}/versions/1`],
   ["DELETE", `${PLANS}/versions?all=true`],
   ["DELETE", PLANS],
+  BOOK,
+  ["PATCH", REPORT, report({ op: "set", path: ["view"], value: {} }), { "if-none-match": "*" }],
+  ["PATCH", REPORT, report({ op: "assign", path: ["body"], base: "Ask **teh** team\n", value: "Ask **the** team\n" }), { "if-match": "*" }],
+  ["GET", `${REPORT}?schema=${JSON.stringify(reportSchema)}`],
+  ["GET", `documents/-?name=report&schema=${JSON.stringify({ ...reportSchema, body: "html" })}`],
+  ["POST", "access/refresh", {}],
   ["GET", "backup"],
   ["PUT", PLANS],
   ["GET", "status", undefined, { authorization: "Bearer wrong" }],
