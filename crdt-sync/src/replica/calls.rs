@@ -13,6 +13,7 @@ mod achieved;
 mod age;
 pub(super) mod answer;
 mod ask;
+mod confirmation;
 mod pass;
 mod window;
 
@@ -23,6 +24,7 @@ use crdt_core::{Dot, DotSet, ReplicaId};
 
 use self::age::Age;
 use self::answer::Asked;
+use self::confirmation::Confirmation;
 use self::pass::PassedOn;
 use self::window::Window;
 use super::view::View;
@@ -58,6 +60,7 @@ pub(super) struct Calls {
     /// By how many milliseconds the wall clock was ahead of the steady one, at the least; see `notice_sleep`.
     wall_ahead: Option<u64>,
     window: Window,
+    confirmation: Confirmation,
 }
 
 struct Waiting {
@@ -186,7 +189,7 @@ impl Calls {
 
 impl Calls {
     pub(super) fn due(&self) -> Option<Steady> {
-        self.due
+        self.due.into_iter().chain(self.confirmation_due()).min()
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -266,7 +269,7 @@ impl Calls {
         match aim {
             Aim::Fresh { .. } => {}
             Aim::PassedOn(passed) => Self::end_passing(cx, passed, &outcome),
-            _ if self.window.takes(call, &outcome) => {}
+            _ if self.window.takes(call, &outcome) || self.confirmation.takes(call, &outcome) => {}
             _ => cx.events.push_back(Event::Answered { call, outcome }),
         }
     }
@@ -335,7 +338,7 @@ impl Calls {
     /// The store has failed: nothing will be answered any more.
     pub(super) fn close_calls(&mut self, cx: &mut Context<'_>) {
         let calls = core::mem::take(self);
-        (self.next, self.window) = (calls.next, calls.window);
+        (self.next, self.window, self.confirmation) = (calls.next, calls.window, calls.confirmation);
         for (call, waiting) in calls.waiting.iter() {
             self.end_call(cx, *call, &waiting.aim, Outcome::Closed);
         }

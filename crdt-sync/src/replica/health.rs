@@ -94,7 +94,7 @@ impl<S: DotStore> Replica<S> {
                 reached: voters.ids().len() - unreached.len(),
                 unreached,
                 majority: voters.majority(),
-                age: self.achieved(None, now).age,
+                age: self.calls.age(view, now),
             }
         });
         let others = self.roster.known().filter(|(id, _)| self.identity.is_another(*id, &self.roster));

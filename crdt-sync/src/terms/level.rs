@@ -243,7 +243,8 @@ pub struct Achieved {
     pub quorum: Vec<ReplicaId>,
     /// Every commit is there that was answered or read before the question was asked.
     pub linearizable: bool,
-    /// All that was read is known to be on the disks of a majority of the voters.
+    /// All that was read is known to be on the disks of a majority of the voters. A read that lacks only their answers
+    /// has them asked in the background, so a program can poll this.
     pub committed: bool,
     /// All that was read is known to be on the disks of all active replicas.
     pub stable: bool,

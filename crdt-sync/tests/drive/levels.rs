@@ -134,6 +134,19 @@ fn an_edit_is_acknowledged_by_most_voters_and_a_read_by_quorum_shows_it() {
 }
 
 #[test]
+fn reads_that_poll_come_to_see_that_an_edit_is_committed() {
+    let (one, two) = (voter(1), voter(2));
+    let (_listening, address) = listen(&one);
+    let _connection = blocking::connect(&two, address).unwrap();
+    one.edit(|set| set.insert("paid")).wait().unwrap();
+    let end = std::time::Instant::now() + LONG;
+    while !one.read_at(Level::eventual(), SOON, |_| ()).wait().unwrap().achieved.committed {
+        assert!(std::time::Instant::now() < end);
+        std::thread::sleep(Duration::from_millis(2));
+    }
+}
+
+#[test]
 fn a_read_shows_at_once_what_is_here_and_later_what_the_others_have() {
     let (one, two) = (voter(1), voter(2));
     two.edit(|set| set.insert("there")).wait().unwrap();

@@ -175,6 +175,85 @@ fn the_answer_of_a_voter_that_has_left_counts_no_more() {
     assert_eq!(scene.failures, 1, "one new voter is no majority");
 }
 
+fn is_committed(scene: &Scene, at: usize) -> bool {
+    scene.net.replicas[at].0.achieved(None, scene.net.now()).committed
+}
+
+/// An announcement names only new dots. The reader has missed the one with the change.
+#[test]
+fn an_edit_that_only_former_voters_have_is_not_committed() {
+    let mut scene = three(None);
+    scene.hops(300);
+    scene.wire(|a, b| [2, 5].contains(&a) == [2, 5].contains(&b));
+    seal(&mut scene, &[3, 4]);
+    scene.settle(&[0, 1, 3, 4]);
+    scene.net.edit(5, |shop| shop.note().write("late"));
+    scene.hops(5);
+    let (mut former, edit) = (scene.net.stranger(2, 1), scene.at(2).newest());
+    scene.net.say(&mut former, Message::Have(edit));
+    for _ in 0..100 {
+        assert!(!is_committed(&scene, 2));
+        scene.hops(1);
+    }
+}
+
+#[test]
+fn a_program_that_only_polls_comes_to_see_that_an_edit_is_committed() {
+    for reader in [1, 4, 5] {
+        let mut scene = three(None);
+        scene.net.edit(5, |shop| shop.note().write("unacknowledged"));
+        scene.hops(300);
+        assert!(!is_committed(&scene, reader), "nobody has asked yet");
+        assert_eq!(scene.until(|scene| is_committed(scene, reader)), 2, "it takes one round trip");
+    }
+}
+
+#[test]
+fn polls_ask_at_a_bounded_rate_and_not_for_what_is_confirmed() {
+    let mut scene = three(None);
+    scene.keep(&[0, 2]);
+    // It stands in for a voter that has each edit at once, and answers each question at once.
+    let mut voter = scene.net.stranger(2, 2);
+    scene.net.cut(0, 2);
+    let mut questions_in_a_second = |edits: bool| {
+        let mut questions = 0;
+        for _ in 0..100 {
+            if edits {
+                scene.net.edit(2, |shop| shop.note().write("more"));
+            }
+            scene.hops(1);
+            let all = scene.at(2).received().clone();
+            _ = is_committed(&scene, 2);
+            scene.net.say(&mut voter, Message::Have(all));
+            _ = is_committed(&scene, 2);
+            scene.net.pass(0);
+            let mut told = std::mem::take(&mut voter.told);
+            scene.net.say(&mut voter, Message::Gossip(Vec::new()));
+            told.append(&mut voter.told);
+            for message in told {
+                if let Message::Ask(Ask { call, .. }) = message {
+                    questions += 1;
+                    let yes = Answer { call, of: None, verdict: Verdict::Yes, frontier: DotSet::new() };
+                    scene.net.say(&mut voter, Message::Answer(yes));
+                }
+            }
+        }
+        questions
+    };
+    assert_eq!([true, false, false].map(&mut questions_in_a_second), [4, 1, 0]);
+    assert!(is_committed(&scene, 2));
+}
+
+#[test]
+fn what_most_voters_have_answered_for_is_committed_without_another_question() {
+    let mut scene = three(None);
+    scene.write(5);
+    scene.hops(300);
+    scene.read(4, Level::quorum());
+    scene.settle(&ALL);
+    assert!(is_committed(&scene, 5) && is_committed(&scene, 4));
+}
+
 fn question(revision: u32, need: DotSet) -> Ask {
     let hash = xxhash_rust::xxh3::xxh3_64(&[0, 1, 2].map(|at| id(at).to_bytes()).concat()) as u32;
     let voters = Some(hash.wrapping_add(revision));

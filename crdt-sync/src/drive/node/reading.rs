@@ -253,7 +253,12 @@ pub(crate) fn read<'a, S: Data, R: Send + 'a>(
                 session.note_read(newest, replica.received());
             }
             let value = f(replica.state());
+            let is_due = replica.is_confirmation_due(now);
             drop(replica);
+            if is_due {
+                // Any input sets the timer.
+                core.with_replica(|_, _| ());
+            }
             #[cfg(feature = "metrics")]
             core.reads.count_met(&level, &achieved);
             return Later::ready(Ok(Answer { value, achieved }));

@@ -8,6 +8,16 @@ use crate::replica::roster::Known;
 use crate::replica::view::View;
 use crate::terms::{Achieved, Ack, Guarantees, Mode, Now, Outcome, Receipt, Token};
 
+/// What shows that a majority of the voters has all data that is here.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Evidence {
+    None,
+    /// They have announced it. But they may have lost their votes before, in a change of which the news was lost.
+    Gossip,
+    /// They have also answered for it, which shows that they had the data while they still voted.
+    Answers,
+}
+
 impl Calls {
     #[cfg_attr(not(crdt_small), inline(always))]
     pub(crate) fn achieved(&self, view: &View<'_>, token: Option<&Token>, now: Now) -> Achieved {
@@ -17,15 +27,11 @@ impl Calls {
         };
         let (reads, writes) = (is_here(token.map(Token::reads)), is_here(token.map(Token::writes)));
         let is_closed = view.is_closed && view.config.mode == Mode::Causal;
-        let committed = || {
-            let voters = view.config.voters.as_ref()?;
-            // A voter with later commits may have lost its vote by them.
-            let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
-            let others =
-                view.roster.active().filter(|(id, known)| voters.contains(*id) && !view.is_me(*id) && counts(known));
-            let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
-            Some(view.voting.is_quorum(others.count() + me))
-        };
+        let evidence =
+            if is_closed && view.config.voters.is_some() { self.evidence_of_commit(view) } else { Evidence::None };
+        if evidence == Evidence::Gossip {
+            self.confirmation.request();
+        }
         Achieved {
             guarantees: Guarantees {
                 read_your_writes: writes,
@@ -36,8 +42,32 @@ impl Calls {
             age: self.age(view, now),
             quorum: Vec::new(),
             linearizable: false,
-            committed: is_closed && committed().unwrap_or(false),
+            committed: evidence == Evidence::Answers,
             stable: is_closed && view.all_have(view.frontier),
+        }
+    }
+
+    pub(super) fn evidence_of_commit(&self, view: &View<'_>) -> Evidence {
+        let Some(voters) = &view.config.voters else { return Evidence::None };
+        // A voter with later commits may have lost its vote by them.
+        let counts = |known: &Known| known.has(view.frontier) && known.last(view.voting.group()) <= view.slot();
+        let me = usize::from(view.votes() && view.frontier.is_subset(view.on_disk));
+        let (mut announced, mut vouched) = (me, me);
+        for (id, known) in view.roster.active() {
+            if voters.contains(id) && !view.is_me(id) && counts(known) {
+                announced += 1;
+                vouched += usize::from(self.ages.get(&id).is_some_and(|age| view.frontier.is_subset(&age.vouched)));
+            }
+        }
+        if !view.voting.is_quorum(announced) {
+            Evidence::None
+        } else if view.voting.is_quorum(vouched)
+            || view.frontier.is_subset(&self.confirmation.confirmed)
+            || view.voting.is_of_store(view.config)
+        {
+            Evidence::Answers
+        } else {
+            Evidence::Gossip
         }
     }
 

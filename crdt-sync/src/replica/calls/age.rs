@@ -24,6 +24,8 @@ pub(super) struct Age {
     /// What it had at two later times, and has not arrived. The first of them stays until it has: or an answer that comes
     /// every moment would never be reached.
     awaited: [Option<(Steady, DotSet)>; 2],
+    /// The dots of its last answer. It had them before any change of the voters that is unknown here.
+    pub(super) vouched: DotSet,
 }
 
 impl Age {
@@ -62,7 +64,7 @@ impl Age {
 impl Calls {
     /// How old the data here may be: everything that any voter had so long ago is here. None if a voter was never heard.
     #[inline]
-    pub(super) fn age(&self, view: &View<'_>, now: Now) -> Option<Duration> {
+    pub(crate) fn age(&self, view: &View<'_>, now: Now) -> Option<Duration> {
         view.config.voters.as_ref()?;
         let (_, age) = self.oldest(view, now)?;
         age

@@ -220,8 +220,15 @@ impl Calls {
         if let Some((to, answer)) = passed_on {
             cx.actions.push(Action::Answer(to, answer));
         }
-        if let Some(asked) = asked.filter(|_| is_told && is_voter) {
-            self.ages.get_or_insert_with(replica, Age::default).learn(asked, answer.frontier.clone());
+        if is_voter {
+            let age = self.ages.get_or_insert_with(replica, Age::default);
+            if let Some(asked) = asked.filter(|_| is_told) {
+                age.learn(asked, answer.frontier.clone());
+            }
+            // These two need not have named the revision that is here.
+            if !matches!(waiting.aim, Aim::Acked { ack: Ack::Peers(_), .. } | Aim::PassedOn(_)) {
+                age.vouched = if is_told { &answer.frontier } else { &waiting.need }.clone();
+            }
         }
         self.woken.push(call);
         is_told

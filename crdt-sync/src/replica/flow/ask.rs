@@ -59,7 +59,8 @@ impl<S: DotStore> Replica<S> {
             self.confirm_here(now);
         }
         self.with_calls(|calls, cx| calls.look_at_woken(cx, now));
-        if let Some(call) = self.with_calls(|calls, cx| calls.move_window(cx, now)) {
+        let begun = self.with_calls(|calls, cx| [calls.move_window(cx, now), calls.begin_confirmation(cx, now)]);
+        for call in begun.into_iter().flatten() {
             self.confirm_here(now);
             self.with_calls(|calls, cx| calls.ask_others(cx, call, now));
         }
@@ -206,11 +207,21 @@ impl<S: DotStore> Replica<S> {
         self.with_calls(|calls, cx| calls.acknowledge_here(cx, now));
     }
 
-    /// What a read gets at this moment, for the client with this token. Asks nobody.
+    /// What a read gets at this moment, for the client with this token. Waits for nobody.
+    ///
+    /// Only answers of the voters make data [`committed`](Achieved::committed). If these are all that is missing, the replica
+    /// asks for them at its next input or [timeout](Self::poll_timeout), at most once in [`ask_again`](crate::Timing::ask_again).
     #[must_use]
     #[cfg_attr(not(crdt_small), inline(always))]
     pub fn achieved(&self, token: Option<&Token>, now: Now) -> Achieved {
         self.calls.achieved(&self.view(), token, now)
+    }
+
+    /// Whether [`achieved`](Self::achieved) has made a timeout due, which a driver that only reads would not notice.
+    #[cfg(feature = "drive")]
+    #[inline]
+    pub(crate) fn is_confirmation_due(&self, now: Now) -> bool {
+        self.calls.confirmation_due().is_some_and(|due| due <= now.steady)
     }
 
     #[inline]

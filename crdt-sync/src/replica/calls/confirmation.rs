@@ -1,0 +1,68 @@
+//! Asks the voters on behalf of a program that polls [`Achieved::committed`](crate::Achieved::committed).
+//!
+//! Gossip can't show that data is committed, because it may be about former voters. So a poll that finds only gossip leaves a
+//! request here, and the next input or timeout turns that into a question.
+
+use core::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use crdt_core::DotSet;
+
+use super::achieved::Evidence;
+use super::{Aim, Calls, Context};
+use crate::terms::{Ack, Call, Now, Outcome, Steady};
+
+#[derive(Default)]
+pub(super) struct Confirmation {
+    /// Set by a poll, which has only a shared reference to the replica.
+    is_requested: AtomicBool,
+    /// The question that is under way. There is at most one.
+    asked: Option<Call>,
+    /// The earliest time for the next question.
+    not_before: Steady,
+    /// The newest dots that a majority has acknowledged.
+    pub(super) confirmed: DotSet,
+}
+
+impl Confirmation {
+    pub(super) fn request(&self) {
+        self.is_requested.store(true, Relaxed);
+    }
+
+    /// Takes the outcome of a call, and returns whether that was the question asked here.
+    pub(super) fn takes(&mut self, call: Call, outcome: &Outcome) -> bool {
+        let is_own = self.asked.take_if(|asked| *asked == call).is_some();
+        if is_own && let Outcome::Acked(receipt) = outcome {
+            self.confirmed.union_with(&receipt.dots);
+        }
+        is_own
+    }
+}
+
+impl Calls {
+    /// Returns when the voters are to be asked, if a poll has requested that.
+    #[inline]
+    pub(crate) fn confirmation_due(&self) -> Option<Steady> {
+        let Confirmation { is_requested, asked, not_before, .. } = &self.confirmation;
+        (is_requested.load(Relaxed) && asked.is_none()).then_some(*not_before)
+    }
+
+    /// Begins the requested call, at most once in [`ask_again`](crate::Timing::ask_again).
+    pub(crate) fn begin_confirmation(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Call> {
+        self.confirmation_due().filter(|due| *due <= now.steady)?;
+        *self.confirmation.is_requested.get_mut() = false;
+        let (frontier, config) = (cx.view.frontier, cx.view.config);
+        let is_asked_already = self.waiting.values().any(|waiting| {
+            matches!(waiting.aim, Aim::Acked { ack: Ack::Majority, .. }) && frontier.is_subset(&waiting.need)
+        });
+        if is_asked_already || self.evidence_of_commit(cx.view) != Evidence::Gossip {
+            return None;
+        }
+        self.confirmation.confirmed = self.confirmation.confirmed.intersection(frontier);
+        // The rest of a frontier that is too long for one question waits for the next poll.
+        let need = frontier.difference(&self.confirmation.confirmed).iter().take(config.limits.ask_dots_max).collect();
+        self.confirmation.not_before = now.steady + config.timing.ask_again;
+        // The call may end at once.
+        self.confirmation.asked = Some(self.upcoming());
+        Some(self.begin_ack(cx, need, Ack::Majority, now.steady + 8 * config.timing.ask_again, now))
+    }
+}
