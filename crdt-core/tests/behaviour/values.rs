@@ -228,7 +228,7 @@ fn any_value(random: &mut u64, levels: u32) -> Value {
 /// As a state, as a delta, as a part of a record, and as a row of a store.
 #[test]
 fn what_an_edit_accepts_reads_back() {
-    let (mut random, mut records) = (1, 0);
+    let (mut random, mut records) = (std::env::var("LAWS_SEED").map_or(1, |seed| seed.parse().unwrap()), 0);
     let id = ReplicaId::from_u128(1);
     let ids = Ids::ascending([id]);
     let asked = std::env::var("LAWS_HISTORIES").ok().and_then(|count| count.parse().ok());

@@ -78,7 +78,8 @@ fn files(folder: &Path) -> impl Iterator<Item = PathBuf> {
 #[test]
 fn whatever_a_user_does_each_edit_reaches_the_relay_or_is_named_as_unsent() {
     let seeds = std::env::var("DOCUMENTS_SEEDS").map_or(4, |count| count.parse().unwrap());
-    for seed in 0..seeds {
+    let first: u64 = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
+    for seed in first..first + seeds {
         let (world, mut state) = (World::new(""), seed);
         let mut below = |bound: u64| {
             state = u64::wrapping_mul(state, 6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -136,8 +136,9 @@ async fn nodes_converge_whatever_the_engine_did() {
         counts.map(|count| group.sum(count))
     };
     let rounds: u64 = std::env::var("RIDES_ROUNDS").map_or(1, |rounds| rounds.parse().unwrap());
+    let first: u64 = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
     let mut seen = Vec::new();
-    for round in 0..rounds {
+    for round in first..first + rounds {
         seen.extend(futures_util::future::join_all((8 * round..8 * round + 8).map(&history)).await);
     }
     let sums = [0, 1, 2, 3, 4].map(|kind| seen.iter().map(|counts| counts[kind]).sum::<u64>());

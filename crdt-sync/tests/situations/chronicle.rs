@@ -17,9 +17,10 @@ pub(crate) struct Chronicle {
     edits: Vec<Made>,
 }
 
-/// The seeds to run: these few, or as many as `HISTORIES` says.
+/// The seeds to run: these few, or as many as `HISTORIES` says. They start at `SEED`, or at 0.
 pub(crate) fn seeds(few: u64) -> std::ops::Range<u64> {
-    0..std::env::var("HISTORIES").map_or(few, |count| count.parse().unwrap())
+    let asked = |name, usual| std::env::var(name).map_or(usual, |number| number.parse().unwrap());
+    asked("SEED", 0)..asked("SEED", 0) + asked("HISTORIES", few)
 }
 
 impl Chronicle {

@@ -4,12 +4,13 @@ use crdt_core::DotSet;
 use crdt_sync::LinkKind;
 
 use crate::asking::{id, put};
+use crate::chronicle::seeds;
 use crate::net::Net;
 
 #[test]
 fn unshared_edits_are_counted_and_each_store_gets_its_id_back() {
-    for seed in 1..=std::env::var("HISTORIES").map_or(60_u64, |count| count.parse().unwrap()) {
-        let mut state = seed * 7_919;
+    for seed in seeds(60) {
+        let mut state = (seed + 1) * 7_919;
         let mut below = |bound: usize| {
             state = state * 48_271 % 0x7FFF_FFFF;
             state as usize % bound

@@ -1,6 +1,6 @@
 //! States and deltas of every type, made of edge values: each round trip, every truncation, a trailing byte, and random bit
-//! flips. `CODEC_STATES` sets how many per type: 60, with `cargo xtask test` 3 000. `CODEC_CUTS` bounds the truncations of
-//! each, for machines that are very slow.
+//! flips. `CODEC_STATES` sets how many per type: 60, with `cargo xtask test` 1 500. `SEED` chooses others. `CODEC_CUTS` bounds the
+//! truncations of each, for machines that are very slow.
 
 use super::frame::{accepted, assert_explained, refused};
 use crate::sample::{Record, Sample};
@@ -108,7 +108,7 @@ impl Tally {
 }
 
 fn check<S: Sample>() {
-    let mut random = Random(S::KIND as u64);
+    let mut random = Random(S::KIND as u64 + ((count("SEED", 0) as u64) << 8));
     let mut tally = Tally::default();
     for _ in 0..count("CODEC_STATES", 60) {
         let (state, delta) = edge_state::<S>(&mut random);

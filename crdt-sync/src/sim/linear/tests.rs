@@ -235,11 +235,11 @@ fn other<T: ConsistencyTester<usize, Register>>(mut tester: T, events: &[(usize,
     tester.is_consistent()
 }
 
-/// `LINEAR_HISTORIES` sets how many.
+/// `LINEAR_HISTORIES` sets how many, and `SEED` chooses others.
 #[test]
 fn random_histories_are_judged_as_by_stateright() {
     let count = std::env::var("LINEAR_HISTORIES").ok().and_then(|count| count.parse().ok()).unwrap_or(3_000);
-    let mut chance = Chance::new(7);
+    let mut chance = Chance::new(std::env::var("SEED").map_or(7, |seed| seed.parse().unwrap()));
     let mut verdicts = [0; 3];
     for number in 0..count {
         let (clients, calls) = (chance.between(2, 3) as usize, chance.between(1, 12) as usize);
