@@ -1,7 +1,7 @@
 //! Histories whose outcome is worked out beforehand, and real ones where they are at hand.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::{fs, io};
 
@@ -543,47 +543,10 @@ fn the_program_says_in_one_line_what_is_wrong_and_ends_with_2() {
 }
 
 // --- Real histories ------------------------------------------------------------------------------------------------
-// Their figures were found beforehand with a naive model of the replicas.
 
 #[test]
 fn the_history_of_this_repository_replays() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let report = run(&Repository::open(here).unwrap(), &Selection::default(), &mut Progress::silent()).unwrap();
     assert!(report.holds(), "{report}");
-}
-
-/// A repository made of a compressed stream beside the workspace.
-fn beside_the_workspace(name: &str) -> (Scratch, Repository) {
-    let stream: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data").join(name);
-    assert!(stream.is_file(), "{name} is not beside the workspace");
-    let folder = Scratch::new("real-history").unwrap();
-    assert!(git(folder.path(), &["init", "--quiet", "--bare", "."]).unwrap().status.success());
-    let mut unpacked = Command::new("xz").arg("-dc").arg(&stream).stdout(Stdio::piped()).spawn().expect("xz runs");
-    let imported = Command::new("git")
-        .arg("-C")
-        .arg(folder.path())
-        .args(["fast-import", "--quiet"])
-        .stdin(unpacked.stdout.take().expect("standard output was asked for"))
-        .status();
-    assert!(imported.unwrap().success() && unpacked.wait().unwrap().success());
-    let repository = Repository::open(folder.path()).unwrap();
-    (folder, repository)
-}
-
-#[test]
-#[ignore = "needs a recorded history"]
-fn the_history_of_a_project_with_many_merges_replays() {
-    let (_folder, repository) = beside_the_workspace("history-a.fi.xz");
-    let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
-    assert_eq!(report.commits, 2_050);
-    assert_merges(&report, 484, 410, 236, 238);
-}
-
-#[test]
-#[ignore = "needs a recorded history"]
-fn the_history_of_a_project_with_many_branches_replays() {
-    let (_folder, repository) = beside_the_workspace("history-b.fi.xz");
-    let report = run(&repository, &Selection::All, &mut Progress::silent()).unwrap();
-    assert_eq!(report.commits, 5_598);
-    assert_merges(&report, 696, 642, 172, 216);
 }

@@ -81,13 +81,13 @@ fn levels() -> Outcome {
     let mut command = sync_tests();
     command.args(["--test", "situations", "--test", "storm", "--no-fail-fast", "--"]);
     command.args(["--include-ignored", "--nocapture", "--test-threads=1", "levels::", "slots::", "pace::commits_"]);
-    run::run_tests(&mut command)
+    run::run(&mut command)
 }
 
 /// A thousand simulated replicas, ten thousand documents on a relay, and twenty nodes over TCP.
 fn scale() -> Outcome {
     run::run(&mut run::cargo(["bench", "--locked", "-p", "crdt-sync", "--all-features", "--bench", "scale"]))?;
-    run::run_tests(sync_tests().args([
+    run::run(sync_tests().args([
         "--test",
         "drive",
         "--",

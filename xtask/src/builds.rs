@@ -13,7 +13,7 @@ const OTHER_SYSTEMS: [&str; 2] = ["x86_64-pc-windows-msvc", "aarch64-apple-darwi
 /// The other features bring ring, whose build needs the C compiler of the system that it is for.
 const WITHOUT_C: &str = "sim,redb,websocket,foca,engine,policy,feed,sequencer-postgres,tracing,metrics";
 
-/// The step of `test`. The lints see the crates with all features, and the new user's programs with the usual ones.
+/// The step of `ship`. The lints see the crates with all features, and the new user's programs with the usual ones.
 pub(crate) fn without_features() -> Result<Verdict, Failure> {
     lint("crdt-sync", "")?;
     Ok(Verdict::Passed)
@@ -62,14 +62,9 @@ fn check_for(target: &str, package: &str, features: &str) -> Outcome {
     run::run(without_defaults("check", package, features).args(["--target", target]))
 }
 
-/// Checks share a folder of their own, so that they can run beside other builds.
-pub(crate) fn apart(cargo: &mut Command) -> &mut Command {
-    cargo.env("CARGO_TARGET_DIR", run::target_dir().join("checks"))
-}
-
 fn without_defaults(verb: &str, package: &str, features: &str) -> Command {
     let mut command = run::cargo([verb, "--locked", "--package", package, "--no-default-features"]);
-    apart(&mut command).args(["--features", features]);
+    command.args(["--features", features]);
     command
 }
 

@@ -28,7 +28,7 @@ struct Counts {
 
 pub(crate) fn counts(arguments: &[String]) -> Outcome {
     match arguments {
-        [] => run_steps("counts", &[Step::new("instruction counts", check)]),
+        [] => run_steps("counts", &[Step::new("instruction counts", 240, check)]),
         [flag] if flag == "--write" => run::write(&run::root().join(STORED), &measure()?.to_text()),
         _ => Err(Failure::new("counts takes no argument but --write")),
     }

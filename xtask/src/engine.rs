@@ -1,41 +1,39 @@
 //! `cargo xtask engine [nats|sequencers]`: the tests that need real servers. Each test starts its own, on free ports and in a
 //! temporary folder.
 
+use crate::nextest::{Profile, Tests};
 use crate::run::{Failure, Outcome};
-use crate::steps::{Step, Verdict, run_steps};
-use crate::watchdog::watch;
-use crate::{setup, test};
+use crate::steps::{Checked, Verdict, passed, select};
+use crate::{setup, ship, test};
 
 pub(crate) fn engine(arguments: &[String]) -> Outcome {
-    let mut steps = vec![Step::new("nats", nats), Step::new("sequencers", sequencers)];
-    steps.retain(|step| arguments.iter().all(|name| name == step.name));
-    if steps.is_empty() {
-        return Err(Failure::new("engine takes at most one argument: nats or sequencers"));
-    }
-    test::set_up()?;
-    run_steps("engine", &steps)
+    let filter = match arguments {
+        [] => "engine: ".to_owned(),
+        [name] if name == "nats" || name == "sequencers" => format!("engine: {name}"),
+        _ => return Err(Failure::new("engine takes at most one argument: nats or sequencers")),
+    };
+    test::run_part("engine", &select(ship::steps(), &filter)?)
 }
 
-pub(crate) fn nats() -> Result<Verdict, Failure> {
+pub(crate) fn nats() -> Checked {
     tests("engine::", &["nats-server"])
 }
 
-pub(crate) fn sequencers() -> Result<Verdict, Failure> {
+pub(crate) fn sequencers() -> Checked {
     tests("sequencers::", &["etcd", "initdb"])
 }
 
-pub(crate) fn systemd() -> Result<Verdict, Failure> {
+pub(crate) fn systemd() -> Checked {
     tests("systemd_takes", &["systemd-analyze"])
 }
 
-/// The step `tests` has run those that need no other program.
-fn tests(filter: &str, programs: &[&str]) -> Result<Verdict, Failure> {
+/// Runs the ignored tests with this word in their names. `test` has run those that need no other program.
+fn tests(word: &'static str, programs: &[&str]) -> Checked {
     if let Some(missing) = missing(programs) {
         return Ok(Verdict::Skipped(missing));
     }
-    let mut command = test::built(&["--test", "drive", "--test", "storm", "--test", "market"])?;
-    watch(command.args(["--", "--ignored", "--show-output", "--skip=side_by_side", filter]))?;
-    Ok(Verdict::Passed)
+    let among = "(binary(drive) | binary(storm) | binary(market)) and not test(side_by_side)";
+    passed(Tests::named(Profile::Ship, among, &[word]).ignored().run())
 }
 
 pub(crate) fn missing(programs: &[&str]) -> Option<String> {

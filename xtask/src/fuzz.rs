@@ -1,64 +1,77 @@
 //! `cargo xtask fuzz [target] [--seconds N]`: libFuzzer on the targets in
-//! `fuzz/`, starting from the committed seeds. What it learns stays in
+//! `fuzz/targets`, starting from the committed seeds. What it learns stays in
 //! `fuzz/corpus`, outside version control.
 
 use crate::run::{self, Failure, Outcome};
-use crate::steps::Verdict;
+use crate::steps::{Checked, Verdict, passed};
 use crate::tools;
-use std::path::Path;
 use std::process::Command;
+use std::time::{Duration, Instant};
+
+/// The folder of the package that links libFuzzer, outside the workspace.
+pub(crate) const TARGETS: &str = "fuzz/targets";
 
 const SECONDS: u64 = 60;
 
 pub(crate) fn fuzz(arguments: &[String]) -> Outcome {
-    let wanted = Wanted::parse(arguments)?;
-    match fuzz_each(wanted.target.as_deref(), wanted.seconds)? {
-        Verdict::Passed | Verdict::PassedAhead(_) => Ok(()),
-        Verdict::Skipped(missing) => Err(Failure::new(format!("cannot fuzz here: {missing}"))),
+    let (wanted, mut targets) = (Wanted::parse(arguments)?, targets()?);
+    if let Some(name) = wanted.target {
+        if !targets.contains(&name) {
+            return Err(Failure::new(format!("there is no fuzz target {name:?}; there are: {}", targets.join(", "))));
+        }
+        targets = vec![name];
+    }
+    // With the seed 0, libFuzzer draws one.
+    targets.iter().try_for_each(|name| run_target(name, wanted.seconds, 0))
+}
+
+pub(crate) fn build() -> Checked {
+    match cargo_fuzz("build") {
+        Ok(mut command) => passed(run::run(&mut command)),
+        Err(missing) => Ok(Verdict::Skipped(missing.to_string())),
     }
 }
 
-/// Fuzzes one target, or each, for so many seconds.
-pub(crate) fn fuzz_each(target: Option<&str>, seconds: u64) -> Result<Verdict, Failure> {
-    let folder = run::root().join("fuzz");
-    let targets = targets(&folder)?;
-    if let Some(name) = target
-        && !targets.iter().any(|known| known == name)
-    {
-        return Err(Failure::new(format!("there is no fuzz target {name:?}; there are: {}", targets.join(", "))));
+/// Fuzzes each target for an equal part of the time.
+pub(crate) fn within(time: Duration, seed: u64) -> Checked {
+    let (targets, start, mut fuzzed) = (targets()?, Instant::now(), 0);
+    for (name, left) in targets.iter().zip((1..=targets.len() as u64).rev()) {
+        // Loading the corpus and the last input take time of their own.
+        let seconds =
+            (time.saturating_sub(start.elapsed()).as_secs().saturating_sub(10) / left).saturating_sub(1).max(1);
+        run_target(name, seconds, seed)?;
+        fuzzed += seconds;
     }
-    for name in targets.iter().filter(|name| target.is_none_or(|only| *name == only)) {
-        let corpus = folder.join("corpus").join(name);
-        std::fs::create_dir_all(&corpus).map_err(|error| Failure::file(&corpus, &error))?;
-        let mut command = match cargo_fuzz() {
-            Ok(command) => command,
-            Err(missing) => return Ok(Verdict::Skipped(missing)),
-        };
-        // The first folder receives what is found, the second is only read.
-        command
-            .arg(name)
-            .arg(format!("fuzz/corpus/{name}"))
-            .arg(format!("fuzz/seeds/{name}"))
-            .arg("--")
-            .arg(format!("-max_total_time={seconds}"))
-            .args(["-max_len=4096", "-rss_limit_mb=1024", "-timeout=120", "-print_final_stats=1"]);
-        run::run(&mut command)?;
-    }
-    Ok(Verdict::Passed)
+    Ok(Verdict::Covered(format!("{} targets for {fuzzed} s in all, seed {seed}", targets.len())))
 }
 
-/// A command of cargo-fuzz, or what is missing for it.
-fn cargo_fuzz() -> Result<Command, String> {
-    let path = tools::CARGO_FUZZ.path().map_err(|_| tools::CARGO_FUZZ.missing())?;
+fn run_target(name: &str, seconds: u64, seed: u64) -> Outcome {
+    let corpus = run::root().join("fuzz/corpus").join(name);
+    std::fs::create_dir_all(&corpus).map_err(|error| Failure::file(&corpus, &error))?;
+    let mut command = cargo_fuzz("run")?;
+    // The first folder receives what is found, the second is only read.
+    command.arg(name).arg(corpus).arg(format!("fuzz/seeds/{name}")).arg("--");
+    command.args([format!("-max_total_time={seconds}"), format!("-seed={seed}")]);
+    run::run(command.args([
+        "-max_len=4096",
+        "-rss_limit_mb=1024",
+        "-timeout=120",
+        "-print_final_stats=1",
+        "-verbosity=0",
+    ]))
+}
+
+fn cargo_fuzz(verb: &str) -> Result<Command, Failure> {
+    let path = tools::CARGO_FUZZ.path().map_err(|_| Failure::new(tools::CARGO_FUZZ.missing()))?;
     // The libraries forbid unsafe code. Without a sanitizer, it tries more inputs, and needs no nightly toolchain.
-    let mut command = run::cargo(["fuzz", "run", "--fuzz-dir=fuzz", "--sanitizer=none"]);
+    let mut command = run::cargo(["fuzz", verb, "--fuzz-dir", TARGETS, "--sanitizer=none"]);
     command.env("PATH", path);
     Ok(command)
 }
 
 /// The targets by name, in order: one per file, each with its seeds.
-fn targets(folder: &Path) -> Result<Vec<String>, Failure> {
-    let sources = folder.join("fuzz_targets");
+fn targets() -> Result<Vec<String>, Failure> {
+    let sources = run::root().join(TARGETS);
     let entries = std::fs::read_dir(&sources).map_err(|error| Failure::file(&sources, &error))?;
     let mut names: Vec<String> = entries
         .filter_map(|entry| {

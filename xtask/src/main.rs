@@ -6,35 +6,38 @@
 
 #![allow(clippy::print_stdout, reason = "a command's report belongs on the standard output")]
 
-mod ahead;
+mod artifacts;
 mod bench;
 mod builds;
 mod costs;
 mod counts;
+mod deadline;
 mod demo;
 mod dist;
 mod engine;
 mod figures;
 mod fuzz;
 mod history;
+mod lints;
 mod manual;
 mod mutants;
 mod new_user;
+mod nextest;
 mod page;
-mod passes;
 mod programs;
 mod quick;
 mod release;
 mod run;
 mod scripts;
 mod setup;
+mod ship;
 mod soak;
 mod steps;
 mod test;
 mod third_party;
+mod times;
 mod tools;
 mod wasm;
-mod watchdog;
 mod web;
 mod workspace;
 
@@ -52,7 +55,8 @@ usage: cargo xtask COMMAND
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
   quick                          after each edit: format, lints, and the quick tests of the crate that changed
   format                         format the TypeScript files that test checks: those that are newer than the formatter
-  test [filter]                  everything that must pass; with a filter, the steps whose name contains it
+  test [filter]                  before each commit: one build, and all quick checks; with a filter, the steps whose name contains it
+  ship [filter]                  CI's second command: the optimised package, all browsers, real servers, released APIs, slow tests
   engine [nats|sequencers]       the tests that need real servers: NATS, or etcd and PostgreSQL
   bench [filter]                 measure beside the peers and store the table under benches/results
   bench levels                   what reads at each level and acknowledgements cost: trips, bytes, time
@@ -69,20 +73,17 @@ usage: cargo xtask COMMAND
   counts [--write]               hold the instructions of the basic operations against the stored counts, or store them
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
-  soak [filter] [--minutes N]    the long checks: laws, schedules, models, the storm, fuzzing, seeded faults (hours)
+  soak [filter] [--minutes N] [--seed N]
+                                 the long checks, from a new seed: laws, schedules, models, storms, fuzzing (about 75 minutes)
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it
-  dist                           build the crates, the npm tarball and the relay into target/dist
+  dist [npm]                     build the npm tarball, then the crates and the relay, into target/dist; npm: only the tarball
+  release check [filter]         before a release: installation, other runtimes and systems, all older releases (hours)
   release add COMMIT             record the API and the stored data of a release, which test then holds each change to";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    if let Some(code) = passes::wrap(&arguments) {
-        return code;
-    }
-    // Before another command can rebuild it.
-    run::xtask();
     setup::extend_paths();
     match dispatch(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
@@ -103,6 +104,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
         "quick" => quick::quick(rest),
         "format" => scripts::format(rest),
         "test" => test::test(rest),
+        "ship" => ship::ship(rest),
         "engine" => engine::engine(rest),
         "bench" => bench::bench(rest),
         "counts" => counts::counts(rest),

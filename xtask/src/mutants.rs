@@ -1,87 +1,109 @@
-//! `cargo xtask mutants [filter]`: does the suite bite? Each fault of
-//! `xtask/faults.txt` is put into a copy of the tree, and the one test that it
-//! names must turn red. A fault that does not compile, whose text is not found
-//! exactly once, or whose test does not exist, proves nothing and counts as
-//! broken; so does a test that fails without any fault.
+//! `cargo xtask mutants [filter]`: checks that the tests find faults. All faults of `xtask/faults.txt` go into one build of a copy
+//! of the tree, each behind a switch. With its switch on, the test that a fault names must fail. A test that also fails without the
+//! fault, or that gives no verdict in time, proves nothing, and its fault counts as broken.
 
 mod fault;
 mod outcome;
 mod switch;
 mod tree;
 
-use crate::run::{self, Failure, Outcome};
-use crate::steps::seconds;
-use crate::{test, wasm};
-use fault::Fault;
-use outcome::Color;
 use std::collections::{BTreeMap, BTreeSet};
+use std::process::Command;
 use std::sync::Mutex;
 use std::time::Instant;
+
+use crate::artifacts::Artifacts;
+use crate::run::{self, Failure, Outcome};
+use crate::steps::{Checked, Verdict, seconds};
+use crate::{programs, test, times, wasm};
+use fault::{Fault, NamedTest};
+use outcome::Color;
 use tree::Tree;
 
 const LIST: &str = "xtask/faults.txt";
 
-pub(crate) fn mutants(filters: &[String]) -> Outcome {
-    test::set_up().and_then(|()| hunt(filters))
-}
-
 /// Tries all faults, or those that have one of the filters in their name or in their file's.
-pub(crate) fn hunt(filters: &[String]) -> Outcome {
-    let all = fault::parse(&run::read(&run::root().join(LIST))?)?;
+pub(crate) fn mutants(filters: &[String]) -> Outcome {
+    let (all, start) = (listed()?, Instant::now());
     let chosen = Vec::from_iter(all.iter().filter(|fault| {
         filters.is_empty() || filters.iter().any(|filter| fault.name.contains(filter) || fault.file.contains(filter))
     }));
     if chosen.is_empty() {
         return Err(Failure::new(format!("{LIST} lists no such fault")));
     }
+    test::set_up()?;
     if chosen.iter().any(|fault| fault.test.is_in_node()) && !wasm::package().join("dist/index.js").exists() {
         wasm::build(true)?;
     }
-    let tree = Tree::copy(&run::root(), &run::target_dir().join("mutants"))?;
-    // All switches, whatever the filter: the next run then finds most of its build done.
-    let mut sources = BTreeMap::new();
-    for file in BTreeSet::from_iter(all.iter().map(|fault| &fault.file)) {
-        let sound = run::read(&tree.folder.join(file))?;
-        let switched = switch::with_switches(&sound, &Vec::from_iter(all.iter().filter(|fault| fault.file == *file)))?;
-        run::write(&tree.folder.join(file), &switched)?;
-        sources.insert(file, (sound, switched));
-    }
-    let mut built = BTreeMap::new();
-    for test in BTreeSet::from_iter(chosen.iter().map(|fault| &fault.test)) {
-        built.insert(test, tree.build(test)?);
-    }
-    let red = failing(built.keys().copied().collect(), |test| {
-        let color = tree.run(&built[test], test, "").inspect_err(|failure| println!("without any fault: {failure}"));
-        matches!(color, Ok(Color::Green))
+    let passed = times::passed();
+    let tree = Tree::build(&chosen)?;
+    let built = start.elapsed();
+
+    let tests = BTreeSet::from_iter(chosen.iter().map(|fault| &fault.test));
+    let unproven = Vec::from_iter(tests.iter().copied().filter(|test| !passed.iter().any(|line| test.is(line))));
+    println!(
+        "{} of {} tests have not passed at this commit, so they first run without a fault",
+        unproven.len(),
+        tests.len()
+    );
+    let red = failing(unproven, |test| {
+        matches!(tree.run(test, None).inspect_err(|failure| println!("without any fault: {failure}")), Ok(Color::Green))
     });
-    let judge = |fault: &Fault, color: &dyn Fn() -> Result<Color, Failure>| {
+    let survivors = failing(chosen.clone(), |fault| {
         let start = Instant::now();
         let color = if red.contains(&&fault.test) {
             Err(Failure::new("the test does not pass without the fault"))
         } else {
-            color()
+            tree.run(&fault.test, Some(&fault.name))
         };
         report(fault, &color, start);
         matches!(color, Ok(Color::Red))
-    };
-
-    let (switched, apart): (Vec<&Fault>, _) =
-        chosen.iter().partition(|fault| switch::body_around(&sources[&fault.file].0, fault).is_some());
-    let mut survivors =
-        failing(switched, |fault| judge(fault, &|| tree.run(&built[&fault.test], &fault.test, &fault.name)));
-    for fault in apart {
-        let (file, (sound, switched)) = (tree.folder.join(&fault.file), &sources[&fault.file]);
-        run::write(&file, &fault.apply(sound)?)?;
-        if !judge(fault, &|| tree.run(&tree.build(&fault.test)?, &fault.test, &fault.name)) {
-            survivors.push(fault);
-        }
-        run::write(&file, switched)?;
-    }
-    println!("\nmutants: {} of {} faults caught", chosen.len() - survivors.len(), chosen.len());
+    });
+    let (caught, took) = (chosen.len() - survivors.len(), seconds(start.elapsed()));
+    println!("\nmutants: {caught} of {} faults caught, in {took}; the build took {}", chosen.len(), seconds(built));
     if survivors.is_empty() {
         return Ok(());
     }
     Err(Failure::new(format!("not caught: {}", Vec::from_iter(survivors.iter().map(|fault| &*fault.name)).join("; "))))
+}
+
+/// Reads the list. Fails with all faults whose text is gone, that can have no switch, or whose name is taken.
+fn listed() -> Result<Vec<Fault>, Failure> {
+    let faults = fault::parse(&run::read(&run::root().join(LIST))?)?;
+    let mut names = BTreeSet::new();
+    require_of_each(&faults, |fault| {
+        switch::with_switches(&run::read(&run::root().join(&fault.file))?, &[fault])?;
+        if names.insert(fault.name.clone()) { Ok(()) } else { Err(Failure::new("another fault has this name")) }
+    })?;
+    Ok(faults)
+}
+
+/// The step of `test`: each fault still applies, and names a test that exists.
+pub(crate) fn check_list() -> Checked {
+    let (faults, artifacts) = (listed()?, Artifacts::of(&mut programs::build_tests())?);
+    let mut lists = BTreeMap::new();
+    require_of_each(&faults, |Fault { test, .. }| {
+        let NamedTest { package, target, name } = test;
+        let exists = if test.is_in_node() {
+            run::read(&run::root().join(package).join("test").join(target))?.contains(name)
+        } else if let Some(program) = artifacts.test_program(package, target) {
+            if !lists.contains_key(&program) {
+                lists.insert(program.clone(), run::output(Command::new(&program).arg("--list"))?);
+            }
+            lists[&program].lines().any(|line| line.strip_suffix(": test") == Some(name))
+        } else {
+            false
+        };
+        if exists { Ok(()) } else { Err(Failure::new(format!("there is no test {test}"))) }
+    })?;
+    Ok(Verdict::Covered(format!("{} faults", faults.len())))
+}
+
+fn require_of_each(faults: &[Fault], mut check: impl FnMut(&Fault) -> Outcome) -> Outcome {
+    let wrong = String::from_iter(
+        faults.iter().filter_map(|fault| Some(format!("\n    {}: {}", fault.name, check(fault).err()?))),
+    );
+    if wrong.is_empty() { Ok(()) } else { Err(Failure::new(format!("{LIST} is out of date:{wrong}"))) }
 }
 
 /// Those that do not pass. It tries several at once, as many tests mostly wait.
@@ -89,7 +111,7 @@ fn failing<T: Sync>(all: Vec<&T>, passes: impl Fn(&T) -> bool + Sync) -> Vec<&T>
     let (left, failed) = (Mutex::new(all), Mutex::new(Vec::new()));
     let next = || left.lock().expect("taking one does not panic").pop();
     std::thread::scope(|scope| {
-        for _ in 0..=std::thread::available_parallelism().map_or(1, usize::from) {
+        for _ in 0..=run::cores() {
             scope.spawn(|| {
                 let own = Vec::from_iter(std::iter::from_fn(next).filter(|one| !passes(one)));
                 failed.lock().expect("adding does not panic").extend(own);
@@ -105,66 +127,5 @@ fn report(fault: &Fault, color: &Result<Color, Failure>, start: Instant) {
         Ok(Color::Red) => println!("caught    {took:>8}  {name}"),
         Ok(Color::Green) => println!("SURVIVED  {took:>8}  {name}\n    {file} · {test}"),
         Err(failure) => println!("BROKEN    {took:>8}  {name}\n    {file} · {test}\n    {failure}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::fault::NamedTest;
-    use super::*;
-    use std::path::Path;
-
-    /// Stale entries would otherwise show only when the faults are run.
-    #[test]
-    fn each_listed_fault_has_its_place_in_the_code_as_it_is() {
-        let faults = fault::parse(&run::read(&run::root().join(LIST)).unwrap()).unwrap();
-        assert!(faults.len() >= 20);
-        assert_eq!(
-            BTreeSet::from_iter(faults.iter().map(|fault| &fault.name)).len(),
-            faults.len(),
-            "a name is a switch"
-        );
-        for fault in faults {
-            if let Err(failure) = fault.apply(&run::read(&run::root().join(&fault.file)).unwrap()) {
-                panic!("{}: {failure}", fault.name);
-            }
-            assert!(has_function(&fault.test), "{}: there is no test {}", fault.name, fault.test);
-        }
-    }
-
-    /// Cargo builds no test of a package if one of its targets is missing.
-    #[test]
-    fn the_copy_has_all_targets() {
-        let (root, scratch) = (run::root(), run::target_dir().join("mutants-copy"));
-        let tree = Tree::copy(&root, &scratch).unwrap();
-        for package in ["crdt-core", "crdt-sync", "crdt-wasm"] {
-            for folder in ["src", "tests", "benches", "examples"].map(|name| Path::new(package).join(name)) {
-                assert_eq!(tree.folder.join(&folder).exists(), root.join(&folder).exists(), "{}", folder.display());
-            }
-        }
-        std::fs::remove_dir_all(scratch).unwrap();
-    }
-
-    /// Whether the sources of the test's target have a function of its name, or a macro of the library that writes it.
-    fn has_function(test: &NamedTest) -> bool {
-        let package = run::root().join(&test.package);
-        if test.is_in_node() {
-            return run::read(&package.join("test").join(&test.target)).unwrap().contains(&test.name);
-        }
-        let function = format!("fn {}(", test.name.rsplit("::").next().unwrap());
-        let mut places = match test.target.as_str() {
-            "lib" => vec![package.join("src")],
-            name => [format!("tests/{name}"), format!("tests/{name}.rs"), "src".to_owned()]
-                .map(|place| package.join(place))
-                .to_vec(),
-        };
-        while let Some(place) = places.pop() {
-            if place.is_dir() {
-                places.extend(std::fs::read_dir(&place).unwrap().map(|entry| entry.unwrap().path()));
-            } else if std::fs::read_to_string(&place).is_ok_and(|text| text.contains(&function)) {
-                return true;
-            }
-        }
-        false
     }
 }

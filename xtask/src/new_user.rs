@@ -1,132 +1,177 @@
-//! What a new user meets: fresh crates outside the workspace, with nothing but
-//! a dependency on crdt-core or crdt-sync.
+//! Checks what a new user meets.
 //!
-//! * The READMEs and their guides: the first `toml` block that names such a crate gives the
-//!   dependencies; each `rust` block that is not marked `ignore` becomes a
-//!   program, wrapped in a `main` that may use `?` where it has none of its own,
-//!   and must run to its end. The one in crdt-sync's that takes arguments is run
-//!   as two processes, which have to agree, are killed, and agree again.
-//! * `new_user/product_surface.rs`, written from the documentation alone.
-//! * Every file of `new_user/misuse`, which must not compile; and the compiler
-//!   must say what the file's first lines ask for.
+//! * The programs of the READMEs and their guides, and `new_user/product_surface.rs`, compile without a warning and run to their end.
+//!   Each `rust` block that is not marked `ignore` is a program. The one that takes arguments runs as two processes.
+//! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
+//! * The programs compile with only the dependencies and features that their README names.
+//!
+//! The first two use the libraries that were built for the tests.
 
-mod fresh;
 mod markdown;
 mod misuse;
 mod two_processes;
 
-use crate::run::{self, Failure, Outcome};
-use crate::steps::Verdict;
-use fresh::FreshCrate;
-use markdown::{code_blocks, dependencies, program};
-use misuse::misuses;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::artifacts::Artifacts;
+use crate::programs;
+use crate::run::{self, Failure};
+use crate::steps::{Checked, Verdict};
 
 const PRODUCT_SURFACE: &str = "xtask/new_user/product_surface.rs";
 const MISUSE: &str = "xtask/new_user/misuse";
 
-pub(crate) fn readme() -> Result<Verdict, Failure> {
-    let page = Page::read("README.md", &["docs/rust.md", "crdt-core/README.md"])?;
-    run_each("readme", &page.dependencies, &page.programs)?;
-    Ok(Verdict::Passed)
+/// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
+const PAGES: [&[&str]; 2] = [
+    &["README.md", "docs/rust.md", "crdt-core/README.md"],
+    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md"],
+];
+
+const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }
+serde = { version = "1", features = ["derive"] }
+serde_json = "1"
+"#;
+
+/// The variable that tells the joint executable which program to run.
+const PROGRAM: &str = "PROGRAM";
+
+struct Program {
+    /// The name of its module, made of that of its file.
+    name: String,
+    source: String,
 }
 
-/// The program with a `main` of its own is run as two processes that have to agree; the others to their end.
-pub(crate) fn sync_readme() -> Result<Verdict, Failure> {
-    let page = Page::read("crdt-sync/README.md", &["docs/consistency.md", "docs/sessions.md", "docs/restores.md"])?;
-    let (talking, alone): (Vec<String>, Vec<String>) =
-        page.programs.into_iter().partition(|program| program.contains("Node") && program.contains("std::env::args"));
-    let [program] = talking.as_slice() else {
-        return Err(Failure::new("crdt-sync/README.md has to show one program that takes arguments"));
-    };
-    let fresh = FreshCrate::new("two-processes", &page.dependencies, [("household", program.as_str())])?;
-    two_processes::agree(&fresh, "household")?;
-    fresh.remove()?;
-    run_each("sync-readme", &page.dependencies, &alone)?;
-    Ok(Verdict::Passed)
-}
-
-/// What a page of the documentation shows.
-struct Page {
+/// Programs, and the lines of a manifest that they need.
+struct Project {
     dependencies: String,
-    programs: Vec<String>,
+    programs: Vec<Program>,
 }
 
-impl Page {
-    /// The programs of the guides are built with the dependencies that the page `name` gives.
-    fn read(name: &str, guides: &[&str]) -> Result<Self, Failure> {
-        let mut blocks = Vec::new();
-        for page in [name].iter().chain(guides) {
-            let own = code_blocks(&run::read(&run::root().join(page))?);
-            if !own.iter().any(|block| block.is_program()) {
-                return Err(Failure::new(format!("{page} shows no program")));
-            }
-            blocks.extend(own);
-        }
-        let programs = blocks.iter().filter(|block| block.is_program()).map(|block| program(&block.text)).collect();
-        let dependencies = blocks
-            .iter()
-            .filter(|block| block.language() == "toml")
-            .find_map(|block| dependencies(&block.text, &run::root()))
-            .ok_or_else(|| Failure::new(format!("{name} does not say how to depend on its crate")))?;
-        Ok(Self { dependencies, programs })
-    }
-}
-
-pub(crate) fn product_surface() -> Result<Verdict, Failure> {
-    let program = run::read(&run::root().join(PRODUCT_SURFACE))?;
-    run_each("product-surface", &all_of_core(), &[program])?;
+/// Compiles all programs into one executable, so that generic code is compiled and linked once, and runs each.
+pub(crate) fn run_programs() -> Checked {
+    let programs = Vec::from_iter(projects()?.into_iter().flat_map(|project| project.programs));
+    let folder = scratch("programs")?;
+    let (source, executable) = (folder.join("main.rs"), folder.join(format!("main{}", std::env::consts::EXE_SUFFIX)));
+    run::write(&source, &joined(&programs))?;
+    run::run(rustc(&libraries()?).arg(&source).arg("-o").arg(&executable))?;
+    let command = |program: &Program| {
+        let mut command = Command::new(&executable);
+        command.env(PROGRAM, &program.name).current_dir(&folder);
+        command
+    };
+    let (talking, alone): (Vec<_>, Vec<_>) = programs.iter().partition(|one| one.source.contains("std::env::args"));
+    let [talking] = talking[..] else {
+        return Err(Failure::new("the manual has to show one program that takes arguments"));
+    };
+    alone.into_iter().try_for_each(|program| run::run(&mut command(program)))?;
+    two_processes::agree(&|| command(talking))?;
     Ok(Verdict::Passed)
 }
 
-pub(crate) fn misuse() -> Result<Verdict, Failure> {
-    let misuses = misuses(&run::root().join(MISUSE))?;
-    let programs = misuses.iter().map(|misuse| (&*misuse.name, &*misuse.program));
-    let fresh = FreshCrate::new("misuse", &all_of_core(), programs)?;
-    let mut wrong = Vec::new();
-    for misuse in &misuses {
-        let mut command = fresh.cargo(&["check", "--bin", &misuse.name]);
-        println!("$ {}", run::spelled(&command));
-        match run::complaint(&mut command)? {
-            None => wrong.push(format!("{} compiles", misuse.name)),
-            Some(said) => wrong.extend(misuse.unsaid(&said).map(|line| {
-                println!("{said}");
-                format!("{}: the compiler does not say {line:?}", misuse.name)
-            })),
+pub(crate) fn misuse() -> Checked {
+    let (libraries, folder, mut wrong) = (libraries()?, scratch("misuse")?, Vec::new());
+    let files = rust_files(&run::root().join(MISUSE))?;
+    for file in &files {
+        let said = run::complaint(rustc(&libraries).arg(file).args(["--emit=metadata", "--out-dir"]).arg(&folder))?;
+        if let Err(why) = misuse::judge(&run::read(file)?, said.as_deref()) {
+            println!("{}", said.unwrap_or_default());
+            wrong.push(format!("{} {why}", file.display()));
         }
     }
     if !wrong.is_empty() {
         return Err(Failure::new(wrong.join("; ")));
     }
-    println!("{} misuses, each refused in the words that it should be", misuses.len());
-    fresh.remove()?;
+    Ok(Verdict::Covered(format!("{} programs", files.len())))
+}
+
+/// Checks each project as a crate of its own, without the features that the workspace switches on.
+pub(crate) fn dependencies() -> Checked {
+    for Project { dependencies, programs } in projects()? {
+        let folder = scratch("project")?;
+        // The profile is that of our workspace, so that most dependencies are checked already.
+        let head = "[workspace]\n[profile.dev]\ndebug = false\n[package]\nname = \"new-user\"\nedition = \"2024\"\n";
+        run::write(&folder.join("Cargo.toml"), &format!("{head}[dependencies]\n{dependencies}"))?;
+        // Without the tested versions, this would fail on the day that a dependency publishes something broken.
+        run::copy(&run::root().join("Cargo.lock"), &folder.join("Cargo.lock"))?;
+        run::write(&folder.join("src/main.rs"), &joined(&programs))?;
+        let mut check = run::cargo(["check", "--target-dir"]);
+        let said = run::printed(check.arg(run::target_dir()).arg("--color=never").current_dir(&folder))?;
+        if said.lines().any(|line| line.starts_with("warning")) {
+            return Err(Failure::new(format!("a new user's build prints a warning:\n{said}")));
+        }
+    }
     Ok(Verdict::Passed)
 }
 
-/// The programs that no block of the README holds.
-pub(crate) fn programs() -> Result<Vec<PathBuf>, Failure> {
-    let mut programs = rust_files(&run::root().join(MISUSE))?;
-    programs.push(run::root().join(PRODUCT_SURFACE));
-    Ok(programs)
+/// The programs that no page holds.
+pub(crate) fn files() -> Result<Vec<PathBuf>, Failure> {
+    Ok([rust_files(&run::root().join(MISUSE))?, vec![run::root().join(PRODUCT_SURFACE)]].concat())
 }
 
-/// Makes a crate of those programs, runs each, and removes the crate again unless something failed.
-fn run_each(name: &str, dependencies: &str, programs: &[String]) -> Outcome {
-    let names: Vec<String> = (1..=programs.len()).map(|number| format!("program_{number}")).collect();
-    let named = names.iter().zip(programs).map(|(name, program)| (&**name, &**program));
-    let fresh = FreshCrate::new(name, dependencies, named)?;
-    for bin in &names {
-        run::run(&mut fresh.cargo(&["run", "--bin", bin]))?;
+fn projects() -> Result<[Project; 3], Failure> {
+    let surface = Project {
+        dependencies: markdown::dependencies(PRODUCT_SURFACE_DEPENDENCIES, &run::root()).expect("it names crdt-core"),
+        programs: vec![Program {
+            name: "product_surface".into(),
+            source: run::read(&run::root().join(PRODUCT_SURFACE))?,
+        }],
+    };
+    Ok([project(PAGES[0])?, project(PAGES[1])?, surface])
+}
+
+fn project(pages: &[&str]) -> Result<Project, Failure> {
+    let (mut programs, mut dependencies) = (Vec::new(), None);
+    for page in pages {
+        let blocks = markdown::code_blocks(&run::read(&run::root().join(page))?);
+        let (name, before) = (page.to_lowercase().replace(['/', '-', '.'], "_"), programs.len());
+        for (number, block) in (1..).zip(blocks.iter().filter(|block| block.is_program())) {
+            programs.push(Program { name: format!("{name}_{number}"), source: markdown::program(&block.text) });
+        }
+        if programs.len() == before {
+            return Err(Failure::new(format!("{page} shows no program")));
+        }
+        let mut manifests = blocks.iter().filter(|block| block.language() == "toml");
+        dependencies = dependencies.or(manifests.find_map(|block| markdown::dependencies(&block.text, &run::root())));
     }
-    fresh.remove()
+    let missing = || Failure::new(format!("{} does not say how to depend on its crate", pages[0]));
+    Ok(Project { dependencies: dependencies.ok_or_else(missing)?, programs })
 }
 
-/// Dependencies on crdt-core and what its feature `serde` is used with.
-fn all_of_core() -> String {
-    let lines = "crdt-core = { version = \"*\", features = [\"derive\", \"serde\"] }\n\
-                 serde = { version = \"1\", features = [\"derive\"] }\n\
-                 serde_json = \"1\"\n";
-    dependencies(lines, &run::root()).expect("a line names crdt-core")
+/// The source of an executable that has each program as a module.
+fn joined(programs: &[Program]) -> String {
+    let (mut modules, mut arms) = (String::new(), String::new());
+    for Program { name, source } in programs {
+        let run = "pub fn run_main() -> std::process::ExitCode { std::process::Termination::report(main()) }";
+        modules += &format!("mod {name} {{\n{source}\n{run}\n}}\n");
+        arms += &format!("Ok({name:?}) => {name}::run_main(),\n");
+    }
+    let choice = format!("match std::env::var({PROGRAM:?}).as_deref() {{\n{arms}_ => panic!(\"no such program\"),\n}}");
+    format!("#![deny(warnings)]\n{modules}fn main() -> std::process::ExitCode {{\n{choice}\n}}\n")
+}
+
+/// The options that give rustc the libraries of the tests' build.
+fn libraries() -> Result<Vec<String>, Failure> {
+    let artifacts = Artifacts::of(&mut programs::build_tests())?;
+    let mut options = vec![format!("-Ldependency={}", run::target_dir().join("debug/deps").display())];
+    for name in ["crdt_core", "crdt_sync", "serde", "serde_json"] {
+        options.push(format!("--extern={name}={}", artifacts.library(name)?.display()));
+    }
+    Ok(options)
+}
+
+fn rustc(libraries: &[String]) -> Command {
+    let mut command = Command::new(std::env::var_os("RUSTC").unwrap_or("rustc".into()));
+    command.arg("--edition=2024").args(libraries).current_dir(run::root());
+    command
+}
+
+/// An empty folder. It stays afterwards, so that a failure can be looked at.
+fn scratch(name: &str) -> Result<PathBuf, Failure> {
+    let folder = run::target_dir().join("tmp/new-user").join(name);
+    let cleared = if folder.exists() { std::fs::remove_dir_all(&folder) } else { Ok(()) };
+    cleared.and_then(|()| std::fs::create_dir_all(&folder)).map_err(|error| Failure::file(&folder, &error))?;
+    Ok(folder)
 }
 
 /// The Rust files of a folder, by name: at least one.

@@ -1,17 +1,52 @@
-//! The Rust programs that the tests of the browser package talk to.
+//! The one native build of the checks: the test programs, and the programs that the tests in JavaScript talk to.
 
 use std::path::PathBuf;
+use std::process::Command;
 
 use crate::run::{self, Failure};
+use crate::steps::{Step, passed};
 
-/// With the examples, cargo takes the same features as for the tests. So all share one build.
-const PROGRAMS: [&str; 5] =
-    ["--bin=market", "--bin=notes", "--bin=crdt-relay", "--example=transcript", "--example=assign"];
+/// Every command takes these packages and features, so that all share one build.
+pub(crate) const WORKSPACE: [&str; 3] = ["--locked", "--workspace", "--all-features"];
 
-/// Where these programs come from.
+/// The names of the two steps that build, for [`Step::needs`].
+pub(crate) const TESTS: &str = "build: tests";
+pub(crate) const PROGRAMS: &str = "build: programs";
+
+/// With the examples, cargo takes the same features as for the tests.
+const TARGETS: [&str; 6] = [
+    "--bin=market",
+    "--bin=notes",
+    "--bin=workspace-server",
+    "--bin=crdt-relay",
+    "--example=transcript",
+    "--example=assign",
+];
+
+pub(crate) fn build_tests() -> Command {
+    run::cargo(["test", "--no-run"].iter().chain(&WORKSPACE))
+}
+
+fn build_programs() -> Command {
+    run::cargo(["build", "--profile=test"].iter().chain(&WORKSPACE).chain(&TARGETS))
+}
+
+pub(crate) fn tests_step() -> Step {
+    Step::new(TESTS, 480, || {
+        println!("This compiles all tests. In a fresh clone, it takes about ten minutes on two cores.");
+        passed(run::run(&mut build_tests()))
+    })
+}
+
+/// Builds nothing after [`tests_step`]. Without it, a filter for JavaScript would build all Rust tests.
+pub(crate) fn programs_step() -> Step {
+    Step::new(PROGRAMS, 120, || passed(run::run(&mut build_programs())))
+}
+
+/// Where the programs come from.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Programs {
-    /// The step `tests` has built them in this run.
+    /// [`programs_step`] has built them in this run.
     Tested,
     Build,
 }
@@ -31,8 +66,7 @@ impl Programs {
 
     fn get(self, name: &str) -> Result<PathBuf, Failure> {
         if self == Self::Build {
-            let build = run::cargo(["build", "--locked", "--profile=test", "--workspace", "--all-features"]);
-            run::run(crate::passes::few(build).args(PROGRAMS))?;
+            run::run(&mut build_programs())?;
         }
         Ok(run::target_dir().join("debug").join(format!("{name}{}", std::env::consts::EXE_SUFFIX)))
     }

@@ -1,16 +1,19 @@
 //! `cargo xtask quick`: what to run after each edit. It formats, lints, and runs the fastest tests of the crates
 //! that differ from the last commit, or that the last commit touched. Those of the relay and of the disk are not among them.
 
+use crate::nextest::Tests;
 use crate::run::{self, Failure, Outcome};
-use crate::steps::{Step, Verdict, run_steps};
+use crate::steps::{Step, passed, run_steps};
+use crate::{lints, setup};
 
-/// The packages by their folders, and which of their tests say much in a short time.
-const PACKAGES: [(&str, &str, &[&str]); 5] = [
-    ("crdt-core", "crdt-core", &["--lib"]),
-    ("crdt-sync", "crdt-sync", &["--test", "situations"]),
-    ("crdt-wasm", "crdt-wasm", &["--lib"]),
-    ("examples", "crdt-examples", &["--lib"]),
-    ("xtask", "xtask", &[]),
+/// The packages by their folders, and which of their tests say much in a short time: the targets to build, and the program to run.
+/// They come from the build of `test`.
+const PACKAGES: [(&str, &str, &str); 5] = [
+    ("crdt-core", "--lib", "crdt-core"),
+    ("crdt-sync", "--test=situations", "crdt-sync::situations"),
+    ("crdt-wasm", "--lib", "crdt-wasm"),
+    ("examples", "--lib", "crdt-examples"),
+    ("xtask", "--bin=xtask", "xtask::bin/xtask"),
 ];
 
 pub(crate) fn quick(arguments: &[String]) -> Outcome {
@@ -21,23 +24,17 @@ pub(crate) fn quick(arguments: &[String]) -> Outcome {
     if files.is_empty() {
         files = run::output(&mut run::git(["show", "--name-status", "--no-renames", "--format="]))?;
     }
-    let mut steps = vec![Step::new("format", || {
-        run::run(&mut run::cargo(["fmt", "--all"]))?;
-        Ok(Verdict::Passed)
-    })];
-    for (folder, package, tests) in PACKAGES {
-        if touches(&files, folder) {
-            steps.push(Step::new(folder, move || check(package, tests)));
-        }
+    let mut steps = vec![Step::new("format", 15, || passed(run::run(&mut run::cargo(["fmt", "--all"]))))];
+    for (folder, targets, program) in PACKAGES.into_iter().filter(|(folder, ..)| touches(&files, folder)) {
+        let tests = move || Tests::of_test_among(&format!("binary_id(={program})"))?.args([targets]).run();
+        steps.push(Step::new(folder, 300, move || passed(tests())));
     }
+    if steps.len() > 1 {
+        steps.insert(1, Step::new("lints", 240, || passed(lints::workspace())));
+    }
+    setup::build_once();
+    setup::nextest()?;
     run_steps("quick", &steps)
-}
-
-fn check(package: &str, tests: &[&str]) -> Result<Verdict, Failure> {
-    let mut lints = run::cargo(["clippy", "--package", package, "--all-features", "--all-targets"]);
-    run::run(lints.args(["--", "-Dwarnings"]))?;
-    run::run_tests(run::cargo(["test", "--package", package, "--all-features"]).args(tests))?;
-    Ok(Verdict::Passed)
 }
 
 /// Whether a line of git, a few letters and a path, names something in the folder.

@@ -1,7 +1,8 @@
-//! `cargo xtask release add COMMIT [PART]`: records what a release has promised, so that `test` holds each later change to
+//! `cargo xtask release add COMMIT [PART]`: records what a release has promised, so that CI holds each later change to
 //! it. That is its API, and samples of all that it stores, written by the release itself.
 
 pub(crate) mod api;
+mod check;
 mod native;
 mod web;
 
@@ -9,8 +10,7 @@ use std::path::{Path, PathBuf};
 
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
-use crate::steps::Verdict;
-use crate::wasm;
+use crate::steps::{Checked, Verdict};
 
 const LIST: &str = "xtask/releases.txt";
 
@@ -26,9 +26,15 @@ const PARTS: [(&str, Record); 3] = [
 
 pub(crate) fn release(arguments: &[String]) -> Outcome {
     let (commit, only) = match arguments {
+        [check] if check == "check" => return check::check(""),
+        [check, filter] if check == "check" => return check::check(filter),
         [add, commit] if add == "add" => (commit, None),
         [add, commit, part] if add == "add" && PARTS.iter().any(|(name, _)| name == part) => (commit, Some(part)),
-        _ => return Err(Failure::new("usage: cargo xtask release add COMMIT [api|native|web]")),
+        _ => {
+            return Err(Failure::new(
+                "usage: cargo xtask release add COMMIT [api|native|web], or release check [filter]",
+            ));
+        }
     };
     crate::test::set_up()?;
     let hash = run::output(&mut run::git(["rev-parse", "--verify", "--short=7", &format!("{commit}^{{commit}}")]))?;
@@ -45,20 +51,24 @@ pub(crate) fn release(arguments: &[String]) -> Outcome {
     Ok(())
 }
 
-/// The step of `soak`: the clients and relays of each release, built from git, together with today's.
-pub(crate) fn mixed() -> Result<Verdict, Failure> {
-    if let Some(missing) = wasm::missing() {
-        return Ok(Verdict::Skipped(missing));
-    }
-    wasm::build(false)?;
-    let relay = Programs::Build.relay()?;
-    for release in releases()? {
-        let checkout = checkout(&release)?;
+/// Links the clients and relays of these releases, built from git, with today's.
+pub(crate) fn mixed(releases: &[String]) -> Checked {
+    for release in releases {
+        let checkout = checkout(release)?;
         build(&checkout)?;
-        let mut tests = wasm::node(&["test/run.mjs", "mixed"]);
-        run::run_tests(tests.env("RELEASE", release).env("RELEASE_CHECKOUT", checkout).env("CRDT_RELAY", &relay))?;
+        let mut tests = crate::web::runner(&["mixed"])?;
+        tests.env("RELEASE", release).env("RELEASE_CHECKOUT", checkout).env("CRDT_RELAY", Programs::Tested.relay()?);
+        run::run(&mut tests)?;
     }
-    Ok(Verdict::Passed)
+    Ok(Verdict::Covered(releases.join(", ")))
+}
+
+pub(crate) fn last() -> Result<String, Failure> {
+    releases()?.pop().ok_or_else(|| Failure::new(format!("{LIST} names no release")))
+}
+
+pub(crate) fn build_last() -> Outcome {
+    build(&checkout(&last()?)?)
 }
 
 fn releases() -> Result<Vec<String>, Failure> {

@@ -4,30 +4,36 @@
 use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::sync::OnceLock;
-use std::time::Duration;
+use std::process::{Command, Output, Stdio};
 
 /// Why a command of ours did not do what it promises, in words for the reader.
 #[derive(Debug)]
-pub(crate) struct Failure(String);
+pub(crate) struct Failure {
+    message: String,
+    is_timeout: bool,
+}
 
 pub(crate) type Outcome = Result<(), Failure>;
 
 impl Failure {
     pub(crate) fn new(message: impl Into<String>) -> Self {
-        Self(message.into())
+        Self { message: message.into(), is_timeout: false }
+    }
+
+    /// Whether a process was killed at its deadline.
+    pub(crate) fn is_timeout(&self) -> bool {
+        self.is_timeout
     }
 
     /// A failure to read or write `path`.
     pub(crate) fn file(path: &Path, error: &std::io::Error) -> Self {
-        Self(format!("{}: {error}", path.display()))
+        Self::new(format!("{}: {error}", path.display()))
     }
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
+        formatter.write_str(&self.message)
     }
 }
 
@@ -38,10 +44,8 @@ pub(crate) fn root() -> PathBuf {
     Path::new(&manifest).parent().expect("xtask is a folder of the workspace").to_path_buf()
 }
 
-/// The path of this program, as of the first call. Once another command has rebuilt it, Linux answers with a path that does not exist.
-pub(crate) fn xtask() -> Option<&'static Path> {
-    static PATH: OnceLock<Option<PathBuf>> = OnceLock::new();
-    PATH.get_or_init(|| std::env::current_exe().ok()).as_deref()
+pub(crate) fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Where builds go: scratch copies and tools of ours live in folders of it, so
@@ -131,49 +135,58 @@ pub(crate) fn cargo_of<A: AsRef<OsStr>>(toolchain: &str, arguments: impl IntoIte
     command
 }
 
+/// Runs a command to its end, or to the deadline of this thread.
+pub(crate) fn finish(command: &mut Command) -> Result<Output, Failure> {
+    let child = command.stdin(Stdio::null()).spawn().map_err(|error| could_not_start(command, &error))?;
+    crate::deadline::wait(child).map_err(|error| Failure {
+        message: format!("`{}` did not end: {error}", spelled(command)),
+        is_timeout: error.kind() == std::io::ErrorKind::TimedOut,
+    })
+}
+
+fn capture(command: &mut Command) -> Result<Output, Failure> {
+    finish(command.stdout(Stdio::piped()).stderr(Stdio::piped()))
+}
+
+/// Fails unless the command has succeeded, and then shows its standard error if that was captured.
+fn successful(command: &Command, output: Output) -> Result<Output, Failure> {
+    if output.status.success() {
+        return Ok(output);
+    }
+    let message =
+        format!("`{}` failed: {}\n{}", spelled(command), output.status, String::from_utf8_lossy(&output.stderr));
+    Err(Failure::new(message.trim_end()))
+}
+
 /// Prints the command, runs it with our output, and fails if it fails.
 pub(crate) fn run(command: &mut Command) -> Outcome {
     println!("$ {}", spelled(command));
-    let status = command.stdin(Stdio::null()).status().map_err(|error| could_not_start(command, &error))?;
-    if status.success() {
-        return Ok(());
-    }
-    Err(Failure(format!("`{}` failed: {status}", spelled(command))))
+    finish(command).and_then(|output| successful(command, output)).map(drop)
 }
 
-/// Runs a command that runs tests, with our output, and names in its failure the tests that failed and where they
-/// panicked: a long run prints far more after them, and what is said last is what is read.
-pub(crate) fn run_tests(command: &mut Command) -> Outcome {
-    crate::watchdog::watch_for(command, Duration::MAX)
+/// Like [`run`], but prints both outputs only at the end, and returns them.
+pub(crate) fn printed(command: &mut Command) -> Result<String, Failure> {
+    println!("$ {}", spelled(command));
+    let output = capture(command)?;
+    let said = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+    print!("{said}");
+    successful(command, output).map(|_| said)
 }
 
 /// Whether the command runs and succeeds; its output is not shown.
 pub(crate) fn succeeds(command: &mut Command) -> bool {
-    command
-        .stdin(Stdio::null())
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .status()
-        .is_ok_and(|status| status.success())
+    finish(command.stdout(Stdio::null()).stderr(Stdio::null())).is_ok_and(|output| output.status.success())
 }
 
 /// What the command prints on its standard output.
 pub(crate) fn output(command: &mut Command) -> Result<String, Failure> {
-    let output = command.stdin(Stdio::null()).output().map_err(|error| could_not_start(command, &error))?;
-    if !output.status.success() {
-        return Err(Failure(format!(
-            "`{}` failed: {}\n{}",
-            spelled(command),
-            output.status,
-            String::from_utf8_lossy(&output.stderr).trim_end()
-        )));
-    }
+    let output = capture(command).and_then(|output| successful(command, output))?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// What the command says on its standard error if it fails; none if it succeeds.
 pub(crate) fn complaint(command: &mut Command) -> Result<Option<String>, Failure> {
-    let output = command.stdin(Stdio::null()).output().map_err(|error| could_not_start(command, &error))?;
+    let output = capture(command)?;
     Ok((!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned()))
 }
 
@@ -196,7 +209,7 @@ fn quoted(word: &str) -> String {
 }
 
 pub(crate) fn could_not_start(command: &Command, error: &std::io::Error) -> Failure {
-    Failure(format!("could not start `{}`: {error}", command.get_program().to_string_lossy()))
+    Failure::new(format!("could not start `{}`: {error}", command.get_program().to_string_lossy()))
 }
 
 #[cfg(test)]

@@ -41,7 +41,8 @@ pub(crate) const ALL: [Need; 15] = [
     server(|| has("initdb"), "postgresql", Some("postgresql")),
     server(|| has("pgbouncer"), "pgbouncer", None),
     server(|| has("nginx"), "nginx", None),
-    server(|| has("xz"), "xz-utils", Some("xz")),
+    // A deadline finds the descendants of a process with it.
+    program(|| has("pgrep") || cfg!(windows), "procps", None),
     program(|| has("python3"), "python3", Some("python")),
     program(|| has("valgrind") || !cfg!(target_os = "linux"), "valgrind", Some("valgrind")),
     program(|| has("WebKitWebDriver") || !cfg!(target_os = "linux"), "webkit2gtk-driver", None),
@@ -90,6 +91,21 @@ pub(crate) fn rust() {
     }
 }
 
+/// Installs cargo-nextest if it is missing. Debian has no package of it, and conda-forge's saves compiling it.
+pub(crate) fn nextest() -> Outcome {
+    let runs = || run::succeeds(&mut run::cargo(["nextest", "--version"]));
+    if !runs() {
+        with_conda(&[tools::NEXTEST.package]).unwrap_or_else(|failure| println!("{failure}"));
+        extend_paths();
+    }
+    if !runs() {
+        println!("Compiling cargo-nextest, once. It takes about five minutes on two cores.");
+        tools::NEXTEST.path().map_err(|_| Failure::new(tools::NEXTEST.missing()))?;
+        extend_paths();
+    }
+    Ok(())
+}
+
 fn folder(name: &str) -> PathBuf {
     run::target_dir().join("tools").join(name)
 }
@@ -133,7 +149,10 @@ fn from_debian_packages(missing: &[&Need]) -> Outcome {
 }
 
 fn from_conda(missing: &[&Need]) -> Outcome {
-    let packages = Vec::from_iter(missing.iter().filter_map(|need| need.conda));
+    with_conda(&Vec::from_iter(missing.iter().filter_map(|need| need.conda)))
+}
+
+fn with_conda(packages: &[&str]) -> Outcome {
     let Some(client) = ["micromamba", "mamba", "conda"].into_iter().find(|name| has(name) && !packages.is_empty())
     else {
         return Ok(());
@@ -160,7 +179,7 @@ pub(crate) fn extend_paths() {
         let versions = entries(&root.join("usr/lib/postgresql")).map(|version| version.join("bin"));
         Vec::from_iter(versions.chain([root.join("usr/sbin")]))
     };
-    let own = [folder("node/node_modules/.bin"), folder("conda/bin"), debian.join("usr/bin")];
+    let own = [folder("node/node_modules/.bin"), folder("conda/bin"), folder("bin"), debian.join("usr/bin")];
     extend("PATH", [&servers(&debian)[..], &own].concat(), servers(Path::new("/")));
     extend("LD_LIBRARY_PATH", Vec::new(), vec![debian.join(format!("usr/lib/{}-linux-gnu", env::consts::ARCH))]);
 }
@@ -182,7 +201,7 @@ pub(crate) fn build_once() {
     }
 }
 
-fn set(variable: &str, value: OsString) {
+pub(crate) fn set(variable: &str, value: OsString) {
     // SAFETY: each command sets up before it starts a thread.
     unsafe { env::set_var(variable, value) }
 }

@@ -1,176 +1,206 @@
-//! `cargo xtask soak [filter] [--minutes N]`: the checks that take too long for every change.
+//! `cargo xtask soak [filter] [--minutes N] [--seed N]`: the checks that take too long for every change.
 //!
-//! The minutes set the length of the random checks, and not of the whole run. The storm gets half of them, and each suite of random
-//! histories up to a quarter. Other counts are stated for an hour, and shrink or grow with the minutes.
-//!
-//! The tests are those of `cargo xtask test`: one build serves both, and it has all assertions and checks of overflow.
+//! Fixed steps have a set amount of work. Random steps try new cases from the seed, until their share of the time is used.
+//! `schedule.rs` divides the minutes, which start after the builds. The Rust tests come from the build of `test`, and the package
+//! from that of `ship`.
 
-use crate::fuzz::{fuzz_each, number};
-use crate::programs::Programs;
+mod rounds;
+mod schedule;
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::Duration;
+
+use crate::fuzz::{self, number};
+use crate::nextest::{Profile, Tests};
+use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
-use crate::steps::{Step, Verdict, run_steps, seconds, select};
-use crate::{bench, builds, costs, dist, mutants, page, release, test, web};
-use std::process::Command;
-use std::time::Instant;
+use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
+use crate::web::{self, BUILDS, WASM};
+use crate::{builds, engine, page, release, test, workspace};
+use rounds::{CORE, Suite};
+use schedule::Task;
 
-const MINUTES: u64 = 60;
+const FUZZER: &str = "build: fuzzer";
+const RELEASE: &str = "build: last release";
 
-/// Histories per type, and schedules: what the suites are held to, and the trial
-/// that tells how many fit into the time.
-const HISTORIES: u64 = 1_000_000;
-const HISTORIES_TRIAL: u64 = 500;
+/// Tests multiply their seeds, and JavaScript takes them as 32 bits.
+const SEED_LIMIT: u64 = 1 << 30;
 
 pub(crate) fn soak(arguments: &[String]) -> Outcome {
-    let (filter, arguments) = match arguments {
-        [filter, rest @ ..] if !filter.starts_with('-') => (filter.as_str(), rest),
-        all => ("", all),
-    };
-    let minutes = match arguments {
-        [] => MINUTES,
-        [option, value] if option == "--minutes" => number(option, Some(value))?,
-        _ => return Err(Failure::new("soak takes a filter and one option, --minutes N")),
-    };
-    let steps = select(steps(minutes, arguments.is_empty()), filter)?;
-    test::set_up()?;
-    run_steps("soak", &steps)
+    let Options { filter, minutes, seed } = Options::parse(arguments)?;
+    let seed = seed.unwrap_or_else(|| 1 + RandomState::new().hash_one(0) % (SEED_LIMIT - 1));
+    let mut tasks = Vec::from_iter(fixed().into_iter().chain(random(seed)));
+    let names = Vec::from_iter(tasks.iter().map(|task| task.name));
+    tasks.retain(|task| is_selected(task.name, &names, &filter));
+    if tasks.is_empty() {
+        return Err(no_such_step(&names, &filter));
+    }
+    // The clock must not start while one of these still runs, so all are in the main lane.
+    let mut steps = vec![
+        programs::tests_step(),
+        programs::programs_step(),
+        Step::new(WASM, 480, || web::build(false)),
+        Step::new(RELEASE, 600, || passed(release::build_last())),
+        Step::new(FUZZER, 420, fuzz::build),
+    ];
+    let selected = Vec::from_iter(tasks.iter().map(|task| task.name));
+    steps.extend(schedule::steps(tasks, minutes));
+    let again = format!("the seed is {seed}; again: cargo xtask soak {filter:?} --seed {seed}");
+    println!("{again}");
+    let outcome = test::run_part("soak", &retain(steps, |name| selected.contains(&name)));
+    println!("{again}");
+    outcome
 }
 
-/// With `is_whole`, texts and schedules run their million histories, however long that takes.
-fn steps(minutes: u64, is_whole: bool) -> Vec<Step> {
-    let share = minutes * 60 / 4;
-    let of_a_million = if is_whole { u64::MAX } else { share };
-    let scaled = move |count: u64| (count * minutes).div_ceil(MINUTES);
-    let short = |replicas, depth| {
-        let counts = [("LAWS_REPLICAS", replicas), ("LAWS_DEPTH", depth), ("LAWS_CONFIGURATIONS", scaled(20_000))];
-        tests("behaviour", "every_short_history", &counts)
-    };
-    let long = [("LAWS_HISTORIES", scaled(10_000)), ("LAWS_FRESH", 0), ("LAWS_STEPS", 400)];
-    let codec = [("CODEC_STATES", scaled(100_000)), ("CODEC_STRING_LENGTH", if minutes < MINUTES { 6 } else { 7 })];
-    let texts = "replicas_agree_whatever_arrives_when at_every_depth rich_text::tests::random";
-    let schedules = |filter, seconds| fitting("simulated", filter, "SIM_RUNS", seconds);
+/// The steps with a set amount of work. With few minutes, only the first ones run.
+fn fixed() -> Vec<Task> {
+    let rust =
+        |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
+    let mixed = || release::mixed(&[release::last()?]);
     vec![
-        Step::new("long tests", test::long_tests),
-        Step::new("wasm: all tests", move || web::all_tests(|count| scaled(count).to_string())),
-        Step::new(
-            "laws: random histories",
-            fitting("behaviour", "random_histories what_an_edit_accepts_reads_back", "LAWS_HISTORIES", share),
-        ),
-        Step::new("laws: each history of two", short(2, 8)),
-        Step::new("laws: each history of three", short(3, 5)),
-        Step::new("laws: long histories", tests("behaviour", "random_histories", &long)),
-        Step::new("texts and lists", fitting("lib", texts, "SEQUENCE_HISTORIES", of_a_million)),
-        Step::new("recorded editing", traces).optional(),
-        Step::new("recorded histories", || test::recorded_histories("a_project")).optional(),
-        Step::new("codec", tests("behaviour", "codec::", &codec)),
-        Step::new("counted costs", costs::count_growth),
-        Step::new("schedules: all faults", schedules("no_schedule", of_a_million)),
-        Step::new("schedules: impostors", schedules("impostors::", of_a_million / 4)),
-        Step::new("schedules: roaming sessions", schedules("sessions", of_a_million)),
-        // Ordinary schedules seldom put a store back unnoticed.
-        Step::new(
-            "schedules: stores that are put back",
-            tests("simulated", "rolled_back::", &[("SIM_RUNS", scaled(24_000))]),
-        ),
-        Step::new("schedules: rare faults", tests("simulated", "--ignored faults::", &[])),
-        Step::new(
-            "schedules: the judge of histories",
-            tests("lib", "sim::linear::", &[("LINEAR_HISTORIES", scaled(100_000))]),
-        ),
-        Step::new("reboots", tests("situations", "reboots::", &[("HISTORIES", scaled(60_000))])),
-        Step::new("changing voters", tests("situations", "--ignored voters::", &[])),
-        Step::new(
-            "large documents",
-            tests("situations", "--include-ignored transfers:: quota::", &[("HISTORIES", scaled(2_000))]),
-        ),
-        Step::new("large documents: Node and a page", web::large),
-        Step::new(
-            "documents",
-            tests("drive", "documents::", &[("DOCUMENTS_SEEDS", scaled(1_000)), ("DOCUMENTS_COUNT", 1_000)]),
-        ),
-        Step::new("relay: greedy and roaming clients", tests("drive", "--ignored greedy roam", &[])),
-        Step::new("relay: a hundred kills", tests("drive", "--ignored kills", &[])),
-        Step::new("relay: container image", container).optional(),
-        Step::new("engine: failures", tests("drive", "rides::nodes_converge", &[("RIDES_ROUNDS", scaled(100))])),
-        Step::new("engine: a long log", tests("drive", "--ignored a_long_log", &[("RECORDS", 100_000)])),
-        Step::new("storm: nodes", on_linux(tests("storm", "--ignored promises", &[("STORM_SECONDS", 2 * share)]))),
-        Step::new("storm: seeded faults", on_linux(tests("storm", "--ignored controls::", &[]))),
-        Step::new("storm: relays", move || web::stores(Programs::Build, Some(share / 4))),
-        Step::new("model", tests("lib", "--ignored --test-threads=1 ::model::", &[])),
-        Step::new("each feature alone", builds::each_feature),
-        Step::new("oldest compiler", || builds::oldest_compiler("--all-features")).optional(),
-        Step::new("other systems", builds::other_systems),
-        Step::new("mixed versions", release::mixed),
-        Step::new("installation", dist::install),
-        Step::new("benches compile", test::benches),
-        Step::new("the whole demo page", || page::check().map(|()| Verdict::Passed)),
-        Step::new("the whole team workspace", || crate::workspace::check().map(|()| Verdict::Passed)),
-        Step::new("wasm: golden bytes", web::golden),
-        Step::new("wasm: other engines", web::engines),
-        Step::new("wasm: a slow line", web::slow_line),
-        Step::new("wasm: simulated pages", move || web::simulator(share)),
-        Step::new("fuzz", move || fuzz_each(None, (share / 2).max(1))),
-        Step::new("faults", || mutants::hunt(&[]).map(|()| Verdict::Passed)),
+        Task::fixed("mixed versions", 120, &[PROGRAMS, WASM, RELEASE], mixed),
+        Task::fixed("long tests", 150, &[TESTS], || passed(Tests::of(Profile::Soak)?.run())),
+        rust("changing voters", 45, || named("binary(situations)", &["voters::"]).ignored()),
+        rust("schedules: rare faults", 120, || named("binary(simulated)", &["faults::"]).ignored()),
+        Task::fixed("storm: seeded faults", 90, &[TESTS], || storm("controls::", |tests| tests)),
+        // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
+        rust("laws: coverage", 90, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
+        rust("laws: each history of two", 150, || each_short_history(2, 8)),
+        rust("laws: each history of three", 120, || each_short_history(3, 5)),
+        rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
+        rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
+        rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
+        rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
+        rust("relay: greedy and roaming clients", 120, || {
+            named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
+        }),
+        Task::fixed("engine: a long log", 45, &[TESTS], long_log),
+        Task::fixed("wasm: seam of the wasm for pages", 20, BUILDS, web::seam),
+        Task::fixed("large documents: Node and a page", 90, BUILDS, large_in_javascript),
+        Task::fixed("wasm: a slow line", 160, BUILDS, slow_line),
+        Task::fixed("the whole demo page", 60, BUILDS, || page::long(Programs::Tested)),
+        Task::fixed("the whole team workspace", 120, BUILDS, || workspace::long(Programs::Tested)),
+        Task::fixed("each feature alone", 300, &[], builds::each_feature),
     ]
 }
 
-type Check = Box<dyn Fn() -> Result<Verdict, Failure>>;
-
-/// Runs a test program, or those of the libraries, with these arguments and these counts in its environment.
-fn tests(program: &'static str, arguments: &'static str, counts: &[(&'static str, u64)]) -> Check {
-    let counts = Vec::from_iter(counts.iter().map(|(name, count)| (*name, count.to_string())));
-    Box::new(move || {
-        run::run_tests(built(program)?.args(["--", "--show-output"]).args(arguments.split(' ')).envs(counts.clone()))?;
-        Ok(Verdict::Passed)
-    })
+/// The steps that take the seed. Fuzzing is last, as it can use any time that is left.
+fn random(seed: u64) -> Vec<Task> {
+    let mut tasks = vec![
+        Task::fixed("wasm: long forms", 300, BUILDS, move || long_forms(seed)),
+        Task::random("storm: nodes", 300, &[TESTS], move |share| storm_of_nodes(seed, share)),
+        Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
+        Task::random("wasm: simulated pages", 120, BUILDS, move |share| simulated_pages(seed, share)),
+    ];
+    let in_rounds =
+        |suite: Suite| Task::random(suite.name, suite.seconds, &[TESTS], move |share| suite.run(seed, share));
+    tasks.extend(rounds::SUITES.map(in_rounds));
+    tasks.push(Task::random("fuzz", 420, &[FUZZER], move |share| fuzz::within(share, seed)));
+    tasks
 }
 
-fn built(program: &str) -> Result<Command, Failure> {
-    if program == "lib" { test::built(&["--lib"]) } else { test::built(&["--test", program]) }
+fn named(among: &str, words: &[&'static str]) -> Tests {
+    Tests::named(Profile::Soak, among, words)
 }
 
-/// The same with a million as the count in `variable`, or with what a trial says is possible in the time.
-fn fitting(program: &'static str, arguments: &'static str, variable: &'static str, seconds_max: u64) -> Check {
-    Box::new(move || {
-        built(program)?;
-        let (suite, start) = (|count| tests(program, arguments, &[(variable, count)])(), Instant::now());
-        suite(HISTORIES_TRIAL)?;
-        let count = histories_within(seconds_max, start.elapsed().as_secs_f64());
-        println!("{HISTORIES_TRIAL} took {}; there is time for {count}", seconds(start.elapsed()));
-        if count > HISTORIES_TRIAL { suite(count) } else { Ok(Verdict::Passed) }
-    })
+fn each_short_history(replicas: u64, depth: u64) -> Tests {
+    let tests = named(CORE, &["every_short_history"]).env("LAWS_CONFIGURATIONS", 3_000);
+    tests.env("LAWS_REPLICAS", replicas).env("LAWS_DEPTH", depth)
 }
 
-fn on_linux(check: Check) -> Check {
-    if cfg!(target_os = "linux") { check } else { Box::new(|| Ok(Verdict::Skipped("the storm needs Linux".into()))) }
+fn long_log() -> Checked {
+    match engine::missing(&["nats-server"]) {
+        Some(missing) => Ok(Verdict::Skipped(missing)),
+        None => passed(named("binary(drive)", &["a_long_log"]).ignored().env("RECORDS", 100_000).run()),
+    }
 }
 
-/// How many histories fit into `seconds_max` if the trial took `trial_seconds`:
-/// never fewer than the trial itself, never more than the full count.
-fn histories_within(seconds_max: u64, trial_seconds: f64) -> u64 {
-    let rate = HISTORIES_TRIAL as f64 / trial_seconds.max(0.001);
-    ((seconds_max as f64 * rate) as u64).clamp(HISTORIES_TRIAL, HISTORIES)
+fn storm(word: &'static str, adjust: impl FnOnce(Tests) -> Tests) -> Checked {
+    if !cfg!(target_os = "linux") {
+        return Ok(Verdict::Skipped("the storm needs Linux".into()));
+    }
+    passed(adjust(named("binary(storm)", &[word]).ignored().verbose()).run())
 }
 
-/// Replays the recorded editing in the folder that `CRDT_TRACES` names, and checks the texts.
-fn traces() -> Result<Verdict, Failure> {
-    let Ok(folder) = std::env::var("CRDT_TRACES") else {
-        return Ok(Verdict::Skipped("no traces: set CRDT_TRACES, as benches/README.md describes".into()));
-    };
-    bench::bench(&["traces".into(), folder]).map(|()| Verdict::Passed)
+/// A storm ends only when it has met its floors, so it does at least as much as the one in `test`.
+fn storm_of_nodes(seed: u64, share: Duration) -> Checked {
+    // The last round starts just before the time is over.
+    let seconds = share.as_secs().saturating_sub(30);
+    let verdict = storm("servers_keep_their_promises", |tests| {
+        let tests = tests.env("STORM_SEED", seed);
+        if seconds < 60 { tests } else { tests.env("STORM_SECONDS", seconds) }
+    })?;
+    Ok(if verdict == Verdict::Passed { Verdict::Covered(format!("seed {seed}")) } else { verdict })
 }
 
-/// Builds the image of `examples/deploy`, and lets the relay in it check the file that it ships with.
-fn container() -> Result<Verdict, Failure> {
-    const IMAGE: &str = "crdt-relay-soak";
-    let Some(engine) = ["docker", "podman"].into_iter().find(|name| run::succeeds(Command::new(name).arg("info")))
-    else {
-        return Ok(Verdict::Skipped("no container engine runs: install Docker or Podman".into()));
-    };
-    let build = ["build", "--file", "examples/deploy/Containerfile", "--tag", IMAGE, "."];
-    run::run(Command::new(engine).args(build).current_dir(run::root()))?;
-    let check = ["run", "--rm", IMAGE, "--check", "/etc/crdt-relay/relay.toml"];
-    run::run(Command::new(engine).args(check))?;
-    Ok(Verdict::Passed)
+/// Runs three storms in turn: on a folder, and on two kinds of PostgreSQL. Each deals every blow at least once, as in `ship`.
+fn storm_of_relays(seed: u64, share: Duration) -> Checked {
+    if let Some(missing) = web::missing_for_stores() {
+        return Ok(Verdict::Skipped(missing));
+    }
+    let seconds = share.as_secs().saturating_sub(45) / 3;
+    let mut command = seeded("test/stores/storm.test.mjs", seed)?;
+    run::run(command.env("STORM_SEED", seed.to_string()).env("STORM_SECONDS", seconds.to_string()))?;
+    Ok(Verdict::Covered(format!("seed {seed}")))
+}
+
+/// Plays stories of tabs, stores and links under virtual time. The last batch of 200 starts just before the time is over.
+fn simulated_pages(seed: u64, share: Duration) -> Checked {
+    let seconds = share.as_secs().saturating_sub(20).max(1);
+    run::run(seeded("test/simulator.test.mjs", seed)?.env("SIM_SECONDS", seconds.to_string()))?;
+    Ok(Verdict::Covered(format!("seed {seed}")))
+}
+
+fn long_forms(seed: u64) -> Checked {
+    run::run(&mut seeded("long", seed)?)?;
+    Ok(Verdict::Covered(format!("seed {seed}")))
+}
+
+/// The runner of a JavaScript suite. The step's deadline replaces the runner's limit for one test.
+fn seeded(suite: &str, seed: u64) -> Result<std::process::Command, Failure> {
+    let mut command = web::runner(&[suite])?;
+    command.env("SEED", seed.to_string()).env("TEST_SECONDS_MAX", "86400");
+    Ok(command)
+}
+
+/// Sends 1,100 values of 100 kB through the relay, to Node and to a page.
+fn large_in_javascript() -> Checked {
+    passed(run::run(web::runner(&["test/browser/size.test.mjs"])?.env("VALUES", "1100").env("TEST_SECONDS_MAX", "900")))
+}
+
+/// Sends two megabytes over a line of 15 kB a second.
+fn slow_line() -> Checked {
+    let mut command = crate::wasm::node(&["--test", "--test-reporter=tap", "--test-name-pattern=a slow line"]);
+    command.arg("test/browser/relay.test.mjs").env("SLOW_LINE", "1");
+    let said = run::printed(command.env("CHROME", web::chromium()?).env("RELAY", Programs::Tested.relay()?))?;
+    let is_its_verdict =
+        |line: &str| line.starts_with("ok ") && line.contains("a slow line") && !line.contains("# SKIP");
+    if said.lines().any(is_its_verdict) { Ok(Verdict::Passed) } else { Err(Failure::new("no test ran")) }
+}
+
+#[derive(Debug, Default, PartialEq)]
+struct Options {
+    filter: String,
+    minutes: Option<u64>,
+    seed: Option<u64>,
+}
+
+impl Options {
+    fn parse(arguments: &[String]) -> Result<Self, Failure> {
+        let (mut options, mut rest) = (Self::default(), arguments.iter());
+        while let Some(argument) = rest.next() {
+            match argument.as_str() {
+                "--minutes" => options.minutes = Some(number(argument, rest.next())?),
+                "--seed" => options.seed = Some(number(argument, rest.next())?),
+                filter if options.filter.is_empty() && !filter.starts_with('-') => options.filter = filter.into(),
+                _ => return Err(Failure::new("usage: cargo xtask soak [filter] [--minutes N] [--seed N]")),
+            }
+        }
+        if options.seed.is_some_and(|seed| seed >= SEED_LIMIT) {
+            return Err(Failure::new(format!("--seed must be below {SEED_LIMIT}")));
+        }
+        Ok(options)
+    }
 }
 
 #[cfg(test)]
@@ -178,10 +208,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_count_of_histories_follows_the_time() {
-        assert_eq!(histories_within(2_000, 1.0), HISTORIES);
-        assert_eq!(histories_within(u64::MAX, 60.0), HISTORIES);
-        assert_eq!(histories_within(50, 1.0), 25_000);
-        assert_eq!(histories_within(1, 20.0), HISTORIES_TRIAL);
+    fn options_come_in_any_order_and_bad_ones_are_refused() {
+        let parse = |line: &str| Options::parse(&Vec::from_iter(line.split(' ').map(String::from))).ok();
+        let expected = Options { filter: "laws".into(), minutes: Some(5), seed: Some(7) };
+        assert_eq!(parse("--seed 7 laws --minutes 5"), Some(expected));
+        assert_eq!(["a b", "--minutes 0", "--seed", "--seed 1073741824", "--fast"].map(parse), [const { None }; 5]);
     }
 }

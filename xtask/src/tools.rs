@@ -16,6 +16,9 @@ pub(crate) struct Tool {
 
 pub(crate) const CARGO_FUZZ: Tool = Tool { package: "cargo-fuzz", version: "0.13.2" };
 
+/// This version still compiles with the oldest Rust that the workspace supports.
+pub(crate) const NEXTEST: Tool = Tool { package: "cargo-nextest", version: "0.9.114" };
+
 impl Tool {
     /// What to say where it is missing and could not be installed.
     pub(crate) fn missing(&self) -> String {
@@ -36,7 +39,7 @@ impl Tool {
             // These tools only start other programs, so optimising them gains nothing.
             let mut install = run::cargo(["install", self.package, "--debug", "--locked", "--version"]);
             install.arg(self.version).arg("--root").arg(&tools);
-            run::run(&mut install)?;
+            run::run(install.env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
         }
         let folders = std::iter::once(tools.join("bin")).chain(std::env::split_paths(&path));
         std::env::join_paths(folders).map_err(|error| Failure::new(error.to_string()))

@@ -31,6 +31,21 @@ impl NamedTest {
     pub(crate) fn is_in_node(&self) -> bool {
         self.target.ends_with(".mjs")
     }
+
+    /// The name of its package, for cargo.
+    pub(crate) fn package_name(&self) -> String {
+        format!("crdt-{}", self.package.trim_start_matches("crdt-"))
+    }
+
+    /// Whether it is the test that a record of times calls `PROGRAM: NAME`.
+    pub(crate) fn is(&self, recorded: &str) -> bool {
+        let Some((program, name)) = recorded.split_once(": ") else { return false };
+        match self.target.as_str() {
+            target if self.is_in_node() => program == target && name.contains(&self.name),
+            "lib" => program == self.package_name() && name == self.name,
+            target => program == format!("{}::{target}", self.package_name()) && name == self.name,
+        }
+    }
 }
 
 impl fmt::Display for NamedTest {
@@ -137,6 +152,13 @@ test     core sums all_are_checked
         assert_eq!(faults[0].test.to_string(), "core lib sum::tests::two_and_two");
         assert_eq!(faults[1].find, "    check(a);\n    check(b);");
         assert_eq!(faults[1].replace, "");
+    }
+
+    #[test]
+    fn a_test_is_found_in_a_record_by_its_program_and_its_whole_name() {
+        let [lib, sums] = &parse(LIST).unwrap()[..] else { panic!("the list has two faults") };
+        assert!(lib.test.is("crdt-core: sum::tests::two_and_two") && sums.test.is("crdt-core::sums: all_are_checked"));
+        assert!(!sums.test.is("crdt-core: all_are_checked") && !sums.test.is("crdt-core::sums: all_are_checked_twice"));
     }
 
     #[test]

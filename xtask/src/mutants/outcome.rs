@@ -1,4 +1,4 @@
-//! What the test program and cargo print, as far as we need it.
+//! Reads the verdict on one test from the output of its program.
 
 /// What became of one test.
 #[derive(Debug, PartialEq, Eq, Clone, Copy)]
@@ -31,13 +31,6 @@ pub(crate) fn color_in_node(printed: &str, name: &str) -> Option<Color> {
     if has("not ok ") { Some(Color::Red) } else { has("ok ").then_some(Color::Green) }
 }
 
-/// The test program that cargo says it built.
-pub(crate) fn executable(said: &str) -> Option<&str> {
-    said.lines()
-        .filter(|line| line.trim_start().starts_with("Executable "))
-        .find_map(|line| line.trim_end().rsplit_once('(')?.1.strip_suffix(')'))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -66,12 +59,5 @@ mod tests {
     #[test]
     fn a_test_that_died_has_no_verdict() {
         assert_eq!(color_of("running 1 test\ntest sums ... ", "sums"), None);
-    }
-
-    #[test]
-    fn the_test_program_is_found_in_what_cargo_says() {
-        let said = "   Compiling x v0.1.0 (/tree/x)\n    Finished `test` profile\n  \
-                    Executable tests/laws.rs (/scratch/debug/deps/laws-0a1b)\n";
-        assert_eq!(executable(said), Some("/scratch/debug/deps/laws-0a1b"));
     }
 }

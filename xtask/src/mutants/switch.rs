@@ -12,7 +12,7 @@ use crate::run::Failure;
 pub(super) const VARIABLE: &str = "SEEDED_FAULT";
 
 /// The body of the outermost function around a fault, if that can have two. A constant or an `impl Trait` cannot.
-pub(super) fn body_around(sound: &str, fault: &Fault) -> Option<Range<usize>> {
+fn body_around(sound: &str, fault: &Fault) -> Option<Range<usize>> {
     let place = fault.place(sound).filter(|_| fault.file.ends_with(".rs"))?;
     let (head, body) = sound[..place.start].match_indices("fn ").find_map(|(at, _)| {
         function_at(sound, at).filter(|(_, body)| body.start <= place.start && place.end <= body.end)
@@ -31,11 +31,13 @@ fn function_at(text: &str, at: usize) -> Option<(&str, Range<usize>)> {
     (!words.contains("//") && !head.contains(";\n") && !head.contains("}\n")).then_some((head, start..end))
 }
 
-/// The text of a file with a switch for each of these faults that can have one.
+/// The text of a file with a switch for each of these faults.
 pub(super) fn with_switches(sound: &str, faults: &[&Fault]) -> Result<String, Failure> {
     let mut branches = BTreeMap::<(usize, usize), String>::new();
     for fault in faults {
-        let Some(body) = body_around(sound, fault) else { continue };
+        fault.apply(sound)?;
+        let unfit = || Failure::new("a switch needs a fault inside a function that is not const and returns no `impl`");
+        let body = body_around(sound, fault).ok_or_else(unfit)?;
         let is_on = format!(
             "extern crate std; static ON: std::sync::OnceLock<bool> = std::sync::OnceLock::new(); \
              *ON.get_or_init(|| std::env::var_os({VARIABLE:?}).is_some_and(|name| name == {:?}))",
@@ -58,15 +60,15 @@ mod tests {
     #[test]
     fn only_a_fault_in_an_ordinary_function_gets_a_switch() {
         let fault = &super::super::fault::parse("fault x\nfile a.rs\ntest p lib n\n- 1 + 2\n+ 1 - 2").unwrap()[0];
-        let switched = |text| with_switches(text, &[fault]).unwrap();
-        let text = switched("fn a();\nfn b() {}\nimpl C {\n    fn c() -> u8 {\n        1 + 2\n    }\n}\n");
+        let switched = |text| with_switches(text, &[fault]);
+        let text = switched("fn a();\nfn b() {}\nimpl C {\n    fn c() -> u8 {\n        1 + 2\n    }\n}\n").unwrap();
         assert!(
             text.contains("u8 {\nif {") && text.ends_with("1 - 2\n} else {\n        1 + 2\n}\n    }\n}\n"),
             "{text}"
         );
         for sound in ["const A: u8 = 1 + 2;\n", "const fn a() {\n    1 + 2\n}\n", "fn a() -> impl B {\n    1 + 2\n}\n"]
         {
-            assert_eq!(switched(sound), sound);
+            assert!(switched(sound).is_err(), "{sound}");
         }
     }
 }

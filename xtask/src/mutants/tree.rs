@@ -1,95 +1,88 @@
-//! A copy of the workspace in which faults may be put, and its tests.
+//! A copy of the workspace with switches for faults, and its tests.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::process::Command;
+use std::time::Duration;
 
-use super::fault::NamedTest;
-use super::outcome::{Color, color_in_node, color_of, executable};
+use super::fault::{Fault, NamedTest};
+use super::outcome::{Color, color_in_node, color_of};
 use super::switch;
+use crate::artifacts::Artifacts;
 use crate::run::{self, Failure};
-use crate::{wasm, watchdog};
+use crate::{deadline, nextest, wasm};
 
-/// A fault that makes its test run for ever is stopped here, and counts as broken. A few tests take minutes, as they are not
-/// optimised and share the cores.
-const TEST_SECONDS_MAX: u64 = 1_800;
+/// A test that takes longer with its fault is killed, and the fault counts as broken.
+const WITH_FAULT_MAX: Duration = Duration::from_secs(60);
 
-/// It has a build folder of its own: two copies of a tree must not share one.
+/// Without a fault, a test runs all of its cases.
+const WITHOUT_FAULT_MAX: Duration = Duration::from_secs(300);
+
 pub(super) struct Tree {
-    pub(super) folder: PathBuf,
-    target: PathBuf,
+    artifacts: Artifacts,
+}
+
+fn folder(name: &str) -> PathBuf {
+    run::target_dir().join("mutants").join(name)
 }
 
 impl Tree {
-    pub(super) fn copy(root: &Path, scratch: &Path) -> Result<Self, Failure> {
-        let tree = Self { folder: scratch.join("tree"), target: scratch.join("target") };
-        if tree.folder.exists() {
-            std::fs::remove_dir_all(&tree.folder).map_err(|error| Failure::file(&tree.folder, &error))?;
+    /// Copies the sources, puts in the switches, and builds the tests of these faults with the profile of all tests.
+    pub(super) fn build(faults: &[&Fault]) -> Result<Self, Failure> {
+        let tree = folder("tree");
+        if tree.exists() {
+            std::fs::remove_dir_all(&tree).map_err(|error| Failure::file(&tree, &error))?;
         }
-        run::copy_sources(root, &tree.folder)?;
-        Ok(tree)
+        run::copy_sources(&run::root(), &tree)?;
+        for file in BTreeSet::from_iter(faults.iter().map(|fault| &fault.file)) {
+            let own = Vec::from_iter(faults.iter().copied().filter(|fault| fault.file == *file));
+            run::write(&tree.join(file), &switch::with_switches(&run::read(&tree.join(file))?, &own)?)?;
+        }
+        let mut command = run::cargo(["test", "--locked", "--all-features", "--no-run"]);
+        command.args(BTreeSet::from_iter(faults.iter().flat_map(|fault| selection(&fault.test))));
+        // Faults leave code unused. Two copies of a tree must not share a build folder.
+        command.env("RUSTFLAGS", "-Awarnings").env("CARGO_TARGET_DIR", folder("target")).current_dir(&tree);
+        println!("This compiles all faults at once. For the whole list, it takes about ten minutes on two cores.");
+        run::run(&mut command)?;
+        Ok(Self { artifacts: Artifacts::of(&mut command)? })
     }
 
-    /// Builds the test's program, or for a test in Node the relay. An error means that the code does not compile.
-    pub(super) fn build(&self, test: &NamedTest) -> Result<PathBuf, Failure> {
-        // Cargo builds the relay for each program in `tests/`, and this one is small.
-        let (package, target) = if test.is_in_node() { ("crdt-sync", "wire") } else { (&*test.package, &*test.target) };
-        let mut command =
-            run::cargo(["test", "--locked", "--all-features", "--no-run", "--color=never", "--message-format=short"]);
-        command.arg(if target == "lib" { "--lib".to_owned() } else { format!("--test={target}") });
-        // Most tests run for a moment, so the optimiser would take more time than it saves.
-        command.envs([("CARGO_PROFILE_TEST_OPT_LEVEL", "0"), ("CARGO_INCREMENTAL", "1")]);
-        command.current_dir(self.folder.join(package)).env("CARGO_TARGET_DIR", &self.target).stdin(Stdio::null());
-        let output = command.output().map_err(|error| run::could_not_start(&command, &error))?;
-        let said = String::from_utf8_lossy(&output.stderr);
-        if !output.status.success() {
-            let errors =
-                Vec::from_iter(said.lines().filter(|line| line.starts_with("error") || line.contains(": error")));
-            return Err(Failure::new(format!("does not compile:\n{}", errors.join("\n"))));
-        }
-        if test.is_in_node() {
-            return Ok(self.target.join("debug/crdt-relay"));
-        }
-        let program = executable(&said).ok_or_else(|| Failure::new("cargo did not name the test program"))?;
-        Ok(self.folder.join(package).join(program))
-    }
-
-    /// Runs one test, with the switch of this fault on. Its output stays in a file.
-    pub(super) fn run(&self, built: &Path, test: &NamedTest, fault: &str) -> Result<Color, Failure> {
-        let name = if fault.is_empty() { &test.name } else { fault };
-        let log =
-            self.target.join(format!("{:.200}.log", name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-")));
+    /// Runs one test, with the switch of a fault on or with none. Its output stays in a file.
+    pub(super) fn run(&self, test: &NamedTest, fault: Option<&str>) -> Result<Color, Failure> {
+        let name = fault.map_or_else(|| test.to_string(), String::from);
+        let log = folder("logs").join(format!("{:.200}.log", name.replace(|c: char| !c.is_ascii_alphanumeric(), "-")));
+        run::write(&log, "")?;
         let file = std::fs::File::create(&log).map_err(|error| Failure::file(&log, &error))?;
-        let mut command = self.command(built, test);
-        command.env(switch::VARIABLE, fault).stdin(Stdio::null()).stdout(file).stderr(Stdio::null());
-        let mut child = command.spawn().map_err(|error| run::could_not_start(&command, &error))?;
-        let deadline = Instant::now() + Duration::from_secs(TEST_SECONDS_MAX);
-        while matches!(child.try_wait(), Ok(None)) {
-            if Instant::now() > deadline {
-                watchdog::kill_tree(&child.id().to_string());
-                let _ = child.wait();
-                return Err(Failure::new(format!("{test} did not end within {TEST_SECONDS_MAX} s")));
-            }
-            std::thread::sleep(Duration::from_millis(10));
-        }
+        let mut command = self.command(test)?;
+        command.env(switch::VARIABLE, fault.unwrap_or_default()).stdout(file).stderr(std::process::Stdio::null());
+        let limit = if fault.is_some() { WITH_FAULT_MAX } else { WITHOUT_FAULT_MAX };
+        deadline::within(limit, || run::finish(&mut command))?;
         let color = if test.is_in_node() { color_in_node } else { color_of };
         color(&run::read(&log)?, &test.name)
             .ok_or_else(|| Failure::new(format!("{test} has no verdict in {}", log.display())))
     }
 
-    fn command(&self, built: &Path, test: &NamedTest) -> Command {
+    fn command(&self, test: &NamedTest) -> Result<Command, Failure> {
         if test.is_in_node() {
             let mut node =
                 wasm::node(&["--experimental-websocket", "--test", "--test-reporter=tap", "--test-name-pattern"]);
-            node.arg(&test.name).arg(format!("test/{}", test.target)).env("RELAY", built).env("SHORT", "1");
-            return node;
+            node.arg(&test.name).arg(format!("test/{}", test.target));
+            node.env("RELAY", folder("target/debug/crdt-relay")).env("SHORT", "1");
+            return Ok(node);
         }
-        let (mut program, package) = (Command::new(built), self.folder.join(&test.package));
-        program
-            .args(["--exact", &test.name, "--include-ignored"])
-            .current_dir(&package)
-            .env("CARGO_MANIFEST_DIR", package);
-        program.envs(crate::test::COUNTS);
-        program
+        let program = self.artifacts.test_program(&test.package, &test.target);
+        let mut command = Command::new(program.ok_or_else(|| Failure::new(format!("{test} was not built")))?);
+        let package = folder("tree").join(&test.package);
+        command.args(["--exact", &test.name, "--include-ignored"]).envs(nextest::COUNTS);
+        command.current_dir(&package).env("CARGO_MANIFEST_DIR", package);
+        Ok(command)
     }
+}
+
+/// The options of cargo that build a test's program, or for a test in Node the relay.
+fn selection(test: &NamedTest) -> [String; 2] {
+    // Cargo builds the relay for each program in `tests/`, and this one is small.
+    let (package, target) =
+        if test.is_in_node() { ("crdt-sync".into(), "wire") } else { (test.package_name(), &*test.target) };
+    [format!("--package={package}"), if target == "lib" { "--lib".into() } else { format!("--test={target}") }]
 }

@@ -1,40 +1,18 @@
-//! Programs that must not compile, and what the compiler must say to that.
+//! Judges the compiler's answer to a program that must not compile.
 
-use super::rust_files;
-use crate::run::{self, Failure};
-use std::path::Path;
-
-/// What marks the words that the compiler must use, at the top of a misuse.
+/// Marks the words that the compiler must use, at the top of a misuse.
 const SAYS: &str = "// says: ";
 
-/// A program that must not compile.
-pub(super) struct Misuse {
-    pub(super) name: String,
-    pub(super) program: String,
-}
-
-impl Misuse {
-    /// The words asked for that are not in what the compiler said, spaces and line breaks aside.
-    pub(super) fn unsaid<'m>(&'m self, said: &str) -> impl Iterator<Item = &'m str> {
-        let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-        let said = words(said);
-        let wanted = self.program.lines().map_while(|line| line.strip_prefix(SAYS));
-        wanted.filter(move |line| !said.contains(&words(line)))
+/// Fails unless the compiler refused the program with all the words that it asks for, spaces and line breaks aside.
+pub(super) fn judge(program: &str, refusal: Option<&str>) -> Result<(), String> {
+    if !program.starts_with(SAYS) {
+        return Err(format!("does not begin with {SAYS:?}"));
     }
-}
-
-/// All misuses of a folder.
-pub(super) fn misuses(folder: &Path) -> Result<Vec<Misuse>, Failure> {
-    let mut misuses = Vec::new();
-    for path in rust_files(folder)? {
-        let program = run::read(&path)?;
-        if !program.starts_with(SAYS) {
-            return Err(Failure::new(format!("{} does not begin with {SAYS:?}", path.display())));
-        }
-        let name = path.file_stem().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-        misuses.push(Misuse { name, program });
-    }
-    Ok(misuses)
+    let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+    let said = words(refusal.ok_or("compiles")?);
+    let wanted = program.lines().map_while(|line| line.strip_prefix(SAYS));
+    let unsaid = Vec::from_iter(wanted.filter(|line| !said.contains(&words(line))));
+    if unsaid.is_empty() { Ok(()) } else { Err(format!("is refused without the words {unsaid:?}")) }
 }
 
 #[cfg(test)]
@@ -42,9 +20,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_that_the_compiler_does_not_use_are_found() {
+    fn only_a_refusal_with_all_the_words_passes() {
         let program = "// says: not a store\n// says: use a register\nfn main() {}\n// says: no more\n";
-        let misuse = Misuse { name: "m".into(), program: program.into() };
-        assert_eq!(misuse.unsaid("error: not a\n  store").collect::<Vec<_>>(), ["use a register"]);
+        assert_eq!(judge(program, Some("not a\n  store: use a register")), Ok(()));
+        assert!(judge(program, Some("error: not a\n  store")).unwrap_err().ends_with("[\"use a register\"]"));
+        assert_eq!(judge(program, None), Err("compiles".into()));
     }
 }

@@ -10,7 +10,7 @@ use crate::steps::Verdict;
 /// Fails if a line of a release is gone, unless the file `RELEASE.changed.txt` lists it with its reason. A line with `+`
 /// there is what has replaced one, and must not go either.
 pub(crate) fn check() -> Result<Verdict, Failure> {
-    let today = run::output(crate::builds::apart(&mut lister(&run::root())?))?;
+    let today = run::output(&mut lister(&run::root())?)?;
     let mut breaks = Vec::new();
     for release in super::releases()? {
         let released = run::read(&file(&release, "txt"))?;
