@@ -34,7 +34,7 @@ path = {main}
 
 [dependencies]
 crdt-core = {{ path = {core}, features = ["serde"] }}
-crdt-sync = {{ path = {sync}, features = ["relay", "feed", "engine"] }}
+crdt-sync = {{ path = {sync}, features = ["relay", "documents", "feed", "engine"] }}
 futures-util = {{ version = "0.3", default-features = false }}
 miniz_oxide = "0.8"
 serde_json = "1"

@@ -6,11 +6,15 @@
 #[path = "../common.rs"]
 mod common;
 mod data;
+mod documents;
 #[path = "../logs.rs"]
 mod logs;
+mod migrations;
 mod nodes;
 mod notebook;
+mod packed;
 mod replicas;
+mod whole;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,9 +30,13 @@ async fn main() {
     data::write();
     replicas::write();
     notebook::write();
+    whole::write();
+    migrations::write();
+    packed::write();
     settings(checkout);
     relay().await;
     nodes::write().await;
+    documents::write().await;
     // The release's own tests prove that it writes these: a frame of every kind.
     for (link, _) in common::LINKS {
         fs::copy(checkout.join(format!("crdt-sync/tests/golden/{link}.v1.txt")), format!("{link}.kinds")).unwrap();
