@@ -82,8 +82,8 @@ function grownOf(few, many, factor) {
   return lines.flatMap(([line, isFine]) => (isFine ? [] : line));
 }
 
-/** Presses keys in one of two editors, and counts what each costs there and in the other. The first one only warms up. */
-async function costsOfKeys(place, fill, keys) {
+/** Presses keys in one of two editors, and counts what each costs there and in the other. Other keys warm up before. */
+async function costsOfKeys(place, fill, keys, warmUps = Object.values(keys).slice(0, 1)) {
   // Not before the meter has started its wasm.
   const [{ editor, replica }, { schema: usual }, { blocksOf }] = await Promise.all([import("./rich/editor.mjs"), import("./rich/pairs.mjs"), import("crdt-wasm/prosemirror-rich")]);
   const nodes = usual.spec.nodes.addToEnd("note", { inline: true, group: "inline", content: "text*" });
@@ -93,9 +93,10 @@ async function costsOfKeys(place, fill, keys) {
   const [here, there] = await Promise.all([1, 2].map((id) => editor(replica(id, base), schema)));
   const [{ doc }, sent, counts] = [here.state, [], new Map()];
   // ProseMirror goes through the children of a block whenever it is to cut, compare or search them.
-  const withProseMirror = doc.lastChild.childCount < 10;
+  const isNarrow = (node) => node.childCount < 10 && (node.isTextblock || node.isLeaf || isNarrow(node.lastChild));
+  const withProseMirror = isNarrow(doc.lastChild);
   here.doc.onDelta((delta) => sent.push(delta));
-  for (const [key, press] of [Object.entries(keys)[0], ...Object.entries(keys)]) {
+  for (const [key, press] of [...warmUps.map((press) => [Object.keys(keys)[0], press]), ...Object.entries(keys)]) {
     takeBlocks();
     takeInstructions();
     for (const [where, act] of [["here", () => here.dispatch(press(here.state.tr, doc))], ["there", () => there.doc.merge(sent.pop())]]) {
@@ -131,6 +132,8 @@ test("a key in an editor costs as much in a long block as in a short one, here a
   const switched = (count) => (body) => times(count, (nth) => body.insert(body.length, "some words ", { strong: nth % 2 ? true : null }));
   const letters = { letter: middle.letter, backspace: middle.backspace };
   const around = (part) => (count) => block("", [part, ...words(count), part]);
+  // An item begins with a paragraph, so the editor shows one.
+  const headingInItem = (count) => (body) => body.assign([{ attrs: { type: "heading" }, content: "title" }, { attrs: { type: "heading", path: [["bullet_list", "new"], ["list_item", "new"]] }, content: words(count) }]);
   const PLACES = {
     paragraph: [(count) => block("", [...words(1), { text: "One line of a long paragraph goes on. ".repeat(count) }]), middle],
     "code block": [(count) => block("code_block", "total = total + price(item, count);\u2028".repeat(count)), middle],
@@ -144,9 +147,14 @@ test("a key in an editor costs as much in a long block as in a short one, here a
     "between footnotes": [around(NOTE), letters],
     "repaired: an unknown embed": [around({ embed: { type: "unknown" } }), middle],
     "repaired: a return": [around({ text: "a\rb" }), middle],
+    "repaired: an unknown type": [(count) => block("unknown", words(count)), middle],
+    // The first key stores the repair at the block's start, and the second one walks from there.
+    "repaired: a type": [headingInItem, letters, [middle.letter, middle.letter]],
   };
   const grown = [];
-  for (const [place, [fill, keys]] of Object.entries(PLACES)) grown.push(...grownOf(await costsOfKeys(place, fill(100), keys), await costsOfKeys(place, fill(1_000), keys), FLAT));
+  for (const [place, [fill, ...keys]] of Object.entries(PLACES)) grown.push(...grownOf(await costsOfKeys(place, fill(100), ...keys), await costsOfKeys(place, fill(1_000), ...keys), FLAT));
+  const storesRepair = (count) => costsOfKeys("repaired: a type, first key", headingInItem(count), { letter: middle.letter }, [(tr) => tr.insertText("x", 2)]);
+  grown.push(...grownOf(await storesRepair(100), await storesRepair(1_000), LINEAR));
   assert.deepEqual(grown, []);
 });
 
