@@ -112,7 +112,10 @@ impl ConflictWatch {
     #[doc(hidden)]
     #[must_use]
     pub fn before<S: DotStore>(state: &Causal<S>, delta: &Delta<S>) -> (Causal<S>, DotSet) {
-        (part_of(&state.held, &state.moves_of(delta).removed), delta.own().difference(&state.seen))
+        let mut fresh = delta.own().difference(&state.seen);
+        // A repair lists the dot of a removal as retired, and that dot names the remover.
+        fresh.union_with(&delta.retired().difference(&state.seen));
+        (part_of(&state.held, &state.moves_of(delta).removed), fresh)
     }
 
     /// The second half.

@@ -63,3 +63,27 @@ hidden_laws! {
     in_lww_maps: LwwMap<String, i64>;
     in_remove_wins_sets: RwSet<String>;
 }
+
+/// A repair has no delta for each edit: it sends the live entries, and retires all other dots.
+#[test]
+fn a_repair_names_the_remover_and_never_another_writer() {
+    use crdt_core::{Causal, Delta, Dot, DotSet, ReplicaId, Writer};
+
+    let [mut ada, mut bob, mut carol] = [1, 2, 3].map(|id| Writer::new(ReplicaId::from_u128(id)));
+    let mut here = Causal::<WholeMap<String, Text>>::new();
+    let _ = here.edit(&mut ada, |notes| ["monday", "friday"].map(|day| notes.insert(day).push("Call")));
+    let mut there = here.clone();
+    let _ = here.edit(&mut ada, |notes| notes.at("monday").unwrap().push("!"));
+    let (removal, _) = there.edit(&mut bob, |notes| notes.remove("monday"));
+    let mut retired = removal.retired().clone();
+    retired.union_with(removal.own());
+    let mut repair = Delta::retiring(DotSet::new(), retired);
+    let removers = |delta: &Delta<_>| {
+        let mut watch = ConflictWatch::new(<WholeMap<String, Text> as crdt_core::DotStore>::plain_shape());
+        Vec::from_iter(watch.merge(&mut here.clone(), delta).iter().map(|conflict| conflict.winner.map(Dot::replica)))
+    };
+    assert_eq!(removers(&repair), [Some(ReplicaId::from_u128(2))]);
+
+    repair.merge(there.edit(&mut carol, |notes| notes.at("friday").unwrap().push("?")).0);
+    assert_eq!(removers(&repair), [None], "with edits of two writers, the remover is not known");
+}

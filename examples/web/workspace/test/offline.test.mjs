@@ -77,8 +77,7 @@ test("the workspace is local-first", async (context) => {
     await ada.synced();
     await ada.page.reload();
     await eventually(async () => {
-      // The data names no remover. Who it was is known only if the removal arrives with no edits of others.
-      const said = (await ada.texts(".overruled li > p")).map((words) => words.replace("somebody deleted", "Bob deleted")).sort();
+      const said = (await ada.texts(".overruled li > p")).sort();
       const expected = [
         "Roadmap: You moved “Test on phones” to position 2 in “Done”, and a move by Bob overruled that.",
         "Roadmap: You wrote “For 80 guests” in something that Bob deleted.",
