@@ -142,6 +142,7 @@ macro_rules! faulty {
 
 #[cfg(feature = "drive")]
 pub mod drive;
+mod model;
 #[cfg(feature = "relay")]
 pub mod relay;
 #[doc(hidden)]

@@ -39,8 +39,9 @@ use core::time::Duration;
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
+use crdt_core::{Dot, DotSet, DotStore};
 
+use crate::model::{DataType, DeltaOf, Model, StateOf, StateOps as _, data_type};
 use crate::sketch::LiveSketch;
 use crate::terms::few::Few;
 use crate::terms::{Config, Now, PeerId, Plan, RepairTier, Steady, Transfer};
@@ -67,9 +68,9 @@ pub trait LogIndex {
 }
 
 /// The replica, as a repair sees it at one moment. The open record must be closed.
-pub struct View<'a, S: DotStore> {
+pub struct View<'a, S: Model, C: ?Sized + StateOf<Model = S> = <S as Model>::State> {
     /// Its state.
-    pub state: &'a Causal<S>,
+    pub state: &'a C,
     /// The dots of the records that were applied.
     pub received: &'a DotSet,
     /// The newest of those dots in causal order.
@@ -96,7 +97,7 @@ pub struct View<'a, S: DotStore> {
 
 /// An action that a repair asks its replica for. Carry actions out in order.
 #[derive(Debug)]
-pub enum RepairAction<S: DotStore> {
+pub enum RepairAction<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     /// Send this message once everything that it mentions is durable.
     Send(PeerId, Message<S>),
     /// Push the records that these dots lie in, out of the log, and then send the message.
@@ -116,7 +117,7 @@ pub enum RepairAction<S: DotStore> {
         /// The repair that is committed.
         repair: RepairId,
         /// The entries and removals that this replica lacks.
-        delta: Delta<S>,
+        delta: D,
         /// The dots that the peer has received.
         received: DotSet,
         /// The newest of those dots in causal order.
@@ -175,7 +176,7 @@ const BRINGS_BYTES: usize = 4_096;
 /// Hello when its turn comes. Every second slot goes to the newest link, so that a crowd of idle peers does not delay a newcomer
 /// for long. The others go to the peer that has waited longest, so that a steady flow of new links shuts nobody out.
 #[derive(Clone, Debug)]
-pub struct Repairs<S: DotStore> {
+pub struct Repairs<S: Model> {
     open: Few<PeerId, Exchange<S>>,
     /// Peers that asked or answered while all slots were taken, in the order in which they came.
     waiting: Vec<PeerId>,
@@ -207,6 +208,12 @@ impl<S: DotStore> Repairs<S> {
     /// Starts without repairs. The seed makes names of repairs differ from a peer's, and keys hash tables.
     #[must_use]
     pub fn new(seed: u64) -> Self {
+        Self::of(data_type::<S, S>(), seed)
+    }
+}
+
+impl<S: Model> Repairs<S> {
+    pub(crate) fn of(data: DataType<S>, seed: u64) -> Self {
         Self {
             open: Few::new(),
             waiting: Vec::new(),
@@ -214,7 +221,7 @@ impl<S: DotStore> Repairs<S> {
             favours_oldest: false,
             look_at: None,
             links: Few::new(),
-            staged: Staged::new(seed),
+            staged: Staged::new(data, seed),
             names: (seed ^ seed >> 32).wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 50,
             content_told: None,
             content: None,
@@ -572,7 +579,7 @@ impl<S: DotStore> Repairs<S> {
             self.staged.save(view, out);
             true
         } else {
-            let (entries, bytes) = exchange.into_entries();
+            let (entries, bytes) = exchange.into_entries(view.state.data_type());
             self.staged.keep(entries, bytes, view, out)
         };
         out.push(RepairAction::Ended { peer, tier: None });
@@ -694,7 +701,7 @@ impl<S: DotStore> Repairs<S> {
 }
 
 /// What one step of one exchange works with.
-struct Work<'w, 'v, S: DotStore> {
+struct Work<'w, 'v, S: Model> {
     peer: PeerId,
     view: &'w View<'v, S>,
     out: &'w mut Vec<RepairAction<S>>,
@@ -703,7 +710,7 @@ struct Work<'w, 'v, S: DotStore> {
     content: &'w mut Option<Content>,
 }
 
-impl<S: DotStore> Work<'_, '_, S> {
+impl<S: Model> Work<'_, '_, S> {
     fn send(&mut self, message: Message<S>) {
         self.out.push(RepairAction::Send(self.peer, message));
     }

@@ -39,7 +39,7 @@ pub(crate) use voting::{Alone, Mandate};
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use self::calls::Calls;
 use self::delivery::Delivery;
@@ -52,6 +52,7 @@ use self::rescue::Rescue;
 use self::rights::Rights;
 use self::roster::Roster;
 use self::voting::Voting;
+use crate::model::Model;
 use crate::storage::{Fetch, Persist};
 use crate::terms::schedule::Draw;
 use crate::terms::{Config, Event, PeerId};
@@ -77,9 +78,9 @@ use crate::wire::Stats;
 ///
 /// **Cost.** An edit is written to disk once and sent about once to each peer. When two replicas meet, they exchange
 /// data in proportion to what differs. A silent peer costs nothing.
-pub struct Replica<S: DotStore> {
+pub struct Replica<S: Model> {
     config: Config,
-    state: Causal<S>,
+    state: Box<S::State>,
     roster: Roster,
     identity: Identity,
     journal: Journal<S>,
@@ -98,17 +99,11 @@ pub struct Replica<S: DotStore> {
     stats: Stats,
 }
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// The id under which this replica writes at the moment.
     #[must_use]
     pub fn id(&self) -> ReplicaId {
         self.identity.id()
-    }
-
-    /// The current data, including own edits that are not durable yet.
-    #[must_use]
-    pub fn state(&self) -> &Causal<S> {
-        &self.state
     }
 
     /// The dots of all edits that were applied here, including own edits that are not durable yet.
@@ -171,6 +166,20 @@ impl<S: DotStore> Replica<S> {
     #[must_use]
     pub fn config(&self) -> &Config {
         &self.config
+    }
+
+    /// The state, whatever the model is.
+    pub(crate) fn model_state(&self) -> &S::State {
+        &self.state
+    }
+
+    /// The state as the type with which the replica was opened.
+    #[cfg(any(feature = "drive", feature = "sim"))]
+    pub(crate) fn data<D: crdt_core::DotStore>(&self) -> &crdt_core::Causal<D>
+    where
+        S: crate::model::Holds<D>,
+    {
+        S::as_state(&self.state)
     }
 
     pub(crate) fn is_sequenced(&self) -> bool {

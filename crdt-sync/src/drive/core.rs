@@ -10,6 +10,7 @@ pub(crate) mod disk;
 mod events;
 #[cfg(feature = "websocket")]
 pub(crate) mod home;
+mod inputs;
 pub(crate) mod later;
 pub(crate) mod link;
 mod links;
@@ -26,7 +27,6 @@ pub(crate) mod store;
 mod tell;
 #[cfg(test)]
 mod tests;
-mod typed;
 pub(crate) mod wall;
 pub(crate) mod watch;
 pub(crate) mod workers;
@@ -51,7 +51,6 @@ use self::pool::Jobs;
 pub(crate) use self::store::Durable;
 use self::watch::Watch;
 use self::workers::Workers;
-use crate::replica::Replica;
 use crate::terms::NodeError;
 use crate::terms::{Durability, Event, Limits, Now, PeerId, Steady, Ticket};
 
@@ -60,10 +59,7 @@ pub trait Data: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync +
 
 impl<S: DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync + 'static> Data for S {}
 
-/// A driver that knows the type of its data. A pointer to it coerces to a pointer to a plain [`Driver`].
-pub(crate) type Core<S> = Driver<Replica<S>>;
-
-pub(crate) struct Driver<R: ?Sized = dyn AnyReplica> {
+pub(crate) struct Driver {
     /// The thread that holds the lock, as `lock.rs` names it; 0 for none.
     holder: AtomicUsize,
     /// It is set under the lock, and can be read without.
@@ -84,10 +80,10 @@ pub(crate) struct Driver<R: ?Sized = dyn AnyReplica> {
     workers: Jobs,
     shares_workers: bool,
     mailbox: Watch<Mailbox>,
-    machine: Mutex<Machine<R>>,
+    machine: Mutex<Machine>,
 }
 
-struct Machine<R: ?Sized = dyn AnyReplica> {
+struct Machine {
     links: BTreeMap<PeerId, Outgoing>,
     /// Who said last that it is there.
     ends: BTreeMap<PeerId, ReplicaId>,
@@ -112,11 +108,11 @@ struct Machine<R: ?Sized = dyn AnyReplica> {
     /// What it had done when that was last told.
     #[cfg(feature = "tracing")]
     told: crate::wire::Stats,
-    replica: R,
+    replica: AnyReplica,
 }
 
-impl<S: Data> Core<S> {
-    pub(crate) fn new(replica: Replica<S>, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
+impl Driver {
+    pub(crate) fn new(replica: AnyReplica, started: Instant, storage: Box<dyn Store>, workers: &Workers) -> Arc<Self> {
         // Without a disk nothing is waited for, and no ticket is ever said to be durable.
         let has_disk = replica.config().durability != Durability::Memory;
         let ticket = if has_disk { Ticket(0) } else { Ticket(u64::MAX) };
@@ -156,9 +152,7 @@ impl<S: Data> Core<S> {
             mailbox: Watch::default(),
         })
     }
-}
 
-impl Driver {
     /// One input, then everything that comes out of it.
     fn input<R>(&self, f: impl FnOnce(&mut Machine, Now) -> R) -> R {
         let machine = &mut *self.lock();
@@ -210,11 +204,6 @@ impl Driver {
             due.into_iter().chain(machine.meter.due()).min()
         };
         self.set_clock(&mut machine.clock, due);
-    }
-
-    /// Looks at the replica, whatever its data is.
-    pub(crate) fn look<R>(&self, f: impl FnOnce(&dyn AnyReplica) -> R) -> R {
-        f(&self.lock().replica)
     }
 
     /// A call that is answered at this time.

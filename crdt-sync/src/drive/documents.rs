@@ -19,8 +19,10 @@ mod status;
 mod storage;
 mod versions;
 
+use std::any::Any;
 use std::fmt;
 use std::path::Path;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -73,6 +75,10 @@ impl Documents {
     /// # Errors
     /// [`Busy`](ErrorKind::Busy) if another `Documents` has the folder, and else those of the store.
     pub fn new(folder: impl AsRef<Path>, server: impl Into<Option<Endpoint>>) -> Result<Self, Error> {
+        Self::start(folder.as_ref(), server.into())
+    }
+
+    fn start(folder: &Path, server: Option<Endpoint>) -> Result<Self, Error> {
         let mut builder = Builder::new_multi_thread();
         let runtime = builder
             .worker_threads(1)
@@ -80,7 +86,7 @@ impl Documents {
             .thread_name("crdt-sync documents")
             .enable_all()
             .build()?;
-        match Registry::open(folder.as_ref(), server.into(), runtime.handle().clone()) {
+        match Registry::open(folder, server, runtime.handle().clone()) {
             Ok(registry) => {
                 runtime.spawn(sender::run(Arc::clone(&registry)));
                 Ok(Self(Arc::new(Owner { registry, runtime: Some(runtime) })))
@@ -210,15 +216,23 @@ impl Documents {
 
     /// Runs what blocks on a thread of its own.
     fn spawn<T: Send + 'static>(&self, work: impl FnOnce(&Self) -> Result<T, Error> + Send + 'static) -> Promise<T> {
+        downcast(self.spawn_boxed(Box::new(|documents| Ok(Box::new(work(documents)?)))))
+    }
+
+    fn run<T: Send + 'static>(&self, work: impl Future<Output = Result<T, Error>> + Send + 'static) -> Promise<T> {
+        downcast(self.run_boxed(Box::pin(async { Ok(Box::new(work.await?) as _) })))
+    }
+
+    fn spawn_boxed(&self, work: Box<BlockingWork>) -> Promise<Boxed> {
         let this = self.clone();
         self.join(self.registry().runtime.spawn_blocking(move || work(&this)))
     }
 
-    fn run<T: Send + 'static>(&self, work: impl Future<Output = Result<T, Error>> + Send + 'static) -> Promise<T> {
+    fn run_boxed(&self, work: Pin<Box<dyn Future<Output = Result<Boxed, Error>> + Send>>) -> Promise<Boxed> {
         self.join(self.registry().runtime.spawn(work))
     }
 
-    fn join<T: Send + 'static>(&self, task: tokio::task::JoinHandle<Result<T, Error>>) -> Promise<T> {
+    fn join(&self, task: tokio::task::JoinHandle<Result<Boxed, Error>>) -> Promise<Boxed> {
         let this = self.clone();
         // A caller who blocks inside a task of tokio would never get that task's budget back.
         Later::new(tokio::task::unconstrained(async move {
@@ -226,6 +240,14 @@ impl Documents {
             task.await.unwrap_or_else(|failed| std::panic::resume_unwind(failed.into_panic()))
         }))
     }
+}
+
+/// The result of a task. With a type of its own, each task would compile the machinery of the runtime again.
+type Boxed = Box<dyn Any + Send>;
+type BlockingWork = dyn FnOnce(&Documents) -> Result<Boxed, Error> + Send;
+
+fn downcast<T: 'static>(task: Promise<Boxed>) -> Promise<T> {
+    Later::new(async { Ok(*task.await?.downcast().expect("the task has boxed a T")) })
 }
 
 impl Drop for Owner {

@@ -52,9 +52,11 @@ use self::rider::Rider;
 use self::status::Report;
 pub use self::status::Status;
 use crate::drive::core::Data;
-use crate::drive::net::hint::{self, HintError};
+use crate::drive::core::any::AnyReplica;
+use crate::drive::net::hint::{AnyHint, HintError};
 use crate::drive::net::tcp::Service;
 use crate::drive::node::Node;
+use crate::drive::node::shared::Shared;
 
 /// Connects a node to an engine, until the result is dropped or the node is closed.
 ///
@@ -66,12 +68,16 @@ use crate::drive::node::Node;
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn ride<S: Data>(node: &Node<S>, engine: impl Engine, ride: Ride) -> Result<Riding, HintError> {
-    let hint = hint::open_by(node, wire::room(engine.message_bytes_max()), crate::replica::Replica::log_up)?;
-    let report = Report::new(node.core.read(|replica| replica.config().scope));
-    let riding = Rider::new(hint, Box::new(engine), ride, report.clone()).run();
+    start(&node.core, Box::new(engine), ride)
+}
+
+fn start(core: &Arc<Shared>, engine: Box<dyn Engine>, ride: Ride) -> Result<Riding, HintError> {
+    let hint = AnyHint::open_by(core, wire::room(engine.message_bytes_max()), AnyReplica::log_up)?;
+    let report = Report::new(core.read(|replica| replica.config().scope));
+    let riding = Rider::new(hint, engine, ride, report.clone()).run();
     #[cfg(feature = "relay")]
     let riding = crate::drive::core::aside::task(riding);
-    let core = Arc::clone(&node.core);
+    let core = Arc::clone(core);
     let received = Box::new(move || core.read(|replica| replica.received().clone()));
     Ok(Riding { report, received, _task: Service::spawn(riding) })
 }

@@ -1,6 +1,7 @@
 //! The node: a replica with its store, clock and links.
 
 pub(crate) mod acking;
+pub(crate) mod any;
 pub(crate) mod backup;
 mod carry;
 pub(crate) mod commit;
@@ -20,11 +21,12 @@ mod until;
 pub(crate) mod voters;
 pub(crate) mod wishes;
 
+use std::cell::Cell;
+use std::convert::Infallible;
 use std::future::Future;
 use std::marker::PhantomData;
-use std::path::Path;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -32,13 +34,15 @@ use crdt_core::plain::Shape;
 use crdt_core::{Causal, Conflict, DotSet, Migration, ReplicaId, Timestamp};
 
 use self::acking::Home;
+use self::any::{AnyNode, Threads};
 use self::shared::Shared;
-use crate::drive::core::disk::{Plain, Store};
-use crate::drive::core::random::{fresh_id, fresh_seed};
+use crate::drive::core::any::{AnyEditor, AnyReplica};
+use crate::drive::core::disk::Plain;
 use crate::drive::core::watch::Watch;
 use crate::drive::core::workers::Workers;
-use crate::drive::core::{Core, Data, Driver, Durable, Events, now_since};
-use crate::replica::{Health, Replica};
+use crate::drive::core::{Data, Durable, Events};
+use crate::model::{Erased, Holds as _, data_type, with_editor};
+use crate::replica::Health;
 use crate::storage::Storage;
 use crate::terms::{Config, Event, NodeError, StorageError, Ticket};
 use crate::wire::Stats;
@@ -65,8 +69,9 @@ use crate::wire::Stats;
 /// # Ok::<(), crdt_sync::drive::NodeError>(())
 /// ```
 pub struct Node<S: Data> {
-    pub(crate) core: Arc<Shared<S>>,
+    pub(crate) core: Arc<Shared>,
     threads: Arc<Threads>,
+    data: PhantomData<fn() -> S>,
 }
 
 // An edit whose closure panics is undone, so a panic leaves a node as it was.
@@ -75,42 +80,13 @@ impl<S: Data> std::panic::RefUnwindSafe for Node<S> {}
 
 impl<S: Data> Clone for Node<S> {
     fn clone(&self) -> Self {
-        Self { core: Arc::clone(&self.core), threads: Arc::clone(&self.threads) }
+        Self { core: Arc::clone(&self.core), threads: Arc::clone(&self.threads), data: PhantomData }
     }
 }
 
 impl<S: Data> std::fmt::Debug for Node<S> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Node").field("id", &self.id()).finish_non_exhaustive()
-    }
-}
-
-/// Stops the node when the last handle goes.
-struct Threads {
-    core: Arc<Driver>,
-    workers: Mutex<Option<Workers>>,
-}
-
-impl Threads {
-    fn stop(&self) {
-        self.core.flush();
-        self.core.stop();
-    }
-
-    /// Waits until the store is free for the next one who opens it.
-    fn end(&self) {
-        self.stop();
-        let workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner).take();
-        // One of those threads might wait for itself.
-        if workers.as_ref().is_some_and(|workers| !workers.have_this_thread()) {
-            self.core.disk.wait_released();
-        }
-    }
-}
-
-impl Drop for Threads {
-    fn drop(&mut self) {
-        self.end();
     }
 }
 
@@ -132,21 +108,7 @@ impl<S: Data> Node<S> {
         storage: impl Storage + Send + 'static,
         config: Config,
     ) -> Result<Self, NodeError> {
-        Self::start(workers, Box::new(Plain(storage)), config)
-    }
-
-    pub(crate) fn start(workers: &Workers, mut storage: Box<dyn Store>, config: Config) -> Result<Self, NodeError> {
-        let loaded = storage.settled().load()?;
-        let started = Instant::now();
-        let opened = Replica::open(loaded, config, fresh_id(), fresh_seed(), now_since(started));
-        let mut replica =
-            opened.map_err(|error| NodeError::Open { store: storage.settled().path().map(Path::to_owned), error })?;
-        let lendable = replica.config().limits.lent_ids_max;
-        replica.offer_ids(std::iter::repeat_with(fresh_id).take(lendable));
-        let core = Arc::new(Shared::new(Core::new(replica, started, storage, workers)));
-        let threads = Arc::new(Threads { core: core.driver(), workers: Mutex::new(Some(workers.clone())) });
-        core.urge();
-        Ok(Self { core, threads })
+        AnyNode::start(data_type::<S, _>(), workers, Box::new(Plain(storage)), config).map(AnyNode::typed)
     }
 
     /// Edits the data. The closure runs at once, and readers of this node see the edit when this method returns.
@@ -174,13 +136,8 @@ impl<S: Data> Node<S> {
     /// # Panics
     /// If the closure panics or calls this node. The data does not change, and the node remains usable.
     pub fn edit<R>(&self, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Pending<R> {
-        self.pending(self.core.edit(|replica, now, returned| {
-            replica.edit(now, |cursor| {
-                let answer = f(cursor);
-                returned.set(true);
-                answer
-            })
-        }))
+        let Ok(pending) = self.try_edit(|cursor| Ok::<_, Infallible>(f(cursor)));
+        pending
     }
 
     /// Like [`edit`](Self::edit), with a closure that may fail. If it does, its changes are undone.
@@ -191,14 +148,7 @@ impl<S: Data> Node<S> {
     /// # Panics
     /// As [`edit`](Self::edit).
     pub fn try_edit<R, E>(&self, f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>) -> Result<Pending<R>, E> {
-        let edited = self.core.edit(|replica, now, returned| {
-            replica.try_edit(now, |cursor| {
-                let answer = f(cursor);
-                returned.set(true);
-                answer
-            })
-        });
-        match edited {
+        match guarded::<S, _, _>(f, |editor, returned| self.core.apply_edit(editor, returned)) {
             Ok(Ok(done)) => Ok(self.pending(Ok(done))),
             Ok(Err(error)) => Err(error),
             Err(refused) => Ok(self.pending(Err(refused))),
@@ -206,8 +156,12 @@ impl<S: Data> Node<S> {
     }
 
     pub(crate) fn pending<R>(&self, done: Result<(R, Ticket), NodeError>) -> Pending<R> {
-        let home: Arc<dyn Home> = Arc::clone(&self.core) as _;
-        Pending { outcome: Some(done), is_urged: false, home, durable: Arc::clone(&self.core.durable) }
+        Pending {
+            outcome: Some(done),
+            is_urged: false,
+            home: self.core.home(),
+            durable: Arc::clone(&self.core.durable),
+        }
     }
 
     /// A timestamp for the next write to an [`LwwRegister`](crdt_core::LwwRegister) or [`LwwMap`](crdt_core::LwwMap).
@@ -240,7 +194,7 @@ impl<S: Data> Node<S> {
     /// # Panics
     /// If the closure panics or calls this node.
     pub fn read<R>(&self, f: impl FnOnce(&S) -> R) -> R {
-        self.core.read(|replica| f(replica.state()))
+        self.core.read(|replica| f(replica.data::<S>()))
     }
 
     /// Reads the data together with its causal history, from which you can compute digests and deltas.
@@ -248,14 +202,14 @@ impl<S: Data> Node<S> {
     /// # Panics
     /// As [`read`](Self::read).
     pub fn read_causal<R>(&self, f: impl FnOnce(&Causal<S>) -> R) -> R {
-        self.core.read(|replica| f(replica.state()))
+        self.core.read(|replica| f(replica.data::<S>()))
     }
 
     /// The replica id under which this node writes. It changes if the identity is lost. It is also a temporary one for
     /// a while after the computer was restarted; see [`take_former_id`](Self::take_former_id).
     #[must_use]
     pub fn id(&self) -> ReplicaId {
-        self.core.read(Replica::id)
+        self.core.read(AnyReplica::id)
     }
 
     /// Confirms that no older copy of the store was restored, so that the node can use its former id at once.
@@ -272,7 +226,7 @@ impl<S: Data> Node<S> {
     /// Returns the hidden edits that the data holds, and tells subscribers of later ones as [`Event::Conflicts`]. Call it before you
     /// connect or edit, as later edits sweep some away. `shape` is `S::plain_shape()`, unless the data is a `Document`.
     pub fn watch_conflicts(&self, shape: Shape) -> Vec<Conflict> {
-        self.core.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
+        self.core.watch_conflicts(shape)
     }
 
     /// Runs a [`Migration`], unless some replica has. `fill` reads the present data, and writes the new fields. Call it after
@@ -286,10 +240,7 @@ impl<S: Data> Node<S> {
         fill: impl Fn(&S, &mut S::Cursor<'_>) -> Result<(), E>,
     ) -> Result<bool, E> {
         let filled = self.read_causal(|state| Migration::named(name).run(state, |new| fill(state, new)))?;
-        Ok(self.core.with_replica(|replica, now| {
-            !filled.seen().is_subset(replica.received())
-                && replica.merge_outside(&filled.into_delta(), &DotSet::new(), now) == Ok(true)
-        }))
+        Ok(self.core.merge_migration(Erased::from_delta(filled.into_delta())))
     }
 
     /// The dots of all edits that were applied here: own edits, and those of peers.
@@ -301,21 +252,20 @@ impl<S: Data> Node<S> {
     /// Statistics since the node was opened, and its current memory use.
     #[must_use]
     pub fn stats(&self) -> Stats {
-        self.core.look(|replica| replica.stats())
+        self.core.stats()
     }
 
     /// Returns the node's health: whether it accepts edits, which peers are linked, and which voters are reachable.
     /// [`Health::is_well`] sums it up for a load balancer.
     #[must_use]
     pub fn health(&self) -> Health {
-        let now = self.core.now();
-        Health { refusal: self.core.refusal.read(|kind| *kind), ..self.core.look(|replica| replica.health(now)) }
+        self.core.health()
     }
 
     /// The number of edits made here that the slowest active peer has not acknowledged yet; 0 without peers.
     #[must_use]
     pub fn behind(&self) -> u64 {
-        self.core.look(|replica| replica.behind())
+        self.core.behind()
     }
 
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
@@ -323,7 +273,7 @@ impl<S: Data> Node<S> {
     /// It also receives each earlier [`Event::Reissued`] and [`Event::Contested`].
     #[must_use]
     pub fn subscribe(&self) -> Subscription {
-        Subscription { events: self.core.subscribe() }
+        self.core.subscription()
     }
 
     /// Writes all pending edits, closes all links and marks the store as cleanly closed. Wait for the result; after
@@ -343,6 +293,20 @@ impl<S: Data> Node<S> {
         self.core.flush();
         self.core.disk.run(Box::new(f));
     }
+}
+
+/// Lends `run` the editor of an application's closure, and the flag that [`Driver::edit`] takes.
+fn guarded<S: Data, R, E>(
+    f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
+    run: impl FnOnce(&mut AnyEditor<'_>, &Cell<bool>) -> Result<Option<Ticket>, NodeError>,
+) -> Result<Result<(R, Ticket), E>, NodeError> {
+    let returned = Cell::new(false);
+    let edit = |cursor: &mut S::Cursor<'_>| {
+        let answer = f(cursor);
+        returned.set(true);
+        answer
+    };
+    with_editor::<S, Erased, _, _, _, _>(edit, |editor| run(editor, &returned))
 }
 
 /// An edit, or another operation, whose result is being written to disk. `.await` it, or call [`wait`](Self::wait).
@@ -443,9 +407,7 @@ impl<S: Data> Closing<S> {
     /// # Errors
     /// If the store failed before everything was written.
     pub fn wait(self) -> Result<(), NodeError> {
-        let outcome = self.threads.core.durable.wait(None, |durable| durable.reached(self.ticket));
-        self.threads.end();
-        outcome.expect("a wait without a deadline has an answer")
+        self.threads.wait_closed(self.ticket)
     }
 }
 
@@ -453,13 +415,7 @@ impl<S: Data> Future for Closing<S> {
     type Output = Result<(), NodeError>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let outcome = self.threads.core.durable.poll(context, |durable| durable.reached(self.ticket));
-        if outcome.is_ready() {
-            self.threads.stop();
-            std::task::ready!(self.threads.core.disk.poll_released(context));
-            self.threads.end();
-        }
-        outcome
+        self.threads.poll_closed(self.ticket, context)
     }
 }
 

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::leg::{Leg, Outcome};
 use super::plan::{Sizes, choose};
 use super::send::Sender;
 use super::stage::Staged;
 use super::{RepairAction, Theirs, Told, View};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::terms::{PeerId, Plan};
 use crate::wire::parcel::Messages;
 use crate::wire::{CancelReason, Finish, Message, ParcelError, Record, RepairId, SummaryOf};
@@ -21,7 +22,7 @@ const REPAIR: RepairId = RepairId(0);
 const SUMMED_DOTS_MAX: u64 = 1 << 20;
 
 /// What is here apart from the `doubted` dots, for somebody who will tell the rest.
-pub(crate) fn ask<S: DotStore>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
+pub(crate) fn ask<S: Model>(doubted: &DotSet, view: &View<'_, S>) -> Message<S> {
     let mut message = summary(&Told::now(view), Plan::Ask, view);
     if let Message::Summary(summary) = &mut message {
         summary.received.subtract(doubted);
@@ -31,7 +32,7 @@ pub(crate) fn ask<S: DotStore>(doubted: &DotSet, view: &View<'_, S>) -> Message<
     message
 }
 
-fn summary<S: DotStore>(told: &Told, plan: Plan, view: &View<'_, S>) -> Message<S> {
+fn summary<S: Model>(told: &Told, plan: Plan, view: &View<'_, S>) -> Message<S> {
     Message::Summary(Box::new(told.summary(REPAIR, plan, None, false, DotSet::new(), view)))
 }
 
@@ -39,7 +40,7 @@ fn summary<S: DotStore>(told: &Told, plan: Plan, view: &View<'_, S>) -> Message<
 pub(crate) struct Asked(Theirs);
 
 impl Asked {
-    pub(crate) fn read<S: DotStore>(summary: SummaryOf, view: &View<'_, S>) -> Result<Self, CancelReason> {
+    pub(crate) fn read<S: Model>(summary: SummaryOf, view: &View<'_, S>) -> Result<Self, CancelReason> {
         // There is no earlier meeting to build on, and nobody to ask which replicas are retired.
         if summary.base.is_some() || summary.left_out.is_some() {
             return Err(CancelReason::OutOfTurn);
@@ -75,7 +76,7 @@ impl Asked {
 
 /// All that the other side lacks of what is here now: `records` has the log's, where it holds them in memory, already
 /// in frames. They are taken at any cost if they are `needed`. Entries are at most that many bytes.
-pub(crate) fn tell<S: DotStore>(
+pub(crate) fn tell<S: Model>(
     asked: &Asked,
     records: impl FnOnce(&DotSet) -> Option<Vec<Vec<Arc<Record<S>>>>>,
     needed: bool,
@@ -118,7 +119,7 @@ pub(crate) fn tell<S: DotStore>(
     Ok(out.into_iter().filter_map(message).collect())
 }
 
-fn finish<S: DotStore>(entries: &DotSet, check: u64, view: &View<'_, S>) -> Message<S> {
+fn finish<S: Model>(entries: &DotSet, check: u64, view: &View<'_, S>) -> Message<S> {
     Message::Finish(Box::new(Finish {
         repair: REPAIR,
         since: DotSet::new(),
@@ -133,7 +134,7 @@ fn finish<S: DotStore>(entries: &DotSet, check: u64, view: &View<'_, S>) -> Mess
 }
 
 /// What was told.
-pub(crate) struct Carried<S: DotStore> {
+pub(crate) struct Carried<S: Model> {
     /// All that the teller had received.
     pub(crate) received: DotSet,
     /// The maximal dots of that.
@@ -145,18 +146,23 @@ pub(crate) struct Carried<S: DotStore> {
 }
 
 /// In which form it was told.
-pub(crate) enum CarriedNews<S: DotStore> {
+pub(crate) enum CarriedNews<S: Model> {
     /// These records, one after the other.
     Records(Vec<Arc<Record<S>>>),
     /// This delta, in one step with what was received. None if it builds on what is not here.
-    Merge(Option<Delta<S>>),
+    Merge(Option<S::Delta>),
 }
 
 /// Reads what was told; nothing is concluded before count, hash and sum prove that all is there.
-pub(crate) fn read<S: DotStore>(messages: &mut Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
-    let mut heard = Heard { leg: Leg::new(), records: Vec::new(), live: DotSet::new(), retirements: Vec::new() };
+pub(crate) fn read<S: Model>(messages: &mut Messages<'_>, view: &View<'_, S>) -> Result<Carried<S>, ParcelError> {
+    let mut heard = Heard {
+        leg: Leg::new(view.state.data_type()),
+        records: Vec::new(),
+        live: DotSet::new(),
+        retirements: Vec::new(),
+    };
     let of = |reason| ParcelError::of(reason, view.config);
-    while let Some((message, bytes)) = messages.next()? {
+    while let Some((message, bytes)) = messages.next(view.state.data_type())? {
         heard.hear(message, bytes, view).map_err(of)?;
     }
     if messages.is_outdated {
@@ -166,14 +172,14 @@ pub(crate) fn read<S: DotStore>(messages: &mut Messages<'_>, view: &View<'_, S>)
 }
 
 /// What was told so far.
-struct Heard<S: DotStore> {
+struct Heard<S: Model> {
     leg: Leg<S>,
     records: Vec<Arc<Record<S>>>,
     live: DotSet,
     retirements: Vec<(ReplicaId, u64)>,
 }
 
-impl<S: DotStore> Heard<S> {
+impl<S: Model> Heard<S> {
     fn hear(&mut self, message: Message<S>, bytes: usize, view: &View<'_, S>) -> Result<(), CancelReason> {
         let Self { leg, records, live, retirements } = self;
         if let Message::Retirements(mut rows) = message {
@@ -230,7 +236,7 @@ impl<S: DotStore> Heard<S> {
         // As if all that is not told had been known to be known here: it is, as far as it is live there.
         let mut told = Told::now(view);
         told.seen = told.seen.difference(leg.entries.own());
-        match leg.read(&told, &mut Staged::new(0), view) {
+        match leg.read(&told, &mut Staged::new(view.state.data_type(), 0), view) {
             Outcome::Ready(verdict) => carried(CarriedNews::Merge(Some(verdict.delta))),
             Outcome::Broken(reason) => Err(reason),
             Outcome::Wait | Outcome::More { .. } | Outcome::Mismatch => Err(CancelReason::Incomplete),

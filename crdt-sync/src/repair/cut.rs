@@ -1,9 +1,10 @@
 //! Cuts entries into frames, one at a time, so that little more is copied than is sent.
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::View;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 
 /// Entries that are tried for the first frame. While they fit, so many times as many are tried.
 const FIRST: u64 = 16;
@@ -39,7 +40,7 @@ impl Cutter {
     }
 
     /// The next entries that fit the room, or a single one, with their size. Those that were removed meanwhile are skipped.
-    pub(super) fn next<S: DotStore>(&mut self, room: usize, view: &View<'_, S>) -> Option<(Delta<S>, usize)> {
+    pub(super) fn next<S: Model>(&mut self, room: usize, view: &View<'_, S>) -> Option<(S::Delta, usize)> {
         let limits = &view.config.limits;
         let most = ENTRIES_MAX.min(limits.frame_entries_max);
         let mut is_first = self.count == 0;

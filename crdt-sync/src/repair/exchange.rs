@@ -6,13 +6,14 @@ mod tell;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{Delta, DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::leg::Leg;
 use super::send::{Sender, Sketched, Stop};
 use super::stage::Amount;
 use super::transfer::{Giving, Taking};
 use super::{RepairAction, Theirs, Told, Work};
+use crate::model::{DataType, Model, StateOps as _};
 use crate::terms::{PeerId, Plan, RepairTier, Steady, Transfer};
 use crate::wire::{CancelReason, Hello, Message, RepairId, SummaryOf, TransferMessage};
 use tell::{fits_hello, spares_much};
@@ -22,7 +23,7 @@ const ASKS_MAX: u8 = 8;
 
 /// One repair.
 #[derive(Clone, Debug)]
-pub(super) struct Exchange<S: DotStore> {
+pub(super) struct Exchange<S: Model> {
     pub(super) id: RepairId,
     /// When it began.
     pub(super) started: Steady,
@@ -45,7 +46,7 @@ pub(super) struct Exchange<S: DotStore> {
 
 #[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there is one per peer, and it lives as long as the repair")]
-enum Phase<S: DotStore> {
+enum Phase<S: Model> {
     /// Opened here; the answer is on its way.
     Asked { leg: Leg<S>, again: bool, summarised: bool },
     /// Opened here; both parts are sent.
@@ -101,7 +102,7 @@ fn tier_of(plan: Plan) -> RepairTier {
     }
 }
 
-impl<S: DotStore> Exchange<S> {
+impl<S: Model> Exchange<S> {
     /// When it has been silent for too long.
     pub(super) fn deadline(&self) -> Steady {
         self.heard + self.idle_max
@@ -116,7 +117,7 @@ impl<S: DotStore> Exchange<S> {
     /// Says hello; `briefly` without a summary, so that the answer is short.
     pub(super) fn open(id: RepairId, content: Option<u128>, briefly: bool, work: &mut Work<'_, '_, S>) -> Self {
         let told = Told::now(work.view);
-        let phase = Phase::Asked { leg: Leg::new(), again: false, summarised: false };
+        let phase = Phase::Asked { leg: Leg::new(work.view.state.data_type()), again: false, summarised: false };
         let mut exchange = Self::new(id, told, phase, work);
         let base = work.link.newest();
         let unchanged = base.is_some_and(|(hash, _)| hash == exchange.told.received_hash);
@@ -210,7 +211,7 @@ impl<S: DotStore> Exchange<S> {
         let base = base_hash.and_then(|hash| work.link.agreed(hash).map(|dots| (hash, dots.clone())));
         match self.tell(&theirs, least, base, work) {
             Ok((plan, sketched)) => {
-                self.phase = Phase::Answered { theirs, plan, sketched, leg: Leg::new() };
+                self.phase = Phase::Answered { theirs, plan, sketched, leg: Leg::new(work.view.state.data_type()) };
                 Step::Goes
             }
             Err(stop) => self.stop(stop, work),
@@ -422,21 +423,21 @@ impl<S: DotStore> Exchange<S> {
     }
 
     /// What came of entries, with its size.
-    pub(super) fn into_entries(self) -> (Delta<S>, usize) {
+    pub(super) fn into_entries(self, data: DataType<S>) -> (S::Delta, usize) {
         match self.phase {
             Phase::Asked { leg, .. } | Phase::Answered { leg, .. } => (leg.entries, leg.bytes),
-            _ => (Delta::new(), 0),
+            _ => (data.new_delta(), 0),
         }
     }
 }
 
-fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
+fn united_before_finish<S: Model>(repair: RepairId, theirs: &Theirs, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
     if work.view.config.faults.has(crate::terms::Fault::UnitedBeforeFinish) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,
-            delta: Delta::new(),
+            delta: work.view.state.data_type().new_delta(),
             received: theirs.received.clone(),
             frontier: theirs.frontier.clone(),
             tier: RepairTier::Sketch,
@@ -445,14 +446,14 @@ fn united_before_finish<S: DotStore>(repair: RepairId, theirs: &Theirs, work: &m
     let _ = (repair, theirs, work);
 }
 
-fn united_per_chunk<S: DotStore>(repair: RepairId, entries: &Delta<S>, work: &mut Work<'_, '_, S>) {
+fn united_per_chunk<S: Model>(repair: RepairId, entries: &S::Delta, work: &mut Work<'_, '_, S>) {
     #[cfg(any(test, feature = "sim"))]
     if work.view.config.faults.has(crate::terms::Fault::UnitedPerChunk) {
         work.out.push(RepairAction::Commit {
             peer: work.peer,
             repair,
             delta: entries.clone(),
-            received: entries.own().clone(),
+            received: crate::model::DeltaOps::own(entries).clone(),
             frontier: DotSet::new(),
             tier: RepairTier::Sketch,
         });

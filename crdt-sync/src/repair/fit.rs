@@ -1,8 +1,9 @@
 //! What fits one frame to the peer at hand.
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::View;
+use crate::model::Model;
 
 /// The most runs that a summary or a finish lists.
 const LISTED_RUNS_MAX: usize = 8_192;
@@ -12,7 +13,7 @@ const ID_BYTES: usize = 16;
 /// What a frame takes beside its only record, in bytes, at most.
 const PUSH_HEAD_BYTES: usize = 32;
 
-impl<S: DotStore> View<'_, S> {
+impl<S: Model> View<'_, S> {
     /// Bytes of entries, cells or dots that fit a frame beside its head and new ids.
     pub(super) fn room(&self) -> usize {
         self.frame_bytes_max - (self.frame_bytes_max / 4).min(4_096)

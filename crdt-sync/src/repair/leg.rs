@@ -1,11 +1,12 @@
 //! What one side has sent, as far as it came, and what follows from it once all is there.
 
-use crdt_core::{Delta, DotSet, DotStore, Merge};
+use crdt_core::DotSet;
 
 use super::plan::{later_edges, later_window};
 use super::stage::Staged;
 use super::told::{Theirs, Told};
 use super::{View, told};
+use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::sketch::{Alphabet, edges, peel, subtract};
 use crate::terms::few::Few;
 use crate::terms::{Limits, Plan};
@@ -20,9 +21,9 @@ const RUN_BYTES: usize = 16;
 
 /// One direction of a repair, on its way in. Nothing is concluded before all of it is here.
 #[derive(Clone, Debug)]
-pub(super) struct Leg<S: DotStore> {
+pub(super) struct Leg<S: Model> {
     pub(super) theirs: Option<Theirs>,
-    pub(super) entries: Delta<S>,
+    pub(super) entries: S::Delta,
     pub(super) bytes: usize,
     pub(super) finish: Option<Finish>,
     cells: Vec<Cell>,
@@ -50,7 +51,7 @@ struct Came {
 
 /// What a leg says so far.
 #[allow(clippy::large_enum_variant, reason = "it is made and taken apart once for each message")]
-pub(super) enum Outcome<S: DotStore> {
+pub(super) enum Outcome<S: Model> {
     /// Something is still on its way.
     Wait,
     /// These cells are needed, too.
@@ -64,20 +65,20 @@ pub(super) enum Outcome<S: DotStore> {
 }
 
 /// What follows from one leg.
-pub(super) struct Verdict<S: DotStore> {
+pub(super) struct Verdict<S: Model> {
     /// To be merged here, in one step.
-    pub(super) delta: Delta<S>,
+    pub(super) delta: S::Delta,
     /// The dots of all entries.
     pub(super) dots: DotSet,
     /// Dots that both have seen, live there and not here.
     pub(super) only_theirs: DotSet,
 }
 
-impl<S: DotStore> Leg<S> {
-    pub(super) fn new() -> Self {
+impl<S: Model> Leg<S> {
+    pub(super) fn new(data: DataType<S>) -> Self {
         Self {
             theirs: None,
-            entries: Delta::new(),
+            entries: data.new_delta(),
             bytes: 0,
             finish: None,
             cells: Vec::new(),
@@ -106,7 +107,7 @@ impl<S: DotStore> Leg<S> {
 
     pub(super) fn add_entries(
         &mut self,
-        entries: Delta<S>,
+        entries: S::Delta,
         bytes: usize,
         view: &View<'_, S>,
     ) -> Result<(), CancelReason> {
@@ -118,7 +119,7 @@ impl<S: DotStore> Leg<S> {
             return Err(CancelReason::TooLarge);
         }
         self.came.entries = self.came.entries.saturating_add(entries.own().len());
-        self.entries.merge(entries);
+        self.entries.join(entries);
         Ok(())
     }
 
@@ -238,8 +239,8 @@ impl<S: DotStore> Leg<S> {
         let mut retired = theirs.seen.difference(known).difference(&dots);
         retired.union_with(&apart.only_mine);
         let kept = stage.take(&finish.kept, &retired, view);
-        let entries = core::mem::take(&mut self.entries);
-        Outcome::Ready(Verdict { delta: whole_of(entries, kept, retired), dots, only_theirs: apart.only_theirs })
+        let entries = take_delta::<S>(&mut self.entries);
+        Outcome::Ready(Verdict { delta: whole_of::<S>(entries, kept, retired), dots, only_theirs: apart.only_theirs })
     }
 
     /// Which of the common dots are live on one side only.
@@ -348,21 +349,22 @@ impl<S: DotStore> Leg<S> {
         }
         let mut retired = seen.difference(&told.seen).difference(&dots);
         retired.union_with(&finish.retired);
-        let delta = whole_of(core::mem::take(&mut self.entries), stage.take(&finish.kept, &retired, view), retired);
+        let delta =
+            whole_of::<S>(take_delta::<S>(&mut self.entries), stage.take(&finish.kept, &retired, view), retired);
         Outcome::Ready(Verdict { delta, dots, only_theirs: DotSet::new() })
     }
 }
 
 /// What came, what was here already and is named instead, and what is retired.
-fn whole_of<S: DotStore>(came: Delta<S>, kept: Delta<S>, retired: DotSet) -> Delta<S> {
+fn whole_of<S: Model>(came: S::Delta, kept: S::Delta, retired: DotSet) -> S::Delta {
     let (mut entries, fewer) = if came.entry_count() < kept.entry_count() { (kept, came) } else { (came, kept) };
-    entries.merge(fewer);
-    entries.merge(Delta::retiring(DotSet::new(), retired));
+    entries.join(fewer);
+    entries.join(entries.data_type().retiring(DotSet::new(), retired));
     entries
 }
 
 /// Whether a Finish is believed without proof, as a test may want it to be.
-fn is_credulous<S: DotStore>(view: &View<'_, S>) -> bool {
+fn is_credulous<S: Model>(view: &View<'_, S>) -> bool {
     #[cfg(any(test, feature = "sim"))]
     return view.config.faults.has(crate::terms::Fault::FinishWithoutProof);
     #[cfg(not(any(test, feature = "sim")))]
@@ -373,7 +375,7 @@ fn is_credulous<S: DotStore>(view: &View<'_, S>) -> bool {
 }
 
 /// Whether the sum in a Finish is not looked at: one more thing that a test may want.
-fn is_sum_unread<S: DotStore>(view: &View<'_, S>) -> bool {
+fn is_sum_unread<S: Model>(view: &View<'_, S>) -> bool {
     faulty!(view.config, SumUnread) || is_credulous(view)
 }
 
@@ -397,7 +399,7 @@ mod tests {
 
     #[test]
     fn cells_that_come_out_of_order_are_kept_within_a_bound() {
-        let mut leg = Leg::<OrSet<u64>>::new();
+        let mut leg = Leg::new(crate::model::data_type::<OrSet<u64>, OrSet<u64>>());
         let add = |from| leg.add_cells(from, vec![Cell::default(); 50_000]);
         let outcomes: Vec<_> = (1..=4).map(add).collect();
         assert_eq!(outcomes[..2], [Ok(()), Ok(())]);

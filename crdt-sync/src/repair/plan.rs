@@ -1,9 +1,10 @@
 //! Which way of answering is the shortest. Every size is known, or bounded, before anything is sent.
 
-use crdt_core::{DotSet, DotStore, Kind};
+use crdt_core::{DotSet, Kind};
 
 use super::leg::CELLS_MAX;
 use super::{Theirs, View, told};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::sketch::{Alphabet, cell_bytes, window};
 use crate::terms::Plan;
 
@@ -44,7 +45,7 @@ pub(super) struct Sizes<'a> {
 }
 
 /// Decides how to answer.
-pub(super) fn choose<S: DotStore>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice {
+pub(super) fn choose<S: Model>(sizes: &Sizes<'_>, view: &View<'_, S>) -> Choice {
     let Sizes { theirs, want, common, alphabet, least } = sizes;
     let live_len = view.state.live_len() as u64;
     let live_common = live_len - want.len();
@@ -111,7 +112,7 @@ fn rank(plan: Plan) -> u8 {
 
 /// Whether the log has what the other lacks, at fewer bytes: a million increments are one live dot. But one removal
 /// may have `retired` many dots.
-fn serves_log<S: DotStore>(theirs: &Theirs, entries: u64, retired: u64, bitmap: u64, view: &View<'_, S>) -> bool {
+fn serves_log<S: Model>(theirs: &Theirs, entries: u64, retired: u64, bitmap: u64, view: &View<'_, S>) -> bool {
     let missing = told::received_of(view).difference(&theirs.received);
     missing.is_empty()
         || view.can_push(&missing)
@@ -120,7 +121,7 @@ fn serves_log<S: DotStore>(theirs: &Theirs, entries: u64, retired: u64, bitmap: 
 }
 
 /// Whether most entries under these dots are characters, by a sample. People remove those by passages.
-fn is_mostly_text<S: DotStore>(dots: &DotSet, view: &View<'_, S>) -> bool {
+fn is_mostly_text<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
     let (mut probes, mut skipped, step) = (DotSet::new(), 0, dots.len() / PROBES + 1);
     for (replica, first, last) in dots.runs() {
         let mut at = first + skipped;
@@ -130,15 +131,15 @@ fn is_mostly_text<S: DotStore>(dots: &DotSet, view: &View<'_, S>) -> bool {
         }
         skipped = at - last - 1;
     }
-    let (sample, mut kinds) = (view.state.restrict(&probes), Vec::new());
-    for (_, entry) in sample.entries() {
-        S::kinds_of(&entry, &mut kinds);
-    }
-    2 * kinds.iter().filter(|kind| matches!(kind, Kind::Text | Kind::RichText)).count() > sample.entry_count()
+    let (sample, mut texts) = (view.state.restrict(&probes), 0);
+    sample.visit_kinds(&mut |kinds| {
+        texts += kinds.iter().filter(|kind| matches!(kind, Kind::Text | Kind::RichText)).count()
+    });
+    2 * texts > sample.entry_count()
 }
 
 /// About how large an entry is, by a few of those that would be sent, or of all.
-fn entry_bytes<S: DotStore>(view: &View<'_, S>, want: &DotSet) -> u64 {
+fn entry_bytes<S: Model>(view: &View<'_, S>, want: &DotSet) -> u64 {
     let first = |dots: &DotSet| -> DotSet { dots.iter().take(SAMPLE as usize).collect() };
     let mut sample = view.state.restrict(&first(want));
     if sample.entry_count() == 0 {
@@ -158,7 +159,7 @@ fn entry_bytes<S: DotStore>(view: &View<'_, S>, want: &DotSet) -> u64 {
 
 /// How many dots that both have seen were retired only here, and only there, by the counts. Exact where edits either add or remove
 /// one thing each; overwriting does both with one dot, and then a second window may be needed.
-fn estimate<S: DotStore>(theirs: &Theirs, want: &DotSet, view: &View<'_, S>) -> (u64, u64) {
+fn estimate<S: Model>(theirs: &Theirs, want: &DotSet, view: &View<'_, S>) -> (u64, u64) {
     let live_common = view.state.live_len() as u64 - want.len();
     let unseen_here = theirs.seen.difference(view.state.seen()).len();
     let unseen_there = view.state.seen().difference(&theirs.seen).len();

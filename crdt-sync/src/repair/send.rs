@@ -3,13 +3,14 @@
 use core::fmt;
 use core::ops::Range;
 
+use crdt_core::DotSet;
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore};
 
 use super::cut::Cutter;
 use super::link::Link;
 use super::plan::Choice;
 use super::{RepairAction, View};
+use crate::model::{Model, StateOps as _};
 use crate::sketch::{Alphabet, LiveSketch, SketchKey, cell_bytes, cells_of, edges, peel, subtract};
 use crate::terms::{PeerId, Plan};
 use crate::wire::{CancelReason, Cell, Message, RepairId, TransferMessage};
@@ -29,13 +30,13 @@ pub(super) enum Stop {
 }
 
 /// Where one side's messages go.
-pub(super) struct Sender<'s, S: DotStore> {
+pub(super) struct Sender<'s, S: Model> {
     pub(super) peer: PeerId,
     pub(super) repair: RepairId,
     pub(super) out: &'s mut Vec<RepairAction<S>>,
 }
 
-impl<S: DotStore> Sender<'_, S> {
+impl<S: Model> Sender<'_, S> {
     pub(super) fn send(&mut self, message: Message<S>) {
         self.out.push(RepairAction::Send(self.peer, message));
     }
@@ -171,7 +172,7 @@ impl fmt::Debug for Cells {
 
 impl Sketched {
     /// Of what is live now among the common dots; `without` is live outside them.
-    pub(super) fn now<S: DotStore>(
+    pub(super) fn now<S: Model>(
         common: DotSet,
         alphabet: Alphabet,
         without: &DotSet,
@@ -191,7 +192,7 @@ impl Sketched {
     }
 
     /// Sends a window; the whole set of live dots if cells would cost more.
-    pub(super) fn window<S: DotStore>(
+    pub(super) fn window<S: Model>(
         &mut self,
         range: Range<usize>,
         view: &View<'_, S>,
@@ -216,7 +217,7 @@ impl Sketched {
     }
 
     /// The common dots that were live when the sketch was made.
-    fn live<S: DotStore>(&mut self, view: &View<'_, S>) -> Result<DotSet, CancelReason> {
+    fn live<S: Model>(&mut self, view: &View<'_, S>) -> Result<DotSet, CancelReason> {
         let kept = match &self.cells {
             Cells::Of(live) => return Ok(live.clone()),
             Cells::Kept(kept) => kept,
@@ -234,7 +235,7 @@ impl Sketched {
 }
 
 /// The live dots but these.
-fn sketched_dots<S: DotStore>(view: &View<'_, S>, without: &DotSet) -> DotSet {
+fn sketched_dots<S: Model>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
         return view.state.live();
@@ -242,7 +243,7 @@ fn sketched_dots<S: DotStore>(view: &View<'_, S>, without: &DotSet) -> DotSet {
     view.state.live().difference(without)
 }
 
-fn kept<S: DotStore>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
+fn kept<S: Model>(sketch: &LiveSketch, without: &DotSet, alphabet: &Alphabet, view: &View<'_, S>) -> Vec<Cell> {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::terms::Fault::SketchOverLive) {
         return sketch.first(KEPT, &DotSet::new(), alphabet, sketch.key(), || view.state.live());

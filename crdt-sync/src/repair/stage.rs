@@ -1,8 +1,9 @@
 //! Entries of transfers and of cut repairs, which need not travel again.
 
-use crdt_core::{Delta, Dot, DotSet, DotStore, Merge};
+use crdt_core::{Dot, DotSet};
 
 use super::{RepairAction, View};
+use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, take_delta};
 use crate::storage::rows;
 use crate::terms::{Durability, Steady};
 
@@ -16,8 +17,8 @@ pub(crate) struct Amount {
 /// Entries that came in repairs which did not end, from whichever peer: what a dot names never changes, so an entry is
 /// as good from one as from another. They are no part of the state, and nothing is concluded from their absence.
 #[derive(Clone, Debug)]
-pub(super) struct Staged<S: DotStore> {
-    entries: Delta<S>,
+pub(super) struct Staged<S: Model> {
+    entries: S::Delta,
     bytes: usize,
     /// Those that the store lacks.
     unsaved: DotSet,
@@ -27,16 +28,16 @@ pub(super) struct Staged<S: DotStore> {
     seed: u64,
 }
 
-impl<S: DotStore> Staged<S> {
-    pub(super) fn new(seed: u64) -> Self {
-        Self { entries: Delta::new(), bytes: 0, unsaved: DotSet::new(), until: None, seed }
+impl<S: Model> Staged<S> {
+    pub(super) fn new(data: DataType<S>, seed: u64) -> Self {
+        Self { entries: data.new_delta(), bytes: 0, unsaved: DotSet::new(), until: None, seed }
     }
 
     /// Takes in what a store kept; rows that are none are left out.
     pub(super) fn restore(&mut self, rows: &[(Dot, Vec<u8>)], until: Steady) {
         for (_, row) in rows {
-            let Some(entries) = rows::read_staged(row, self.seed) else { continue };
-            self.entries.merge(entries);
+            let Some(entries) = rows::read_staged(self.entries.data_type(), row, self.seed) else { continue };
+            self.entries.join(entries);
             self.bytes += row.len();
             self.until = Some(until);
         }
@@ -56,22 +57,22 @@ impl<S: DotStore> Staged<S> {
 
     /// The entries under these dots, for a delta that also retires others. If nothing else here is of use after that, it
     /// returns all without a copy.
-    pub(super) fn take(&mut self, dots: &DotSet, retired: &DotSet, view: &View<'_, S>) -> Delta<S> {
+    pub(super) fn take(&mut self, dots: &DotSet, retired: &DotSet, view: &View<'_, S>) -> S::Delta {
         if dots.is_empty() {
-            return Delta::new();
+            return self.entries.data_type().new_delta();
         }
         let rest = self.dots().difference(dots);
         if !rest.is_subset(retired) || !rest.is_disjoint(view.state.seen()) {
             return self.entries.restrict(dots);
         }
         (self.bytes, self.unsaved) = (0, DotSet::new());
-        core::mem::take(&mut self.entries)
+        take_delta::<S>(&mut self.entries)
     }
 
-    pub(super) fn add(&mut self, entries: Delta<S>, bytes: usize, view: &View<'_, S>) {
+    pub(super) fn add(&mut self, entries: S::Delta, bytes: usize, view: &View<'_, S>) {
         let fresh = entries.own().difference(self.dots());
         // Entries under known dots count if they differ, as they may replace shorter ones.
-        if self.entries.merge(entries) {
+        if self.entries.join(entries) {
             self.bytes = self.bytes.saturating_add(bytes);
         }
         self.unsaved.union_with(&fresh);
@@ -90,7 +91,7 @@ impl<S: DotStore> Staged<S> {
     /// further: there is no room for them, or they are here already and cannot be offered.
     pub(super) fn keep(
         &mut self,
-        entries: Delta<S>,
+        entries: S::Delta,
         bytes: usize,
         view: &View<'_, S>,
         out: &mut Vec<RepairAction<S>>,
@@ -127,7 +128,7 @@ impl<S: DotStore> Staged<S> {
 
     pub(super) fn clear(&mut self, out: &mut Vec<RepairAction<S>>) {
         if self.until.is_some() {
-            *self = Self::new(self.seed);
+            *self = Self::new(self.entries.data_type(), self.seed);
             out.push(RepairAction::ClearStage);
         }
     }

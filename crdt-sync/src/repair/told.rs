@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::{View, join_frontiers};
+use crate::model::{Model, StateOps as _};
 use crate::terms::Plan;
 use crate::wire::prefix::from_the_first;
 use crate::wire::{CancelReason, RepairId, SummaryOf};
@@ -37,7 +38,7 @@ pub(super) struct Told {
 }
 
 impl Told {
-    pub(super) fn now<S: DotStore>(view: &View<'_, S>) -> Self {
+    pub(super) fn now<S: Model>(view: &View<'_, S>) -> Self {
         // Links keep copies of it.
         let received = received_of(view).clone().share();
         let received_hash = view.sketch.key().set(&received);
@@ -48,7 +49,7 @@ impl Told {
 
     /// What a summary lists of what was received, without the base; and where dots of retired replicas are left out, as
     /// the reader `knows` them, which of those are missing here.
-    pub(super) fn listed<S: DotStore>(
+    pub(super) fn listed<S: Model>(
         &self,
         base: Option<&DotSet>,
         knows: bool,
@@ -69,7 +70,7 @@ impl Told {
     }
 
     /// As a message; what the base has is left out, and so are retired replicas if the reader knows them.
-    pub(super) fn summary<S: DotStore>(
+    pub(super) fn summary<S: Model>(
         &self,
         repair: RepairId,
         plan: Plan,
@@ -97,12 +98,12 @@ impl Told {
 }
 
 /// Whether what is missing of retired replicas goes unsaid, as a test may want it.
-fn left_out_blindly<S: DotStore>(view: &View<'_, S>) -> bool {
+fn left_out_blindly<S: Model>(view: &View<'_, S>) -> bool {
     faulty!(view.config, RetiredLeftOut)
 }
 
 /// What counts as received.
-pub(super) fn received_of<'v, S: DotStore>(view: &View<'v, S>) -> &'v DotSet {
+pub(super) fn received_of<'v, S: Model>(view: &View<'v, S>) -> &'v DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::terms::Fault::ReceivedIsSeen) {
         return view.state.seen();
@@ -130,7 +131,7 @@ impl Theirs {
     }
 
     /// Reads a summary; `base` is the set that it leaves out, and `told` knows of those that are retired.
-    pub(super) fn read<S: DotStore>(
+    pub(super) fn read<S: Model>(
         summary: SummaryOf,
         base: Option<&DotSet>,
         told: &Told,
@@ -170,13 +171,13 @@ impl Theirs {
 
 /// Whether a set can be the maximal dots of another: every edit goes through them one by one, so a run of billions would
 /// be the end.
-pub(super) fn is_frontier<S: DotStore>(frontier: &DotSet, received: &DotSet, view: &View<'_, S>) -> bool {
+pub(super) fn is_frontier<S: Model>(frontier: &DotSet, received: &DotSet, view: &View<'_, S>) -> bool {
     frontier.len() <= view.config.limits.set_runs_max.saturating_mul(crate::wire::frame::long::FACTOR) as u64
         && frontier.is_subset(received)
 }
 
 /// Whether a set that came beside a summary can be believed.
-pub(super) fn is_near<S: DotStore>(dots: &DotSet, view: &View<'_, S>) -> bool {
+pub(super) fn is_near<S: Model>(dots: &DotSet, view: &View<'_, S>) -> bool {
     !jumps(view.state.seen(), dots, view.config.limits.counter_jump_max)
 }
 

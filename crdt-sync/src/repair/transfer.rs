@@ -13,13 +13,14 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::Work;
 use super::cut::Cutter;
 use super::exchange::Step;
 use super::send::Sender;
 use super::stage::Amount;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::terms::Plan;
 use crate::wire::{CancelReason, Message, RepairId, TransferMessage};
 
@@ -45,13 +46,13 @@ pub(super) struct Giving {
 
 impl Giving {
     /// Offers the entries under these dots.
-    pub(super) fn begin<S: DotStore>(repair: RepairId, dots: DotSet, work: &mut Work<'_, '_, S>) -> Self {
+    pub(super) fn begin<S: Model>(repair: RepairId, dots: DotSet, work: &mut Work<'_, '_, S>) -> Self {
         let (total, runs_left) = (dots.len(), dots.run_count().saturating_add(work.view.config.limits.set_runs_max));
         work.send(Message::Transfer(repair, TransferMessage::Offer { done: 0, total }));
         Self { dots, kept: DotSet::new(), runs_left, cutter: None, index: 0, offered: VecDeque::new(), done: 0, total }
     }
 
-    pub(super) fn handle<S: DotStore>(&mut self, message: Message<S>, work: &mut Work<'_, '_, S>) -> Step {
+    pub(super) fn handle<S: Model>(&mut self, message: Message<S>, work: &mut Work<'_, '_, S>) -> Step {
         match message {
             Message::Transfer(_, TransferMessage::Kept(dots)) if self.cutter.is_none() => {
                 let kept = dots.intersection(&self.dots);
@@ -66,7 +67,7 @@ impl Giving {
         }
     }
 
-    fn fill_window<S: DotStore>(&mut self, repair: RepairId, work: &mut Work<'_, '_, S>) -> Step {
+    fn fill_window<S: Model>(&mut self, repair: RepairId, work: &mut Work<'_, '_, S>) -> Step {
         let cutter = self.cutter.get_or_insert_with(|| Cutter::new(&self.dots.difference(&self.kept)));
         self.done = self.offered.pop_front().unwrap_or(self.total - cutter.left());
         let portion = work.view.config.limits.window_bytes().div_ceil(PORTIONS).max(1);
@@ -102,7 +103,7 @@ pub(super) struct Taking {
 
 impl Taking {
     /// Answers the first offer.
-    pub(super) fn begin<S: DotStore>(repair: RepairId, total: u64, work: &mut Work<'_, '_, S>) -> Self {
+    pub(super) fn begin<S: Model>(repair: RepairId, total: u64, work: &mut Work<'_, '_, S>) -> Self {
         // What is staged was not proven to be right, so it is not offered where something was wrong.
         if work.link.least != Plan::Whole {
             Sender { peer: work.peer, repair, out: &mut *work.out }.kept(work.staged.dots(), work.view);
@@ -113,7 +114,7 @@ impl Taking {
     }
 
     /// `told` is what the sender knows this side to have seen.
-    pub(super) fn handle<S: DotStore>(
+    pub(super) fn handle<S: Model>(
         &mut self,
         message: Message<S>,
         bytes: usize,

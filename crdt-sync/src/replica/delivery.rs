@@ -10,7 +10,7 @@ mod withheld;
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use self::fetches::Fetches;
 use self::gaps::Gaps;
@@ -20,6 +20,7 @@ use self::ways::Ways;
 use self::withheld::Withheld;
 use super::links::peer::Peer;
 use super::view::View;
+use crate::model::{DataType, Model};
 use crate::repair::Repairs;
 use crate::storage::Loaded;
 use crate::terms::{Config, Now, PeerId, Steady};
@@ -29,7 +30,7 @@ use crate::wire::Record;
 pub(super) type Outgoing<S> = (Arc<Record<S>>, Option<PeerId>);
 
 /// The pieces of delivery. Each keeps its own state private, and none changes another.
-pub(super) struct Delivery<S: DotStore> {
+pub(super) struct Delivery<S: Model> {
     pub(super) inbox: Inbox<S>,
     pub(super) outbox: Outbox<S>,
     pub(super) gaps: Gaps,
@@ -40,9 +41,9 @@ pub(super) struct Delivery<S: DotStore> {
     pub(super) withheld: Withheld,
 }
 
-impl<S: DotStore> Delivery<S> {
-    pub(super) fn open(loaded: &Loaded, config: &Config, seed: u64, now: Now) -> Self {
-        let mut repairs = Repairs::new(seed);
+impl<S: Model> Delivery<S> {
+    pub(super) fn open(data: DataType<S>, loaded: &Loaded, config: &Config, seed: u64, now: Now) -> Self {
+        let mut repairs = Repairs::of(data, seed);
         repairs.restore(&loaded.staged, config, now);
         Self {
             inbox: Inbox::new(),
@@ -63,13 +64,13 @@ impl<S: DotStore> Delivery<S> {
 }
 
 /// What peers are to be told of with the next batch.
-pub(super) struct Outbox<S: DotStore> {
+pub(super) struct Outbox<S: Model> {
     records: Vec<Outgoing<S>>,
     /// Dots that no record carries, such as those of a repair. They are only announced.
     mended: DotSet,
 }
 
-impl<S: DotStore> Outbox<S> {
+impl<S: Model> Outbox<S> {
     pub(super) fn has_records(&self) -> bool {
         !self.records.is_empty()
     }

@@ -57,8 +57,7 @@ mod screen;
 mod sequenced;
 mod spread;
 mod timers;
-
-use crdt_core::DotStore;
+mod typed;
 
 use super::Replica;
 use super::calls::Calls;
@@ -67,13 +66,18 @@ use super::rescue::Rescue;
 use super::rights::Rights;
 use super::view::View;
 use super::{calls, order, rescue, rights};
+use crate::model::{DataType, Model, StateOps as _};
 use crate::terms::{Event, Now, Outcome, PeerId};
 use crate::wire::Message;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     #[inline]
     pub(super) fn view(&self) -> View<'_> {
         view!(self)
+    }
+
+    fn data_type(&self) -> DataType<S> {
+        self.state.data_type()
     }
 
     /// Sends a message once all it may show is durable.
@@ -82,7 +86,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn with_rescue<R>(&mut self, f: impl FnOnce(&mut Rescue<S>, &mut rescue::Context<'_, S>) -> R) -> R {
-        let (view, state, log) = (&view!(self), &self.state, self.journal.log());
+        let (view, state, log) = (&view!(self), &*self.state, self.journal.log());
         let mut cx =
             rescue::Context { view, state, log, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
         let (answer, actions) = (f(&mut self.rescue, &mut cx), cx.actions);
@@ -103,9 +107,9 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn with_order<R>(&mut self, now: Now, f: impl FnOnce(&mut Order<S>, &mut order::Context<'_, S>) -> R) -> R {
-        let (view, log, draw) = (&view!(self), self.journal.log(), &mut self.draw);
+        let (data, view, log, draw) = (self.data_type(), &view!(self), self.journal.log(), &mut self.draw);
         let (reissuable, next_call) = (&|| self.rescue.reissuable(&self.state), &mut || self.calls.next_call());
-        let mut cx = order::Context { view, log, reissuable, next_call, draw, actions: Vec::new() };
+        let mut cx = order::Context { data, view, log, reissuable, next_call, draw, actions: Vec::new() };
         let (answer, actions) = (f(&mut self.order, &mut cx), cx.actions);
         self.act_for_order(actions, now);
         answer
@@ -154,7 +158,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn with_rights(&mut self, f: impl FnOnce(&mut Rights<S>, &mut rights::Context<'_, S>)) {
-        let (view, state, ways) = (&view!(self), &self.state, &self.delivery.ways);
+        let (view, state, ways) = (&view!(self), &*self.state, &self.delivery.ways);
         let mut cx =
             rights::Context { view, state, ways, draw: &mut self.draw, events: &mut self.events, actions: Vec::new() };
         f(&mut self.rights, &mut cx);

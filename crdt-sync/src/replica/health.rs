@@ -3,8 +3,9 @@
 use core::time::Duration;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
+use crate::model::Model;
 use crate::replica::Replica;
 use crate::terms::{EditError, Now, OverQuota, Transfer};
 use crate::wire::Violations;
@@ -81,7 +82,7 @@ impl Health {
     }
 }
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Returns the health of this replica. The call inspects each link, and what each active replica is known to have.
     #[must_use]
     pub fn health(&self, now: Now) -> Health {
@@ -123,7 +124,7 @@ impl<S: DotStore> Replica<S> {
 }
 
 #[cfg(feature = "drive")]
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// How many of the edits made here the active replica lacks that lags most.
     pub(crate) fn behind(&self) -> u64 {
         let (own, others) =

@@ -17,9 +17,10 @@ pub(super) use pace::LEAF_DELAY;
 use core::time::Duration;
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, Delta, DotSet, DotStore, HybridClock, Moves, ReplicaId, Timestamp};
+use crdt_core::{DotSet, HybridClock, Moves, ReplicaId, Timestamp};
 
 use self::log::Log;
+use crate::model::{Model, StateOps as _};
 use crate::sketch::{LiveSketch, SketchKey};
 #[cfg(feature = "feed")]
 use crate::storage::Feed;
@@ -34,7 +35,7 @@ const SKEWED_EVERY: Duration = Duration::from_secs(60);
 /// Of so many clocks it hears in that time.
 const SKEWED_MAX: usize = 64;
 
-pub(super) struct Journal<S: DotStore> {
+pub(super) struct Journal<S: Model> {
     durability: Durability,
     clock: HybridClock,
     /// Writers whose clocks are ahead, and when the application last heard of it.
@@ -56,9 +57,9 @@ pub(super) struct Journal<S: DotStore> {
 }
 
 /// Edits since the last batch: one record in the making.
-struct OpenRecord<S: DotStore> {
+struct OpenRecord<S: Model> {
     own: Own,
-    delta: Delta<S>,
+    delta: S::Delta,
     /// About how long its bytes will be.
     len: usize,
     /// When it is closed at the latest.
@@ -118,7 +119,7 @@ struct Disk {
     clean: bool,
 }
 
-impl<S: DotStore> Journal<S> {
+impl<S: Model> Journal<S> {
     /// `stored` is `None` for a store that keeps the state in its own form. `last` is the writer's last counter.
     pub(super) fn open(
         loaded: &Loaded,
@@ -191,7 +192,7 @@ impl<S: DotStore> Journal<S> {
         self.open.is_none() && self.moved.tops.is_empty()
     }
 
-    pub(super) fn wake_sketch(&mut self, state: &Causal<S>) {
+    pub(super) fn wake_sketch(&mut self, state: &S::State) {
         self.sketch.wake(|| state.live());
     }
 

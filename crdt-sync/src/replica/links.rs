@@ -7,15 +7,14 @@ mod queue;
 
 use std::collections::VecDeque;
 
-use crdt_core::DotStore;
-
 use self::peer::{GREET_EVERY, Peer, Rank};
 use self::queue::Held;
+use crate::model::Model;
 use crate::terms::few::Few;
 use crate::terms::{Config, Event, LinkKind, Now, Open, PeerId, RefuseReason, Steady};
 use crate::wire::Message;
 
-pub(super) struct Links<S: DotStore> {
+pub(super) struct Links<S: Model> {
     peers: Few<PeerId, Peer>,
     /// A link was up at some time.
     linked: bool,
@@ -41,7 +40,7 @@ pub struct Transmit {
     pub frame: Vec<u8>,
 }
 
-impl<S: DotStore> Links<S> {
+impl<S: Model> Links<S> {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             peers: Few::new(),

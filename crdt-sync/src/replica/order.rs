@@ -16,19 +16,20 @@ mod vote;
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use self::change::Change;
 use self::proposals::Proposals;
 use super::journal::log::Log;
 use super::view::View;
+use crate::model::{DataType, Model};
 use crate::strong::{Seat, Vote};
 use crate::terms::few::Few;
 use crate::terms::schedule::Draw;
 use crate::terms::{Ballot, Call, DECIDES, Now, OpenError, Outcome, PeerId, Steady, Ticket};
 use crate::wire::{Message, Record};
 
-pub(super) struct Order<S: DotStore> {
+pub(super) struct Order<S: Model> {
     /// Two records were seen for one slot.
     is_contradicted: bool,
     seat: Seat<Arc<Record<S>>>,
@@ -52,7 +53,8 @@ pub(super) struct Order<S: DotStore> {
 }
 
 /// What this part reads, and where its actions go.
-pub(super) struct Context<'a, S: DotStore> {
+pub(super) struct Context<'a, S: Model> {
+    pub(super) data: DataType<S>,
     pub(super) view: &'a View<'a>,
     pub(super) log: &'a Log<S>,
     /// The dots of own edits that can still be issued again.
@@ -63,7 +65,7 @@ pub(super) struct Context<'a, S: DotStore> {
     pub(super) actions: Vec<Action<S>>,
 }
 
-pub(super) enum Action<S: DotStore> {
+pub(super) enum Action<S: Model> {
     Send(PeerId, Message<S>),
     /// The same, unless the link is full.
     SendIfRoom(PeerId, Message<S>),
@@ -78,9 +80,9 @@ pub(super) enum Action<S: DotStore> {
     KeepDots,
 }
 
-impl<S: DotStore> Order<S> {
-    pub(super) fn load(row: Option<&[u8]>) -> Result<Self, OpenError> {
-        let vote = row.filter(|_| DECIDES).map(Vote::decode).transpose()?;
+impl<S: Model> Order<S> {
+    pub(super) fn load(data: DataType<S>, row: Option<&[u8]>) -> Result<Self, OpenError> {
+        let vote = row.filter(|_| DECIDES).map(|row| Vote::decode(data, row)).transpose()?;
         Ok(Self {
             is_contradicted: false,
             seat: Seat::new(vote.unwrap_or_default()),

@@ -6,9 +6,10 @@ pub(super) use gauge::size_of;
 
 use core::time::Duration;
 
-use crdt_core::{Causal, Delta, DotStore, Moves};
+use crdt_core::Moves;
 
 use self::gauge::{Gauge, Growth, adds_only_tombstones, size_of_entries};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::Amount;
 use crate::terms::few::Few;
 use crate::terms::{Now, OverQuota, PeerId, Steady};
@@ -65,53 +66,53 @@ impl Quota {
         self.bytes_max.filter(|_| cfg!(not(crdt_small)))
     }
 
-    pub(super) fn measure<S: DotStore>(&mut self, state: &Causal<S>) -> u64 {
-        self.gauge.measure(state)
+    pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
+        self.gauge.measure::<S>(state)
     }
 
     /// The largest size that edits can leave behind: the quota, unless the data is larger already.
-    pub(super) fn ceiling<S: DotStore>(&mut self, state: &Causal<S>) -> u64 {
-        self.bytes_max().map_or(u64::MAX, |bytes_max| self.gauge.read(state, bytes_max).max(bytes_max))
+    pub(super) fn ceiling<S: Model>(&mut self, state: &S::State) -> u64 {
+        self.bytes_max().map_or(u64::MAX, |bytes_max| self.gauge.read::<S>(state, bytes_max).max(bytes_max))
     }
 
     /// Call this before the merge.
-    pub(super) fn note_merge<S: DotStore>(&mut self, state: &Causal<S>, delta: &Delta<S>, moves: &Moves) {
+    pub(super) fn note_merge<S: Model>(&mut self, state: &S::State, delta: &S::Delta, moves: &Moves) {
         if self.gauge.is_on() {
-            self.gauge.note(Growth::of(state, delta, moves));
+            self.gauge.note(Growth::of::<S>(state, delta, moves));
         }
     }
 
     #[inline]
-    pub(super) fn note_own<S: DotStore>(&mut self, delta: &Delta<S>) {
+    pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
         if self.gauge.is_on() {
-            self.gauge.note_own(delta);
+            self.gauge.note_own::<S>(delta);
         }
     }
 
-    pub(super) fn check<S: DotStore>(&mut self, state: &Causal<S>, delta: &Delta<S>) -> Result<(), Excess> {
+    pub(super) fn check<S: Model>(&mut self, state: &S::State, delta: &S::Delta) -> Result<(), Excess> {
         let Some(bytes_max) = self.bytes_max().filter(|_| delta.entry_count() > 0) else { return Ok(()) };
         let moves = state.moves_of(delta);
-        let growth = Growth::of(state, delta, &moves);
+        let growth = Growth::of::<S>(state, delta, &moves);
         let Some(more @ 1..) = growth.added.checked_sub(growth.removed) else { return Ok(()) };
         let fits_below = bytes_max.saturating_sub(more);
-        let bytes = self.gauge.read(state, fits_below) + more;
+        let bytes = self.gauge.read::<S>(state, fits_below) + more;
         if bytes <= bytes_max {
             return Ok(());
         }
         // Whoever deletes a refused entry may leave a tombstone, which replaces nothing here.
         let full = *self.full_at.get_or_insert(bytes - more);
         let is_spared = bytes - bytes_max <= SPARE_BYTES_MIN.max(bytes_max / 2) || bytes <= full + SPARE_BYTES_ABOVE;
-        if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones(delta, &moves) {
+        if (is_spared || growth.is_exchange(&moves)) && adds_only_tombstones::<S>(delta, &moves) {
             return Ok(());
         }
         Err(Excess { over: OverQuota { bytes, bytes_max }, sent: growth.added, fits_below })
     }
 
     /// Whether a record may wait for its causes. It is then merged without a check, so there must be plenty of room.
-    pub(super) fn may_park<S: DotStore>(&mut self, state: &Causal<S>, delta: &Delta<S>, parked_bytes: usize) -> bool {
-        let parked = size_of(Amount { bytes: parked_bytes, entries: parked_bytes }) + size_of_entries(delta);
+    pub(super) fn may_park<S: Model>(&mut self, state: &S::State, delta: &S::Delta, parked_bytes: usize) -> bool {
+        let parked = size_of(Amount { bytes: parked_bytes, entries: parked_bytes }) + size_of_entries::<S>(delta);
         let mark = (self.bytes_max().unwrap_or(u64::MAX) / 2).saturating_sub(parked);
-        self.gauge.read(state, mark) < mark
+        self.gauge.read::<S>(state, mark) < mark
     }
 
     /// A record was dropped. It may fit in a repair, together with the writer's later edits.
@@ -141,9 +142,9 @@ impl Quota {
     }
 
     /// The writers that get another attempt now. A repair that is open may be older than the news, so it has to end first.
-    pub(super) fn take_attempts<S: DotStore>(
+    pub(super) fn take_attempts<S: Model>(
         &mut self,
-        state: &Causal<S>,
+        state: &S::State,
         is_open: &dyn Fn(PeerId) -> bool,
         now: Now,
     ) -> Vec<PeerId> {
@@ -154,7 +155,7 @@ impl Quota {
                 continue;
             }
             let mark = hold.excess.map_or(0, |excess| excess.fits_below);
-            if hold.has_news || self.gauge.read(state, mark) < mark {
+            if hold.has_news || self.gauge.read::<S>(state, mark) < mark {
                 (hold.has_news, hold.is_trying) = (false, true);
                 links.push(*link);
             }

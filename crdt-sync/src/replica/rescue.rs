@@ -13,7 +13,7 @@ mod watch;
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 
 use self::checkpoints::Checkpoints;
 use self::guard::Guard;
@@ -25,13 +25,14 @@ use self::watch::Watch;
 use super::identity::is_copied;
 use super::journal::log::Log;
 use super::view::View;
+use crate::model::{Model, StateOps as _};
 use crate::storage::Loaded;
 use crate::terms::few::Few;
 use crate::terms::schedule::Draw;
 use crate::terms::{Event, LinkKind, Now, PeerId, Steady};
 use crate::wire::Message;
 
-pub(super) struct Rescue<S: DotStore> {
+pub(super) struct Rescue<S: Model> {
     unshown: Unshown,
     openings: Openings,
     reissue: Reissue<S>,
@@ -57,16 +58,16 @@ struct Link {
 }
 
 /// What this part reads, and where its actions go.
-pub(super) struct Context<'a, S: DotStore> {
+pub(super) struct Context<'a, S: Model> {
     pub(super) view: &'a View<'a>,
-    pub(super) state: &'a Causal<S>,
+    pub(super) state: &'a S::State,
     pub(super) log: &'a Log<S>,
     pub(super) draw: &'a mut Draw,
     pub(super) events: &'a mut VecDeque<Event>,
     pub(super) actions: Vec<Action<S>>,
 }
 
-pub(super) enum Action<S: DotStore> {
+pub(super) enum Action<S: Model> {
     Send(PeerId, Message<S>),
     SaveMeta,
     /// The same, before any edit leaves.
@@ -77,11 +78,11 @@ pub(super) enum Action<S: DotStore> {
     ReleaseProposals,
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     /// `draw` makes further ids of `fresh`.
     pub(super) fn open(
         view: &View<'_>,
-        state: &Causal<S>,
+        state: &S::State,
         loaded: &Loaded,
         fresh: ReplicaId,
         draw: Draw,
@@ -107,7 +108,12 @@ impl<S: DotStore> Rescue<S> {
             rescue.unshown = Unshown::open(meta, identity.writer());
             rescue.unshown.has_stored_checkpoints = !loaded.checkpoints.is_empty();
             if let Some(meta) = meta {
-                rescue.set_checkpoint(view, state, Checkpoints::load(&loaded.checkpoints, &meta.unshown), fresh);
+                rescue.set_checkpoint(
+                    view,
+                    state,
+                    Checkpoints::load(state.data_type(), &loaded.checkpoints, &meta.unshown),
+                    fresh,
+                );
             }
             rescue.has_new_checkpoints = rescue.checkpoint_firsts(state).is_empty();
         }

@@ -13,11 +13,12 @@ use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{BoundedCounter, Causal, Delta, DotStore, ReplicaId};
+use crdt_core::{BoundedCounter, ReplicaId};
 
 use super::delivery::ways::Ways;
 use super::links::peer::Peer;
 use super::view::View;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::terms::few::Few;
 use crate::terms::schedule::Draw;
 use crate::terms::{Call, Event, Now, Outcome, PeerId, Steady};
@@ -33,7 +34,7 @@ const DOUBLED_MAX: usize = 4;
 const SILENT_MAX: usize = 4_096;
 
 /// Counters that somebody here wants to spend from.
-pub(super) struct Rights<S: DotStore> {
+pub(super) struct Rights<S: Model> {
     counters: Vec<Wanted<S>>,
     /// Replicas that did not grant what they were last asked for, each since when. They are asked after all others.
     silent: Few<ReplicaId, Steady>,
@@ -42,11 +43,9 @@ pub(super) struct Rights<S: DotStore> {
     inherits: bool,
 }
 
-struct Wanted<S: DotStore> {
+struct Wanted<S: Model> {
     /// Where the counter lies, under some dot: they change with each edit.
-    entry: Delta<S>,
-    /// The same without the dot.
-    place: Option<S::Entry>,
+    entry: S::Delta,
     callers: Vec<Caller>,
     /// Rights of which a caller was told and that are not spent yet, each until when they stay here.
     kept: VecDeque<(Steady, u64)>,
@@ -68,16 +67,15 @@ struct Caller {
     by: Steady,
 }
 
-impl<S: DotStore> Default for Rights<S> {
+impl<S: Model> Default for Rights<S> {
     fn default() -> Self {
         Self { counters: Vec::new(), silent: Few::new(), due: None, inherits: false }
     }
 }
 
-impl<S: DotStore> Rights<S> {
-    fn find(&mut self, entry: &Delta<S>) -> Option<&mut Wanted<S>> {
-        let place = place_of(entry);
-        self.counters.iter_mut().find(|wanted| wanted.place == place)
+impl<S: Model> Rights<S> {
+    fn find(&mut self, entry: &S::Delta) -> Option<&mut Wanted<S>> {
+        self.counters.iter_mut().find(|wanted| wanted.entry.has_first_entry_of(entry))
     }
 
     /// Nobody waits for this call any more.
@@ -92,14 +90,9 @@ impl<S: DotStore> Rights<S> {
     }
 }
 
-fn place_of<S: DotStore>(entry: &Delta<S>) -> Option<S::Entry> {
-    entry.entries().next().map(|(_, entry)| entry)
-}
-
-impl<S: DotStore> Wanted<S> {
-    fn new(entry: Delta<S>) -> Self {
+impl<S: Model> Wanted<S> {
+    fn new(entry: S::Delta) -> Self {
         Self {
-            place: place_of(&entry),
             entry,
             callers: Vec::new(),
             kept: VecDeque::new(),
@@ -129,16 +122,16 @@ impl<S: DotStore> Wanted<S> {
 }
 
 /// What this part reads, and the questions that it wants sent.
-pub(super) struct Context<'a, S: DotStore> {
+pub(super) struct Context<'a, S: Model> {
     pub(super) view: &'a View<'a>,
-    pub(super) state: &'a Causal<S>,
+    pub(super) state: &'a S::State,
     pub(super) ways: &'a Ways,
     pub(super) draw: &'a mut Draw,
     pub(super) events: &'a mut VecDeque<Event>,
     pub(super) actions: Vec<(PeerId, AskRights<S>)>,
 }
 
-impl<S: DotStore> Rights<S> {
+impl<S: Model> Rights<S> {
     pub(super) fn due(&self) -> Option<Steady> {
         self.due
     }
@@ -156,7 +149,7 @@ impl<S: DotStore> Rights<S> {
         &mut self,
         cx: &mut Context<'_, S>,
         call: Call,
-        found: Option<Delta<S>>,
+        found: Option<S::Delta>,
         amount: u64,
         by: Steady,
         now: Now,
@@ -336,13 +329,7 @@ impl<S: DotStore> Rights<S> {
     }
 
     /// How many rights the asker is to get.
-    pub(super) fn grantable(
-        &mut self,
-        view: &View<'_>,
-        state: &Causal<S>,
-        ask: &AskRights<S>,
-        now: Now,
-    ) -> Option<u64> {
+    pub(super) fn grantable(&mut self, view: &View<'_>, state: &S::State, ask: &AskRights<S>, now: Now) -> Option<u64> {
         let counter = state.rights_counter(&ask.entry)?;
         // Who had more of this replica than it knows of shows that its store is an older one. Others may have spent the rest.
         let on_the_way = counter.granted_by(ask.of, ask.to).checked_sub(ask.granted)?;
@@ -352,7 +339,7 @@ impl<S: DotStore> Rights<S> {
         Some(ask.amount.saturating_sub(on_the_way).min(spare))
     }
 
-    pub(super) fn note_granted(&mut self, entry: &Delta<S>, amount: u64) {
+    pub(super) fn note_granted(&mut self, entry: &S::Delta, amount: u64) {
         if let Some(wanted) = self.find(entry) {
             // No caller has spent these.
             wanted.here = wanted.here.saturating_sub(amount);

@@ -3,8 +3,9 @@
 use core::convert::Infallible;
 use core::fmt;
 
-use crdt_core::{Causal, Dot, DotSet, DotStore};
+use crdt_core::{Dot, DotSet, DotStore};
 
+use crate::model::{Editor, Model, with_editor};
 use crate::replica::Replica;
 use crate::terms::{Call, EditError, Guarantees, Level, LevelError, Now, Steady, Ticket, Token, TokenError};
 
@@ -48,7 +49,7 @@ impl Session {
     ///
     /// # Errors
     /// If the token can't be used here, or the replica does not apply edits in causal order.
-    pub fn open<S: DotStore>(
+    pub fn open<S: Model>(
         replica: &Replica<S>,
         token: Option<Token>,
         guarantees: Guarantees,
@@ -93,10 +94,10 @@ impl Session {
     /// # Errors
     /// [`NotYet`](SessionError::NotYet) if the replica has not received everything that the guarantees require. Then the
     /// closure is not called.
-    pub fn read<S: DotStore, R>(
+    pub fn read<S: Model, R>(
         &mut self,
         replica: &mut Replica<S>,
-        f: impl FnOnce(&Causal<S>) -> R,
+        f: impl FnOnce(&S::State) -> R,
     ) -> Result<(R, Ticket), SessionError> {
         if !self.token.is_within(replica.received()) {
             Self::check(&self.needs_to_read(), replica)?;
@@ -106,12 +107,12 @@ impl Session {
 
     /// Reads the data as it is here, even if that violates a guarantee. [`Replica::achieved`] returns the guarantees that
     /// hold.
-    pub fn read_anyway<S: DotStore, R>(
+    pub fn read_anyway<S: Model, R>(
         &mut self,
         replica: &mut Replica<S>,
-        f: impl FnOnce(&Causal<S>) -> R,
+        f: impl FnOnce(&S::State) -> R,
     ) -> (R, Ticket) {
-        let answer = f(replica.state());
+        let answer = f(replica.model_state());
         self.note_read(&replica.newest(), replica.received());
         (answer, replica.shown_with())
     }
@@ -153,10 +154,20 @@ impl Session {
         now: Now,
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<(R, Ticket), E>, SessionError> {
+        with_editor::<S, S, _, _, _, _>(f, |editor| self.apply_edit(replica, editor, now))
+    }
+
+    /// The body of [`try_edit`](Self::try_edit).
+    pub(crate) fn apply_edit<S: Model>(
+        &mut self,
+        replica: &mut Replica<S>,
+        editor: &mut Editor<'_, S>,
+        now: Now,
+    ) -> Result<Option<Ticket>, SessionError> {
         Self::check(&self.needs_to_edit(), replica)?;
         let before = last_of(replica);
-        let edited = replica.try_edit(now, f).map_err(SessionError::Edit)?;
-        if edited.is_ok() {
+        let edited = replica.apply_edit(editor, now).map_err(SessionError::Edit)?;
+        if edited.is_some() {
             self.note_write(replica, before);
         }
         Ok(edited)
@@ -164,19 +175,19 @@ impl Session {
 
     /// The client is told that its edit is made. If that changed nothing, the edits of others have made it so, and they count as
     /// the client's own: who removes what is gone already must not see it again elsewhere.
-    pub(crate) fn note_write<S: DotStore>(&mut self, replica: &mut Replica<S>, before: u64) {
+    pub(crate) fn note_write<S: Model>(&mut self, replica: &mut Replica<S>, before: u64) {
         if last_of(replica) > before { self.note_edit(replica, before) } else { self.note_all_written(replica) }
     }
 
     /// All that is here counts as written by the client.
-    pub(crate) fn note_all_written<S: DotStore>(&mut self, replica: &mut Replica<S>) {
+    pub(crate) fn note_all_written<S: Model>(&mut self, replica: &mut Replica<S>) {
         let writes = with_missing(replica.newest(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }
 
     /// Records edits that this client made without [`edit`](Self::edit). These are the replica's own edits with a
     /// counter above `before`.
-    pub fn note_edit<S: DotStore>(&mut self, replica: &Replica<S>, before: u64) {
+    pub fn note_edit<S: Model>(&mut self, replica: &Replica<S>, before: u64) {
         let last = last_of(replica);
         let written =
             Dot::new(replica.id(), last).filter(|_| last > before && !faulty!(replica.config(), WriteNotInToken));
@@ -189,7 +200,7 @@ impl Session {
     }
 
     /// Records a commit of this client. The commit comes after everything that the replica had.
-    pub fn note_commit<S: DotStore>(&mut self, replica: &Replica<S>, own: crate::terms::Own) {
+    pub fn note_commit<S: Model>(&mut self, replica: &Replica<S>, own: crate::terms::Own) {
         let writes = with_missing([own.last_dot()].into_iter().collect(), self.token.writes(), replica.received());
         self.token = Token::of(self.token.scope(), self.token.reads(), &writes);
     }
@@ -200,7 +211,7 @@ impl Session {
         &self.token
     }
 
-    fn check<S: DotStore>(needs: &DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
+    fn check<S: Model>(needs: &DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
         let missing = needs.difference(replica.received());
         if missing.is_empty() { Ok(()) } else { Err(SessionError::NotYet(missing)) }
     }
@@ -216,7 +227,7 @@ impl Session {
     ///
     /// # Errors
     /// If the replica can never answer at that level.
-    pub fn ask<S: DotStore>(
+    pub fn ask<S: Model>(
         &self,
         replica: &mut Replica<S>,
         level: &Level,
@@ -231,14 +242,14 @@ impl Session {
     ///
     /// If the token would name more dots than [`token_dots_max`](crate::Limits::token_dots_max), the replica
     /// [folds](Replica::fold) them into one.
-    pub fn token<S: DotStore>(&mut self, replica: &mut Replica<S>, now: Now) -> (Token, Ticket) {
+    pub fn token<S: Model>(&mut self, replica: &mut Replica<S>, now: Now) -> (Token, Ticket) {
         self.token = replica.shorten(self.token.clone(), now);
         (self.token.clone(), replica.shown_with())
     }
 }
 
 /// The number of the last dot that a replica has made.
-pub(crate) fn last_of<S: DotStore>(replica: &Replica<S>) -> u64 {
+pub(crate) fn last_of<S: Model>(replica: &Replica<S>) -> u64 {
     replica.received().last(replica.id())
 }
 

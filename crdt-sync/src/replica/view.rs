@@ -8,12 +8,13 @@ mod voters;
 pub(super) use homes::Told;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::identity::Identity;
 use super::links::peer::Peer;
 use super::roster::{Roster, Standing};
 use super::voting::Voting;
+use crate::model::{DeltaOps as _, Model};
 use crate::terms::few::Few;
 use crate::terms::{Config, Durability, FrameError, LinkKind, Open, PeerId};
 use crate::wire::{Payload, Record};
@@ -133,7 +134,7 @@ impl View<'_> {
         if last > last_max { Err(FrameError::CounterJump) } else { Ok(()) }
     }
 
-    pub(super) fn check_record<S: DotStore>(&self, record: &Record<S>) -> Result<(), FrameError> {
+    pub(super) fn check_record<S: Model>(&self, record: &Record<S>) -> Result<(), FrameError> {
         self.check_last(record.own.replica, record.own.last)?;
         self.check_jump(&record.after)?;
         match &record.payload {

@@ -5,7 +5,7 @@ mod alone;
 pub(crate) use alone::{Alone, Mandate};
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Document, DotSet, DotStore, ReplicaId};
+use crdt_core::{Document, DotSet, ReplicaId};
 
 use crate::strong::{Claim, Electorate};
 #[cfg(feature = "drive")]
@@ -59,7 +59,7 @@ struct Relay {
 }
 
 impl Voting {
-    pub(super) fn open<S: DotStore>(state: &S, config: &mut Config) -> Self {
+    pub(super) fn open(fields: Option<&Document>, config: &mut Config) -> Self {
         Self {
             group: group_of(config.scope),
             source: if config.voters.is_some() { Source::Configured } else { Source::Unneeded },
@@ -68,7 +68,7 @@ impl Voting {
             homes: 0,
             answers: Few::new(),
             relay: None,
-            electorate: load(state, config),
+            electorate: load(fields, config),
             reserved: Few::new(),
             #[cfg(feature = "drive")]
             sequencer: None,
@@ -84,10 +84,9 @@ impl Voting {
     }
 
     /// Takes over a newer step from the state, if it has one. Returns whether the same voters have decided all along.
-    pub(super) fn follow<S: DotStore>(&mut self, state: &S, config: &mut Config) -> Option<bool> {
+    pub(super) fn follow(&mut self, fields: Option<&Document>, config: &mut Config) -> Option<bool> {
         let (since, before) = self.electorate.as_ref()?;
-        let (since, after) =
-            Electorate::read(state.untyped()?, self.group, *since).filter(|_| !self.is_of_store(config))?;
+        let (since, after) = Electorate::read(fields?, self.group, *since).filter(|_| !self.is_of_store(config))?;
         let are_same = after.voters == before.voters && after.revision == before.revision.wrapping_add(1);
         config.voters = Some(after.voters.clone());
         self.electorate = Some((since, after));
@@ -169,10 +168,10 @@ impl Voting {
         self.seeks() && self.group != group_of(config.scope)
     }
 
-    pub(super) fn adopt<S: DotStore>(
+    pub(super) fn adopt(
         &mut self,
         said: Option<Announcement>,
-        state: &S,
+        fields: Option<&Document>,
         received: &DotSet,
         config: &mut Config,
     ) {
@@ -181,7 +180,7 @@ impl Voting {
         self.electorate = if self.is_of_store(config) {
             config.voters.clone().map(|voters| (0, Electorate::founding(voters)))
         } else {
-            load(state, config)
+            load(fields, config)
         };
         self.announcement = said;
         self.note_decided(received.last(self.group));
@@ -291,9 +290,9 @@ impl Voting {
 }
 
 /// The newest step in this state and its counter, or the founding voters and 0. Puts these voters into the configuration.
-fn load<S: DotStore>(state: &S, config: &mut Config) -> Option<(u64, Electorate)> {
+fn load(fields: Option<&Document>, config: &mut Config) -> Option<(u64, Electorate)> {
     let voters = config.voters.as_mut()?;
-    let stored = state.untyped().and_then(|fields| Electorate::read(fields, group_of(config.scope), 0));
+    let stored = fields.and_then(|fields| Electorate::read(fields, group_of(config.scope), 0));
     let (since, electorate) = stored.unwrap_or_else(|| (0, Electorate::founding(voters.clone())));
     *voters = electorate.voters.clone();
     Some((since, electorate))

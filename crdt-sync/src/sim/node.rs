@@ -1,18 +1,18 @@
 //! One replica with its disk and its clocks.
 
 use crdt_core::ReplicaId;
-use crdt_core::laws::Enrolled;
 
 use super::disk::{Disk, Image};
+use crate::model::Model;
 use crate::replica::Replica;
 use crate::terms::{Now, PeerId, Steady, Ticket, Wall};
 
 /// The wall clock of all at the start of a run.
 const WALL_MS: u64 = 1_750_000_000_000;
 
-pub(super) struct Node<S: Enrolled> {
+pub(super) struct Node<M: Model> {
     /// None while it is stopped.
-    pub(super) replica: Option<Replica<S>>,
+    pub(super) replica: Option<Replica<M>>,
     pub(super) disk: Disk,
     pub(super) id: ReplicaId,
     /// Counts openings and stops: what was on its way to an earlier life does not arrive.
@@ -39,7 +39,7 @@ pub(super) struct Node<S: Enrolled> {
     pub(super) wakes: (u64, u32),
 }
 
-impl<S: Enrolled> Node<S> {
+impl<M: Model> Node<M> {
     pub(super) fn new(number: usize, id: ReplicaId) -> Self {
         Self {
             replica: None,

@@ -18,6 +18,7 @@ use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId};
 
 use super::violation::{Blind, Check, Violation};
+use crate::model::Holds;
 use crate::replica::Replica;
 use crate::storage::Meta;
 use crate::terms::{Mode, Own, Ticket};
@@ -198,7 +199,7 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// A replica was opened, or took another identity, with this on its disk.
-    pub(super) fn opened(&mut self, node: usize, replica: &Replica<S>, durable: &DotSet) {
+    pub(super) fn opened<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>, durable: &DotSet) {
         let id = replica.id();
         self.truth.entry(id).or_default().union_with(durable);
         let (stable, may_reissue) = (replica.stable().clone(), replica.may_reissue());
@@ -409,7 +410,7 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// Looks at a replica after an input.
-    pub(super) fn look(&mut self, node: usize, replica: &Replica<S>) -> Result<(), Violation> {
+    pub(super) fn look<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         self.check_stable(node, replica)?;
         if self.tainted {
             self.nodes[node].received.clone_from(replica.received());
@@ -425,7 +426,7 @@ impl<S: Enrolled> Oracle<S> {
             self.take_in(node, &new, received)?;
         }
         let knowledge = &self.nodes[node];
-        let state = replica.state();
+        let state = replica.data::<S>();
         self.blind.holds(Check::Effect, knowledge.model == *state, || {
             format!(
                 "replica {node} has received {received:?}; their effect is\n  {:?}\nand its state is\n  {state:?}",
@@ -487,13 +488,13 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// Looks at what changes less often: reads, order, and what a replica believes of others.
-    pub(super) fn look_closely(&mut self, node: usize, replica: &Replica<S>) -> Result<(), Violation> {
+    pub(super) fn look_closely<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         self.check_beliefs(node, replica)?;
         if self.tainted {
             return Ok(());
         }
         let received = replica.received();
-        let seen = replica.state().seen();
+        let seen = replica.data::<S>().seen();
         self.blind.holds(Check::Whole, received.is_subset(seen), || {
             format!("replica {node} has received what it has not seen")
         })?;
@@ -518,14 +519,14 @@ impl<S: Enrolled> Oracle<S> {
         }
         self.reads += 1;
         let expected = S::Spec::value(&self.execution.view(&knowledge.known));
-        let read = replica.state().read();
+        let read = replica.data::<S>().read();
         self.blind.holds(Check::Reads, expected == read, || {
             format!("replica {node} has received {received:?}\n  reads {read:?}\n  must read {expected:?}")
         })
     }
 
     /// What a replica believes of others.
-    fn check_beliefs(&self, node: usize, replica: &Replica<S>) -> Result<(), Violation> {
+    fn check_beliefs<M: Holds<S>>(&self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         replica.active().try_for_each(|(other, known)| {
             self.check_belief(node, other, known, "believes")?;
             self.check_belief(node, other, replica.stable(), "counts it, and with that as stable")
@@ -533,7 +534,7 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// What a replica counts as stable, where that has grown.
-    fn check_stable(&mut self, node: usize, replica: &Replica<S>) -> Result<(), Violation> {
+    fn check_stable<M: Holds<S>>(&mut self, node: usize, replica: &Replica<M>) -> Result<(), Violation> {
         let active: Vec<ReplicaId> = replica.active().map(|(other, _)| other).collect();
         let before = std::mem::replace(&mut self.nodes[node].active, active);
         if self.nodes[node].stable == *replica.stable() {

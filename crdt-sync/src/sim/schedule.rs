@@ -6,6 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use crdt_core::DotStore;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::chance::Chance;
@@ -14,6 +15,7 @@ use super::step::Step;
 use super::tally::Tally;
 use super::violation::{Check, Violation};
 use super::world::{Transcript, World};
+use crate::model::{Erased, Holds};
 use crate::terms::{Faults, Limits};
 
 /// All of one run: who takes part, and what happens.
@@ -145,8 +147,24 @@ impl<Op: quickcheck::Arbitrary + fmt::Debug> Schedule<Op> {
 /// # Errors
 /// The first check that fails.
 pub fn run<S: Enrolled>(schedule: &Schedule<StoreOp<S>>) -> Result<Outcome, Violation> {
+    run_in::<S, S>(schedule)
+}
+
+/// Like [`run`], with the replica that a `drive::Node` runs: it reaches its data through trait objects. The outcome must be
+/// the same.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_erased<S>(schedule: &Schedule<StoreOp<S>>) -> Result<Outcome, Violation>
+where
+    S: Enrolled + DotStore<Entry: Send + Sync, Place: Send + Sync> + Send + Sync,
+{
+    run_in::<S, Erased>(schedule)
+}
+
+fn run_in<S: Enrolled, M: Holds<S>>(schedule: &Schedule<StoreOp<S>>) -> Result<Outcome, Violation> {
     let attempt = || {
-        let mut world = World::<S>::new(schedule.profile.clone(), schedule.seed)?;
+        let mut world = World::<S, M>::with_model(schedule.profile.clone(), schedule.seed)?;
         for step in &schedule.steps {
             world.take(step)?;
         }

@@ -25,6 +25,7 @@ use super::oracle::Oracle;
 use super::profile::Profile;
 use super::tally::Tally;
 use super::violation::{Check, Violation};
+use crate::model::{Holds, data_type, with_editor};
 use crate::replica::Replica;
 use crate::storage::Fetch;
 use crate::terms::Fault;
@@ -34,9 +35,9 @@ use crate::terms::{Config, Durability, EditError, Event, Now, PeerId, Ticket};
 ///
 /// After each input to each replica the checks of [`Check`] are made, by an oracle that stands beside the machine; the
 /// first that fails ends the run.
-pub struct World<S: Enrolled> {
+pub struct World<S: Enrolled, M: Holds<S> = S> {
     pub(super) now: u64,
-    pub(super) nodes: Vec<Node<S>>,
+    pub(super) nodes: Vec<Node<M>>,
     pub(super) links: Vec<Link>,
     queue: BinaryHeap<Reverse<(u64, u64, Happening)>>,
     queued: u64,
@@ -110,7 +111,13 @@ impl<S: Enrolled> World<S> {
     ///
     /// # Errors
     /// If they cannot be opened.
-    pub fn new(mut profile: Profile, seed: u64) -> Result<Self, Violation> {
+    pub fn new(profile: Profile, seed: u64) -> Result<Self, Violation> {
+        Self::with_model(profile, seed)
+    }
+}
+
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
+    pub(super) fn with_model(mut profile: Profile, seed: u64) -> Result<Self, Violation> {
         profile.config.voters = profile.electorate();
         let mut chance = Chance::new(seed);
         let strict = profile.config.durability == Durability::Strict;
@@ -158,7 +165,7 @@ impl<S: Enrolled> World<S> {
 
     /// A replica; none while it is stopped.
     #[must_use]
-    pub fn replica(&self, node: usize) -> Option<&Replica<S>> {
+    pub fn replica(&self, node: usize) -> Option<&Replica<M>> {
         self.nodes[node].replica.as_ref()
     }
 
@@ -233,7 +240,7 @@ impl<S: Enrolled> World<S> {
     }
 
     /// Gives one input to a replica, and takes all it puts out.
-    pub(super) fn input(&mut self, node: usize, f: impl FnOnce(&mut Replica<S>, Now)) -> Result<(), Violation> {
+    pub(super) fn input(&mut self, node: usize, f: impl FnOnce(&mut Replica<M>, Now)) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         f(replica, now);
@@ -311,7 +318,7 @@ impl<S: Enrolled> World<S> {
         self.oracle.resumed(node, place.id, replica.received())
     }
 
-    fn poll<R>(&mut self, node: usize, poll: impl FnOnce(&mut Replica<S>) -> Option<R>) -> Option<R> {
+    fn poll<R>(&mut self, node: usize, poll: impl FnOnce(&mut Replica<M>) -> Option<R>) -> Option<R> {
         self.nodes[node].replica.as_mut().and_then(poll)
     }
 
@@ -469,7 +476,7 @@ impl<S: Enrolled> World<S> {
         place.life += 1;
         place.wake_at = None;
         let config = Config { role: self.role(node), ..self.profile.config.clone() };
-        let opened = Replica::open(loaded, config, fresh, seed, now);
+        let opened = Replica::open_as(data_type::<S, M>(), loaded, config, fresh, seed, now);
         let mut replica =
             opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
         // Tabs run natively, in pages with a store of their own, and in pages that share one.
@@ -538,9 +545,10 @@ impl<S: Enrolled> World<S> {
     pub fn edit(&mut self, node: usize, op: StoreOp<S>) -> Result<Option<Ticket>, Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(None) };
-        let before = replica.state().summary();
-        let edited = replica.try_edit(now, |cursor| S::perform(cursor, &op));
-        let delta = replica.state().diff(&before);
+        let before = replica.data::<S>().summary();
+        let edited =
+            with_editor::<S, M, _, _, _, _>(|cursor| S::perform(cursor, &op), |editor| replica.apply_edit(editor, now));
+        let delta = replica.data::<S>().diff(&before);
         match edited {
             Ok(Ok(((), ticket))) => {
                 self.tally.edits += u64::from(!delta.is_empty());

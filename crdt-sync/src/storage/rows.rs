@@ -20,8 +20,9 @@ use std::sync::Arc;
 use crdt_core::codec::DecodeLimits;
 use crdt_core::small::BTreeMap;
 use crdt_core::small::Nested as _;
-use crdt_core::{Canonical as _, Causal, Delta, Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Canonical as _, Dot, DotSet, ReplicaId};
 
+use crate::model::{DataType, DeltaOps as _, Model, StateOps as _};
 use crate::storage::Batch;
 use crate::terms::OpenError;
 use crate::wire::prefix::pieces;
@@ -63,7 +64,7 @@ pub(crate) struct Rows {
 impl Rows {
     /// The same without the bytes of entries.
     #[cfg(crdt_small)]
-    pub(crate) fn of<S: DotStore>(_: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
+    pub(crate) fn of<S: Model>(_: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let mut rows = Self::default();
         if dots.len() <= FEW {
             rows.put = dots.iter().map(|dot| (dot, Vec::new())).into_vec();
@@ -75,14 +76,14 @@ impl Rows {
 
     /// The rows of the entries under these dots. `copy` copies entries out, and leaves out dots that have none.
     #[cfg(not(crdt_small))]
-    pub(crate) fn of<S: DotStore>(copy: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
+    pub(crate) fn of<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let mut rows = Self::default();
         if dots.len() < 2 {
-            rows.put_alone(copy, dots, usize::MAX);
-        } else if dots.len() > FEW || !rows.put_alone(copy, dots, FEW_BYTES) {
-            let all = Part::of(copy, dots);
+            rows.put_alone::<S>(copy, dots, usize::MAX);
+        } else if dots.len() > FEW || !rows.put_alone::<S>(copy, dots, FEW_BYTES) {
+            let all = Part::of::<S>(copy, dots);
             let bytes_max = with_repeats(all.bytes.len());
-            rows.put_within(copy, all, bytes_max);
+            rows.put_within::<S>(copy, all, bytes_max);
         }
         rows
     }
@@ -92,10 +93,10 @@ impl Rows {
     }
 
     /// Puts in these entries. If they share rows, these take at most `bytes_max`.
-    fn put_within<S: DotStore>(&mut self, copy: &dyn Fn(&DotSet) -> Delta<S>, all: Part, bytes_max: usize) {
+    fn put_within<S: Model>(&mut self, copy: &dyn Fn(&DotSet) -> S::Delta, all: Part, bytes_max: usize) {
         let (dots, len) = (&all.dots, all.bytes.len());
         let alone_max = with_repeats(len) + HEAD_BYTES * dots.len() as usize;
-        if self.put_alone(copy, dots, alone_max.min(ALONE_TIMES * len)) {
+        if self.put_alone::<S>(copy, dots, alone_max.min(ALONE_TIMES * len)) {
             return;
         }
         let spare = bytes_max.saturating_sub(len);
@@ -105,18 +106,18 @@ impl Rows {
         // If the entries are alike, each part repeats about what one of them takes alone. Else halves set the kinds apart.
         let repeated = copy(&first_of(dots).into_iter().collect()).encode().len() + RUN_BYTES;
         let many = Some(spare / repeated + 1).filter(|count| *count > 2);
-        let Some(parts) = many.into_iter().chain([2]).find_map(|count| cut(copy, dots, count, bytes_max)) else {
+        let Some(parts) = many.into_iter().chain([2]).find_map(|count| cut::<S>(copy, dots, count, bytes_max)) else {
             return self.put_shared(all);
         };
         let together: usize = parts.iter().map(|part| part.bytes.len()).sum();
         for part in parts {
             let share = bytes_max as u128 * part.bytes.len() as u128 / together as u128;
-            self.put_within(copy, part, share as usize);
+            self.put_within::<S>(copy, part, share as usize);
         }
     }
 
     /// Puts each entry in a row of its own. Does nothing and returns false if these would take more than `bytes_max`.
-    fn put_alone<S: DotStore>(&mut self, copy: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet, bytes_max: usize) -> bool {
+    fn put_alone<S: Model>(&mut self, copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet, bytes_max: usize) -> bool {
         if dots.len().saturating_mul(ROW_BYTES_MIN) > bytes_max as u64 {
             return false;
         }
@@ -153,7 +154,7 @@ struct Part {
 }
 
 impl Part {
-    fn of<S: DotStore>(copy: &dyn Fn(&DotSet) -> Delta<S>, dots: &DotSet) -> Self {
+    fn of<S: Model>(copy: &dyn Fn(&DotSet) -> S::Delta, dots: &DotSet) -> Self {
         let entries = copy(dots);
         Self { dots: entries.own().clone(), bytes: entries.encode() }
     }
@@ -166,15 +167,15 @@ fn with_repeats(len: usize) -> usize {
 }
 
 /// The entries in at most so many parts of equal numbers. None if these would take more than `bytes_max`.
-fn cut<S: DotStore>(
-    copy: &dyn Fn(&DotSet) -> Delta<S>,
+fn cut<S: Model>(
+    copy: &dyn Fn(&DotSet) -> S::Delta,
     dots: &DotSet,
     count: usize,
     bytes_max: usize,
 ) -> Option<Vec<Part>> {
     let mut room = bytes_max;
     let part = |dots: DotSet| {
-        let part = Part::of(copy, &dots);
+        let part = Part::of::<S>(copy, &dots);
         room = room.checked_sub(part.bytes.len())?;
         Some(part)
     };
@@ -206,14 +207,14 @@ pub(crate) fn dots_of<'r>(rows: impl IntoIterator<Item = &'r (Dot, Vec<u8>)>) ->
 }
 
 /// The entries of the row that lies under this dot. Hash tables are keyed by `seed`.
-pub(crate) fn read<S: DotStore>(at: Dot, row: &[u8], seed: u64) -> Result<Delta<S>, OpenError> {
+pub(crate) fn read<S: Model>(data: DataType<S>, at: Dot, row: &[u8], seed: u64) -> Result<S::Delta, OpenError> {
     let broken = |error| OpenError::Broken { what: "entry", error };
     let (dots, bytes) = match several(row) {
         None => (core::iter::once(at).collect(), row),
         Some((dots, bytes)) => (DotSet::decode(dots).map_err(broken)?, bytes),
     };
     let limits = DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) };
-    let entries = Delta::<S>::decode_within(bytes, limits).map_err(broken)?;
+    let entries = data.decode_within(bytes, limits).map_err(broken)?;
     let fits = *entries.own() == dots && entries.entry_count() as u64 == dots.len() && entries.retired().is_empty();
     if fits && first_of(&dots) == Some(at) {
         return Ok(entries);
@@ -222,9 +223,9 @@ pub(crate) fn read<S: DotStore>(at: Dot, row: &[u8], seed: u64) -> Result<Delta<
 }
 
 /// The entries of a staged row. It is a delta with any number of entries, or has the form of the other rows.
-pub(crate) fn read_staged<S: DotStore>(row: &[u8], seed: u64) -> Option<Delta<S>> {
+pub(crate) fn read_staged<S: Model>(data: DataType<S>, row: &[u8], seed: u64) -> Option<S::Delta> {
     let bytes = several(row).map_or(row, |(_, bytes)| bytes);
-    let entries = Delta::<S>::decode_within(bytes, DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) }).ok()?;
+    let entries = data.decode_within(bytes, DecodeLimits { seed, ..DecodeLimits::of_len(bytes.len()) }).ok()?;
     (entries.entry_count() as u64 == entries.own().len() && entries.retired().is_empty()).then_some(entries)
 }
 
@@ -244,7 +245,7 @@ pub(crate) struct Stored {
 
 impl Stored {
     /// What was loaded, and the state that it holds.
-    pub(crate) fn load<S: DotStore>(rows: &[(Dot, Vec<u8>)], state: &Causal<S>) -> Self {
+    pub(crate) fn load<S: Model>(rows: &[(Dot, Vec<u8>)], state: &S::State) -> Self {
         let mut stored = Self::default();
         rows.iter().for_each(|(dot, row)| match several(row) {
             None => stored.note_alone(*dot, row.len()),
@@ -257,23 +258,17 @@ impl Stored {
     }
 
     /// Has a batch write these entries, and remove those.
-    pub(crate) fn write<S: DotStore>(
-        &mut self,
-        state: &Causal<S>,
-        mut put: DotSet,
-        mut remove: DotSet,
-        batch: &mut Batch,
-    ) {
+    pub(crate) fn write<S: Model>(&mut self, state: &S::State, mut put: DotSet, mut remove: DotSet, batch: &mut Batch) {
         if cfg!(not(crdt_small)) {
             // Never in a batch that brings nothing: it would look as if entries had been replaced.
             if !batch.received.is_empty() {
-                let again = self.gather(state);
+                let again = self.gather::<S>(state);
                 put.union_with(&again);
                 remove.union_with(&again);
             }
-            self.take_apart(&mut put, &mut remove, state);
+            self.take_apart::<S>(&mut put, &mut remove, state);
         }
-        let rows = Rows::of(&|dots| state.restrict(dots), &put);
+        let rows = Rows::of::<S>(&|dots| state.restrict(dots), &put);
         if cfg!(not(crdt_small)) {
             self.note(&rows);
         }
@@ -282,7 +277,7 @@ impl Stored {
     }
 
     /// Has the rest of a row put in again if one of its entries is put in or removed.
-    fn take_apart<S: DotStore>(&mut self, put: &mut DotSet, remove: &mut DotSet, state: &Causal<S>) {
+    fn take_apart<S: Model>(&mut self, put: &mut DotSet, remove: &mut DotSet, state: &S::State) {
         if self.runs.is_empty() {
             return;
         }
@@ -337,21 +332,21 @@ impl Stored {
     /// take half as much in rows that are made anew: they have to be put in again.
     ///
     /// It looks only after so much was written that both the look and the new rows cost little beside it.
-    fn gather<S: DotStore>(&mut self, state: &Causal<S>) -> DotSet {
+    fn gather<S: Model>(&mut self, state: &S::State) -> DotSet {
         if self.long_bytes < self.look_at.max(LOOK_BYTES_MIN) {
             return DotSet::new();
         }
         let copy = |dots: &DotSet| state.restrict(dots);
         self.long = state.live_within(&self.long);
         let mut alone = Rows::default();
-        alone.put_alone(&copy, &self.long, usize::MAX);
+        alone.put_alone::<S>(&copy, &self.long, usize::MAX);
         self.long_bytes = alone.bytes();
 
         let mut all = self.long.clone();
         for (first, (last, _)) in self.runs.iter() {
             all.insert_run(first.replica(), first.counter(), *last);
         }
-        let anew = Rows::of(&copy, &all).bytes();
+        let anew = Rows::of::<S>(&copy, &all).bytes();
         if 2 * anew > self.long_bytes {
             self.look_at = LOOK_BYTES_MIN + 2 * self.long_bytes;
             return DotSet::new();
@@ -369,7 +364,7 @@ mod tests {
     use crate::replica::Replica;
     use crate::storage::{Loaded, MemoryStorage, Storage};
     use crate::terms::{Config, Now, ScopeId};
-    use crdt_core::{Counter, OrMap, OrSet, Value};
+    use crdt_core::{Causal, Counter, DotStore, OrMap, OrSet, Value};
 
     const NOW: Now = Now { steady: crate::terms::Steady(0), wall: crate::terms::Wall(1_780_000_000_000) };
 
@@ -464,7 +459,7 @@ mod tests {
                 copied.set(copied.get() + dots.len());
                 state.restrict(dots)
             };
-            let rows = Rows::of(&copy, delta.own());
+            let rows = Rows::of::<Counter>(&copy, delta.own());
             assert_eq!(dots_of(&rows.put), *delta.own());
             assert!(copied.get() <= 2 * 64_000 + 100, "{} entries were copied", copied.get());
             assert!(rows.put.len() >= 16, "{} rows", rows.put.len());

@@ -9,16 +9,17 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DecodeError, DecodeErrorKind, DotStore, ReplicaId};
+use crdt_core::{DecodeError, DecodeErrorKind, ReplicaId};
 
 use super::Vote;
 use super::slot::Accepted;
+use crate::model::{DataType, Model};
 use crate::terms::{Ballot, Limits, OpenError};
 use crate::wire::Record;
 
 const VERSION: u8 = 1;
 
-impl<S: DotStore> Vote<Arc<Record<S>>> {
+impl<S: Model> Vote<Arc<Record<S>>> {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut row = vec![VERSION, u8::from(self.is_doubted) | u8::from(self.is_doubted_next) << 1];
         let put = |ballot: Ballot, row: &mut Vec<u8>| {
@@ -36,7 +37,7 @@ impl<S: DotStore> Vote<Arc<Record<S>>> {
 
     /// Reads a row. The limits may be lower than when it was written, and a record in it is small enough all the same: it was
     /// in a frame once.
-    pub(crate) fn decode(row: &[u8]) -> Result<Self, OpenError> {
+    pub(crate) fn decode(data: DataType<S>, row: &[u8]) -> Result<Self, OpenError> {
         let limits = Limits {
             record_bytes_max: usize::MAX,
             record_dots_max: u64::MAX,
@@ -46,11 +47,11 @@ impl<S: DotStore> Vote<Arc<Record<S>>> {
             ..Limits::default()
         };
         let mut rest = row;
-        let vote = Self::read(&mut rest, &limits);
+        let vote = Self::read(data, &mut rest, &limits);
         vote.map_err(|kind| OpenError::Broken { what: "vote", error: DecodeError { at: row.len() - rest.len(), kind } })
     }
 
-    fn read(rest: &mut &[u8], limits: &Limits) -> Result<Self, DecodeErrorKind> {
+    fn read(data: DataType<S>, rest: &mut &[u8], limits: &Limits) -> Result<Self, DecodeErrorKind> {
         let [version, doubted] = take(rest)?;
         if version != VERSION {
             return Err(DecodeErrorKind::NewerVersion(version));
@@ -60,7 +61,7 @@ impl<S: DotStore> Vote<Arc<Record<S>>> {
             None
         } else {
             let (ballot, at) = (ballot(rest)?, u64::from_le_bytes(take(rest)?));
-            let record = Record::decode_within(rest, limits).map_err(|error| error.kind)?;
+            let record = Record::decode_as(data, rest, limits).map_err(|error| error.kind)?;
             Some(Accepted { ballot, at, value: Arc::new(record) })
         };
         Ok(Self { promised, accepted, is_doubted: doubted & !2 != 0, is_doubted_next: doubted & 2 != 0 })
@@ -95,11 +96,12 @@ mod tests {
         };
         let ballot = |round| Ballot { round, by: ReplicaId::from_u128(u128::from(round)) };
         let accepted = Some(Accepted { ballot: ballot(3), at: 0, value: Arc::new(record) });
+        let data = crate::model::data_type::<OrSet<u64>, OrSet<u64>>();
         for vote in [Vote::default(), Vote { promised: ballot(4), accepted, is_doubted: true, is_doubted_next: true }] {
             let row = vote.encode();
-            assert_eq!(Vote::decode(&row), Ok(vote));
+            assert_eq!(Vote::decode(data, &row), Ok(vote));
             for length in (0..row.len()).filter(|length| *length != 26) {
-                let cut = Vote::<Arc<Record<OrSet<u64>>>>::decode(&row[..length]);
+                let cut = Vote::decode(data, &row[..length]);
                 assert!(matches!(cut, Err(OpenError::Broken { what: "vote", .. })), "cut to {length}");
             }
         }

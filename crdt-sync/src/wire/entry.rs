@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Canonical as _, DotSet, DotStore};
+use crdt_core::{Canonical as _, DotSet};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::model::{DataType, Model};
 use crate::terms::{Limits, SequencerError};
 use crate::wire::Record;
 
@@ -12,7 +13,7 @@ const VERSION: u8 = 1;
 /// A larger past is left out. That is safe: the next entry then carries more than it has to.
 const PAST_BYTES_MAX: usize = 192 << 10;
 
-pub(crate) struct Entry<S: DotStore> {
+pub(crate) struct Entry<S: Model> {
     pub(crate) record: Arc<Record<S>>,
     /// Each replica that has applied the record has these dots.
     pub(crate) past: DotSet,
@@ -20,7 +21,7 @@ pub(crate) struct Entry<S: DotStore> {
     pub(crate) causes: Vec<u8>,
 }
 
-impl<S: DotStore> Entry<S> {
+impl<S: Model> Entry<S> {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let past = Some(self.past.encode()).filter(|past| past.len() <= PAST_BYTES_MAX);
         let mut bytes = vec![VERSION];
@@ -33,7 +34,7 @@ impl<S: DotStore> Entry<S> {
         bytes
     }
 
-    pub(crate) fn decode(bytes: &[u8], limits: &Limits) -> Result<Self, SequencerError> {
+    pub(crate) fn decode(data: DataType<S>, bytes: &[u8], limits: &Limits) -> Result<Self, SequencerError> {
         let checked = bytes.split_last_chunk().filter(|(body, check)| xxh3_64(body).to_le_bytes() == **check);
         let rest = match checked {
             Some(([VERSION, rest @ ..], _)) => rest,
@@ -45,7 +46,7 @@ impl<S: DotStore> Entry<S> {
         let (record, rest) = split_part(rest)?;
         let (past, causes) = split_part(rest)?;
         Ok(Self {
-            record: Arc::new(Record::decode_within(record, limits).map_err(SequencerError::undecoded)?),
+            record: Arc::new(Record::decode_as(data, record, limits).map_err(SequencerError::undecoded)?),
             past: DotSet::decode(past).map_err(SequencerError::undecoded)?,
             causes: causes.to_vec(),
         })

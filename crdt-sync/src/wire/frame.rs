@@ -33,6 +33,7 @@ use crdt_core::small::Sort as _;
 use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
 use pack::{Packer, Past};
 
+use crate::model::{DataType, Model, data_type};
 use crate::terms::{Config, DECIDES, FrameError, Limits, LinkKind, Open, ScopeId};
 use crate::wire::announcement::{ASK_VOTERS, VOTERS};
 use crate::wire::record::codec::read_extensions;
@@ -167,7 +168,7 @@ impl FrameWriter {
 
     /// Encodes a message, without a limit on the size of the frame.
     #[must_use]
-    pub fn write<S: DotStore>(&mut self, message: &Message<S>) -> Vec<u8> {
+    pub fn write<S: Model>(&mut self, message: &Message<S>) -> Vec<u8> {
         let bare = self.write_bare(message);
         self.finish(bare)
     }
@@ -184,7 +185,7 @@ impl FrameWriter {
     }
 
     /// A frame that is not packed, without its check.
-    fn write_bare<S: DotStore>(&mut self, message: &Message<S>) -> Vec<u8> {
+    fn write_bare<S: Model>(&mut self, message: &Message<S>) -> Vec<u8> {
         let kind = message.kind();
         let mut flags = if names_scope(self.link, kind) { SCOPE } else { 0 };
         let new = self.take_in_ids(message, &mut flags);
@@ -218,12 +219,12 @@ impl FrameWriter {
     ///
     /// # Errors
     /// If the frame would be too large, or would contain too many new ids. Send a smaller message instead.
-    pub fn try_write<S: DotStore>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
+    pub fn try_write<S: Model>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
         self.try_write_bare(message).map(|bare| self.finish(bare))
     }
 
     /// The same, not packed and without its check: for parcels, which have one for all.
-    pub(crate) fn try_write_bare<S: DotStore>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
+    pub(crate) fn try_write_bare<S: Model>(&mut self, message: &Message<S>) -> Result<Vec<u8>, FrameError> {
         let frame = self.write_bare(message);
         let error = if frame.len() + CHECK_BYTES > self.bytes_max {
             too_long(self.bytes_max)
@@ -239,7 +240,7 @@ impl FrameWriter {
     }
 
     /// Gives the message's ids their places; returns those that the other end has to be told.
-    fn take_in_ids<S: DotStore>(&mut self, message: &Message<S>, flags: &mut u8) -> Vec<ReplicaId> {
+    fn take_in_ids<S: Model>(&mut self, message: &Message<S>, flags: &mut u8) -> Vec<ReplicaId> {
         let mut new = Vec::new();
         message.each_id(&mut |id| new.push(id));
         new.order();
@@ -368,6 +369,14 @@ impl FrameReader {
     /// # Errors
     /// If the frame is invalid; see [`FrameError`].
     pub fn read<S: DotStore>(&mut self, frame: &[u8]) -> Result<Option<Message<S>>, FrameError> {
+        self.read_as(data_type::<S, S>(), frame)
+    }
+
+    pub(crate) fn read_as<S: Model>(
+        &mut self,
+        data: DataType<S>,
+        frame: &[u8],
+    ) -> Result<Option<Message<S>>, FrameError> {
         if self.out_of_step {
             return Err(FrameError::Closed);
         }
@@ -380,9 +389,9 @@ impl FrameReader {
         match whole {
             Ok(bare) if self.link == LinkKind::Stream && pack::is_packed(bare) => {
                 let plain = self.past.unpack(bare).inspect_err(|_| self.out_of_step = true)?;
-                self.read_bare(&plain)
+                self.read_bare(data, &plain)
             }
-            Ok(bare) => self.read_bare(bare),
+            Ok(bare) => self.read_bare(data, bare),
             Err(error) => {
                 self.out_of_step = self.link == LinkKind::Stream;
                 let is_first = self.link != LinkKind::Hint && !self.opened;
@@ -392,7 +401,11 @@ impl FrameReader {
     }
 
     /// The message in a frame without its check.
-    pub(crate) fn read_bare<S: DotStore>(&mut self, frame: &[u8]) -> Result<Option<Message<S>>, FrameError> {
+    pub(crate) fn read_bare<S: Model>(
+        &mut self,
+        data: DataType<S>,
+        frame: &[u8],
+    ) -> Result<Option<Message<S>>, FrameError> {
         if self.out_of_step {
             return Err(FrameError::Closed);
         }
@@ -419,12 +432,12 @@ impl FrameReader {
         self.earlier_bytes = 0;
         if head.kind == long::PART && self.reads_long {
             // The next part could not be told from a first one.
-            return self.read_part(frame).inspect_err(|_| self.out_of_step = true);
+            return self.read_part(data, frame).inspect_err(|_| self.out_of_step = true);
         }
         if !is_known(head.kind) {
             return if head.kind >= SKIPPED_FROM { Ok(None) } else { Err(FrameError::Unsupported(head.kind)) };
         }
-        let message = self.body(frame, &head)?;
+        let message = self.body(data, frame, &head)?;
         if let Message::Open(open) = &message {
             self.reads_long = self.link == LinkKind::Stream && open.features & Open::LONG_FRAMES != 0;
         }
@@ -499,7 +512,7 @@ impl FrameReader {
         Ok(from.count(17)?)
     }
 
-    fn body<S: DotStore>(&mut self, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
+    fn body<S: Model>(&mut self, data: DataType<S>, frame: &[u8], head: &Head) -> Result<Message<S>, FrameError> {
         let limits = DecodeLimits {
             set_replicas_max: self.limits.set_replicas_max,
             set_runs_max: self.limits.set_runs_max,
@@ -508,8 +521,8 @@ impl FrameReader {
             seed: self.seed,
         };
         let mut from = Decoder::within(frame, head.body, &self.ids, limits);
-        let message =
-            Message::read_body(head.kind, self.scope, &self.limits, &mut from).map_err(|error| self.named(error))?;
+        let message = Message::read_body(data, head.kind, self.scope, &self.limits, &mut from)
+            .map_err(|error| self.named(error))?;
         let extensions =
             if head.flags & EXTENSIONS == 0 { Vec::new() } else { read_extensions(&self.limits, &mut from)? };
         // Other frames bring no edits, and some of them are read before their sender is authorised.

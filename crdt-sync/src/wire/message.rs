@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
+use crate::model::{DeltaOf, Model};
 use crate::terms::{Open, Opening, OverQuota, Plan, RefuseReason};
 use crate::wire::{AskRights, Record, SlotMessage, TransferMessage};
 
@@ -19,7 +20,7 @@ impl RepairId {
 /// A message of the protocol. The number in brackets is the kind of its frame. `PROTOCOL.md` says how to answer each.
 #[derive(Clone, PartialEq, Debug)]
 #[non_exhaustive]
-pub enum Message<S: DotStore> {
+pub enum Message<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     /// (0) Introduces the sender. It is the first message on a link.
     Open(Open),
     /// (1) Refuses the peer, or one of its messages.
@@ -50,7 +51,7 @@ pub enum Message<S: DotStore> {
         /// The position of this message in the sequence, from 0.
         index: u32,
         /// The entries. This delta retires nothing.
-        entries: Delta<S>,
+        entries: D,
     },
     /// (12) Delivers some cells of a sketch.
     Cells {
@@ -141,7 +142,7 @@ pub enum Message<S: DotStore> {
     OverQuota(OverQuota),
 }
 
-impl<S: DotStore> Message<S> {
+impl<S: Model> Message<S> {
     /// Whether it may come before the peer has introduced itself.
     pub(crate) fn is_greeting(&self) -> bool {
         matches!(self, Self::Open(_) | Self::Refuse(_))

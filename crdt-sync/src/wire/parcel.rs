@@ -18,9 +18,9 @@
 
 use core::fmt;
 
-use crdt_core::DotStore;
 use xxhash_rust::xxh3::xxh3_128;
 
+use crate::model::{DataType, Model};
 use crate::terms::{Config, FrameError, LinkKind, Open, RefuseReason};
 use crate::wire::frame::outdated;
 use crate::wire::{CancelReason, FrameReader, FrameWriter, Message};
@@ -126,7 +126,7 @@ pub(crate) enum Kind {
 }
 
 /// Packs messages, the introduction first. The receiver takes frames of at most that size.
-pub(crate) fn pack<S: DotStore>(
+pub(crate) fn pack<S: Model>(
     kind: Kind,
     open: Open,
     messages: Vec<Message<S>>,
@@ -141,7 +141,7 @@ pub(crate) fn pack<S: DotStore>(
     }
 }
 
-fn pack_as<S: DotStore>(
+fn pack_as<S: Model>(
     kind: Kind,
     open: Open,
     messages: &[Message<S>],
@@ -185,14 +185,14 @@ pub(crate) struct Messages<'b> {
 
 impl Messages<'_> {
     /// The next message that is not about an opening, with the size of its frame.
-    pub(crate) fn next<S: DotStore>(&mut self) -> Result<Option<(Message<S>, usize)>, ParcelError> {
+    pub(crate) fn next<S: Model>(&mut self, data: DataType<S>) -> Result<Option<(Message<S>, usize)>, ParcelError> {
         while let Some((length, after)) = self.rest.split_first_chunk() {
             let length = u32::from_be_bytes(*length) as usize;
             let (frame, after) = after.split_at_checked(length).ok_or(ParcelError::Damaged)?;
             self.rest = after;
             let respelled = outdated::respell_open(frame);
             self.is_outdated |= respelled.is_some();
-            match self.frames.read_bare::<S>(respelled.as_deref().unwrap_or(frame))? {
+            match self.frames.read_bare(data, respelled.as_deref().unwrap_or(frame))? {
                 Some(Message::Heard(opening)) => {
                     self.openings.extend((self.openings.len() < OPENINGS_MAX).then_some(opening))
                 }
@@ -206,7 +206,8 @@ impl Messages<'_> {
 }
 
 /// Opens a parcel, once it is known to be whole. It costs memory in its length, whatever it says.
-pub(crate) fn unpack<'b, S: DotStore>(
+pub(crate) fn unpack<'b, S: Model>(
+    data: DataType<S>,
     kind: Kind,
     bytes: &'b [u8],
     seed: u64,
@@ -230,7 +231,7 @@ pub(crate) fn unpack<'b, S: DotStore>(
     let rest = sealed.get(MAGIC.len() + 2..).ok_or(ParcelError::Damaged)?;
     let frames = FrameReader::new(LinkKind::Stream, config.scope, &config.limits).seeded(seed);
     let mut messages = Messages { rest, frames, is_outdated: false, openings: Vec::new() };
-    match messages.next::<S>()? {
+    match messages.next(data)? {
         Some((Message::Open(open), _)) => Ok(Unpacked { open, messages }),
         _ => Err(ParcelError::Damaged),
     }
@@ -256,10 +257,14 @@ mod tests {
         pack(Kind::Request, open, messages, u32::MAX, &config()).unwrap()
     }
 
+    fn set() -> DataType<OrSet<u64>> {
+        crate::model::data_type::<OrSet<u64>, _>()
+    }
+
     fn unpacked(bytes: &[u8], kind: Kind) -> Result<usize, ParcelError> {
-        let mut messages = unpack::<OrSet<u64>>(kind, bytes, 0, &config())?.messages;
+        let mut messages = unpack(set(), kind, bytes, 0, &config())?.messages;
         let mut count = 0;
-        while messages.next::<OrSet<u64>>()?.is_some() {
+        while messages.next(set())?.is_some() {
             count += 1;
         }
         Ok(count)
@@ -293,10 +298,10 @@ mod tests {
         assert_eq!(unpacked(&newer, Kind::Request), Err(ParcelError::Version(2)));
         let mut config = config();
         config.scope = ScopeId::from_bytes([8; 16]);
-        let other = unpack::<OrSet<u64>>(Kind::Request, &bytes, 0, &config).err();
+        let other = unpack(set(), Kind::Request, &bytes, 0, &config).err();
         assert_eq!(other, Some(ParcelError::OtherScope));
         config.limits.staged_bytes_max = 40;
-        let long = unpack::<OrSet<u64>>(Kind::Request, &bytes, 0, &config).err();
+        let long = unpack(set(), Kind::Request, &bytes, 0, &config).err();
         assert_eq!(long, Some(ParcelError::TooLarge { allowed: 40 }));
     }
 

@@ -6,13 +6,14 @@ use core::fmt;
 
 use crdt_core::{Delta, DotSet, DotStore, ReplicaId, Timestamp};
 
+use crate::model::{DeltaOf, Model};
 use crate::terms::Own;
 
 /// The content of a record.
 #[derive(Clone)]
-pub enum Payload<S: DotStore> {
+pub enum Payload<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     /// An edit of the data. The delta creates exactly the record's own dots.
-    Edit(Delta<S>),
+    Edit(D),
     /// The retirement of a replica: it will make no dots above `last`. The data does not change.
     Retire {
         /// The retired replica.
@@ -35,7 +36,7 @@ pub struct Extension {
 ///
 /// Records are never merged or split on their way. A replica can therefore skip whole records that a peer already has.
 #[derive(Clone)]
-pub struct Record<S: DotStore> {
+pub struct Record<S: Model> {
     /// The dots that the record creates.
     pub own: Own,
     /// The direct causes of the record: the newest dots that the writer had received, except its own previous one
@@ -60,7 +61,7 @@ impl<S: DotStore> Record<S> {
 }
 
 // By hand, as a derived one would ask the same of the store itself, of which there is none in here.
-impl<S: DotStore> PartialEq for Payload<S> {
+impl<S: Model> PartialEq for Payload<S> {
     fn eq(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Edit(mine), Self::Edit(theirs)) => mine == theirs,
@@ -72,7 +73,7 @@ impl<S: DotStore> PartialEq for Payload<S> {
     }
 }
 
-impl<S: DotStore> fmt::Debug for Payload<S> {
+impl<S: Model> fmt::Debug for Payload<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Edit(delta) => f.debug_tuple("Edit").field(delta).finish(),
@@ -83,7 +84,7 @@ impl<S: DotStore> fmt::Debug for Payload<S> {
     }
 }
 
-impl<S: DotStore> PartialEq for Record<S> {
+impl<S: Model> PartialEq for Record<S> {
     fn eq(&self, other: &Self) -> bool {
         self.own == other.own
             && self.after == other.after
@@ -93,7 +94,7 @@ impl<S: DotStore> PartialEq for Record<S> {
     }
 }
 
-impl<S: DotStore> fmt::Debug for Record<S> {
+impl<S: Model> fmt::Debug for Record<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Record")
             .field("own", &self.own)

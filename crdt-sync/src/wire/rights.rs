@@ -5,8 +5,9 @@
 //! ```
 
 use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, Delta, DotStore, ReplicaId};
+use crdt_core::{DecodeErrorKind, ReplicaId};
 
+use crate::model::{DataType, DeltaOf, DeltaOps as _, Model};
 use crate::terms::FrameError;
 
 /// The kind of its frame.
@@ -15,7 +16,7 @@ pub(crate) const ASK_RIGHTS: u8 = 34;
 /// Asks a replica to grant some of its rights to spend from a [`BoundedCounter`](crdt_core::BoundedCounter). The grant is an
 /// edit like any other, and arrives like one.
 #[derive(Clone, PartialEq, Debug)]
-pub struct AskRights<S: DotStore> {
+pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     /// The replica that has the rights. Others pass the question on to it.
     pub of: ReplicaId,
     /// The replica that wants them.
@@ -27,10 +28,10 @@ pub struct AskRights<S: DotStore> {
     /// How many more are wanted.
     pub amount: u64,
     /// Where the counter lies; see [`Causal::rights_entry`](crdt_core::Causal::rights_entry).
-    pub entry: Delta<S>,
+    pub entry: D,
 }
 
-impl<S: DotStore> AskRights<S> {
+impl<S: Model> AskRights<S> {
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         [self.of, self.to].into_iter().chain(self.entry.own().runs().map(|(id, ..)| id)).for_each(take);
     }
@@ -44,10 +45,10 @@ impl<S: DotStore> AskRights<S> {
         self.entry.write_entries_to(to);
     }
 
-    pub(crate) fn read(from: &mut Decoder<'_>) -> Result<Self, FrameError> {
+    pub(crate) fn read(data: DataType<S>, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let (of, to, hops) = (from.replica()?, from.replica()?, from.byte()?);
         let (granted, amount) = (from.varint()?, from.varint()?);
-        let entry = Delta::read_entries_from(from)?;
+        let entry = data.read_entries_from(from)?;
         if entry.entry_count() != 1 {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }

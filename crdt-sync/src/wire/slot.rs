@@ -14,8 +14,9 @@
 use std::sync::Arc;
 
 use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeErrorKind, DotStore, ReplicaId};
+use crdt_core::{DecodeErrorKind, ReplicaId};
 
+use crate::model::{DataType, Model};
 use crate::terms::{Ballot, DECIDES, FrameError, Limits, ScopeId, is_group};
 use crate::wire::record::codec::{Before, read_last};
 use crate::wire::{Payload, Record};
@@ -152,7 +153,7 @@ impl<V> SlotMessage<V> {
 
 type Of<S> = SlotMessage<Arc<Record<S>>>;
 
-impl<S: DotStore> Of<S> {
+impl<S: Model> Of<S> {
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         match self {
             Self::Propose { value, .. } => value.each_id(take),
@@ -228,12 +229,18 @@ impl<S: DotStore> Of<S> {
         }
     }
 
-    pub(crate) fn read(kind: u8, scope: ScopeId, limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
+    pub(crate) fn read(
+        data: DataType<S>,
+        kind: u8,
+        scope: ScopeId,
+        limits: &Limits,
+        from: &mut Decoder<'_>,
+    ) -> Result<Self, FrameError> {
         Ok(match kind {
             28 => {
                 let (call, hops, within) = (from.varint()?, from.byte()?, from.varint()?);
                 let within_ms = u32::try_from(within).map_err(|_| from.error(DecodeErrorKind::TooLarge))?;
-                Self::Propose { call, hops, within_ms, value: read_record(scope, limits, from)? }
+                Self::Propose { call, hops, within_ms, value: read_record(data, scope, limits, from)? }
             }
             29 => {
                 let (call, code) = (from.varint()?, from.byte()?);
@@ -251,7 +258,7 @@ impl<S: DotStore> Of<S> {
                 let accepted = if has & ACCEPTED == 0 {
                     None
                 } else {
-                    let accepted = (Ballot::read(from)?, read_record(scope, limits, from)?);
+                    let accepted = (Ballot::read(from)?, read_record(data, scope, limits, from)?);
                     if accepted.1.own.first != at + 1 {
                         // It has accepted nothing for other slots than the one that is open.
                         return Err(from.error(DecodeErrorKind::NotCanonical).into());
@@ -262,7 +269,7 @@ impl<S: DotStore> Of<S> {
             }
             32 => {
                 let (ballot, voters) = (Ballot::read(from)?, read_voters(from)?);
-                Self::Accept { ballot, voters, value: read_record(scope, limits, from)? }
+                Self::Accept { ballot, voters, value: read_record(data, scope, limits, from)? }
             }
             33 => {
                 let (ballot, code) = (Ballot::read(from)?, from.byte()?);
@@ -295,12 +302,13 @@ fn read_voters(from: &mut Decoder<'_>) -> Result<u32, FrameError> {
 }
 
 /// A record that may have a slot: an edit in the name of the group.
-fn read_record<S: DotStore>(
+fn read_record<S: Model>(
+    data: DataType<S>,
     scope: ScopeId,
     limits: &Limits,
     from: &mut Decoder<'_>,
 ) -> Result<Arc<Record<S>>, FrameError> {
-    let record = Record::read(&mut Before::default(), limits, from)?;
+    let record = Record::read(data, &mut Before::default(), limits, from)?;
     if !is_group(scope, record.own.replica) || !matches!(record.payload, Payload::Edit(_)) {
         return Err(from.error(DecodeErrorKind::NotCanonical).into());
     }

@@ -1,7 +1,6 @@
 //! Statistics of a replica.
 
-use crdt_core::DotStore;
-
+use crate::model::Model;
 use crate::terms::{Event, RepairTier};
 use crate::wire::Message;
 
@@ -22,7 +21,7 @@ impl Tier {
 
     /// The tier of a message.
     #[must_use]
-    pub fn of<S: DotStore>(message: &Message<S>) -> Self {
+    pub fn of<S: Model>(message: &Message<S>) -> Self {
         match message {
             Message::Push(_)
             | Message::Have(_)
@@ -128,7 +127,7 @@ pub struct Stats {
 }
 
 impl Stats {
-    pub(crate) fn sent<S: DotStore>(&mut self, message: &Message<S>, bytes: usize) {
+    pub(crate) fn sent<S: Model>(&mut self, message: &Message<S>, bytes: usize) {
         let traffic = &mut self.sent[Tier::of(message) as usize];
         traffic.messages += 1;
         traffic.bytes += bytes as u64;
@@ -137,7 +136,7 @@ impl Stats {
         }
     }
 
-    pub(crate) fn received<S: DotStore>(&mut self, message: &Message<S>, bytes: usize) {
+    pub(crate) fn received<S: Model>(&mut self, message: &Message<S>, bytes: usize) {
         let traffic = &mut self.received[Tier::of(message) as usize];
         traffic.messages += 1;
         traffic.bytes += bytes as u64;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 /// The children of a module, in layers. A child may import those of earlier layers, so there is no circle.
 const LAYERS: &[(&str, &[&str])] = &[
-    ("", &["terms", "wire", "storage", "sketch strong", "repair", "replica", "drive sim", "relay"]),
+    ("", &["terms", "model", "wire", "storage", "sketch strong", "repair", "replica", "drive sim", "relay"]),
     (
         "replica",
         &[

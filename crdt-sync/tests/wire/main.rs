@@ -3,6 +3,7 @@
 mod frames;
 mod golden;
 mod hostile;
+mod inference;
 #[path = "../../../crdt-core/tests/growth/instructions.rs"]
 mod instructions;
 mod samples;

@@ -8,7 +8,7 @@ use crate::terms::{FrameError, LinkKind, Now, PeerId};
 impl Driver {
     /// A stream came up, and `prepare` tells the replica more about it. Returns `None` if there are too many links, or
     /// nothing more comes of the node.
-    pub(crate) fn link_up(&self, prepare: impl FnOnce(&mut dyn AnyReplica, PeerId, Now)) -> Option<(PeerId, Outgoing)> {
+    pub(crate) fn link_up(&self, prepare: impl FnOnce(&mut AnyReplica, PeerId, Now)) -> Option<(PeerId, Outgoing)> {
         self.input(|machine, now| {
             let (peer, link) = self.add_link(machine)?;
             machine.replica.peer_up(peer, LinkKind::Stream, now);

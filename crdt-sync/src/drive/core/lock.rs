@@ -4,42 +4,31 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{MutexGuard, PoisonError};
 
-use super::{Core, Data, Driver, Machine};
-use crate::replica::Replica;
+use super::{Driver, Machine};
 
 /// The machine, for as long as this thread holds its lock.
-pub(super) struct Locked<'c, R: ?Sized> {
-    machine: MutexGuard<'c, Machine<R>>,
+pub(super) struct Locked<'c> {
+    machine: MutexGuard<'c, Machine>,
     holder: &'c AtomicUsize,
 }
 
-impl<R: ?Sized> Deref for Locked<'_, R> {
-    type Target = Machine<R>;
+impl Deref for Locked<'_> {
+    type Target = Machine;
 
-    fn deref(&self) -> &Machine<R> {
+    fn deref(&self) -> &Machine {
         &self.machine
     }
 }
 
-impl<R: ?Sized> DerefMut for Locked<'_, R> {
-    fn deref_mut(&mut self) -> &mut Machine<R> {
+impl DerefMut for Locked<'_> {
+    fn deref_mut(&mut self) -> &mut Machine {
         &mut self.machine
     }
 }
 
-impl<R: ?Sized> Drop for Locked<'_, R> {
+impl Drop for Locked<'_> {
     fn drop(&mut self) {
         self.holder.store(0, Ordering::Relaxed);
-    }
-}
-
-struct LockedReplica<'c, S: Data>(Locked<'c, Replica<S>>);
-
-impl<S: Data> Deref for LockedReplica<'_, S> {
-    type Target = Replica<S>;
-
-    fn deref(&self) -> &Replica<S> {
-        &self.0.replica
     }
 }
 
@@ -50,7 +39,7 @@ fn this_thread() -> usize {
     HERE.with(|here| std::ptr::from_ref(here) as usize)
 }
 
-impl<R: ?Sized> Driver<R> {
+impl Driver {
     #[cfg(feature = "tcp")]
     pub(super) fn is_locked(&self) -> bool {
         self.holder.load(Ordering::Relaxed) != 0
@@ -61,7 +50,7 @@ impl<R: ?Sized> Driver<R> {
     /// # Panics
     /// If this thread holds it: a closure that the node runs calls the node again. It would wait for itself for ever, and
     /// all links with it.
-    pub(super) fn lock(&self) -> Locked<'_, R> {
+    pub(super) fn lock(&self) -> Locked<'_> {
         // Only this thread writes its own number, so it always sees whether it did.
         let here = this_thread();
         assert!(
@@ -75,13 +64,5 @@ impl<R: ?Sized> Driver<R> {
         let machine = locked.unwrap_or_else(PoisonError::into_inner);
         self.holder.store(here, Ordering::Relaxed);
         Locked { machine, holder: &self.holder }
-    }
-}
-
-impl<S: Data> Core<S> {
-    /// Locks the replica for reading, unless the node is closed.
-    #[inline]
-    pub(crate) fn while_open(&self) -> Option<impl Deref<Target = Replica<S>>> {
-        Some(self.lock()).filter(|_| !self.was_closed()).map(LockedReplica)
     }
 }

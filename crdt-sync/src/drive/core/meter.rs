@@ -130,7 +130,7 @@ impl Meter {
     }
 
     /// Tells what has changed since the last time.
-    pub(super) fn tell(&mut self, replica: &dyn AnyReplica, links: usize, now: Now) {
+    pub(super) fn tell(&mut self, replica: &AnyReplica, links: usize, now: Now) {
         let stats = replica.stats();
         let told = &self.told;
         let ways = [(&self.sent, &stats.sent, &told.sent), (&self.received, &stats.received, &told.received)];

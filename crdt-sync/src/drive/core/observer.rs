@@ -32,7 +32,7 @@ pub(crate) trait Observer: Any + Send {
     }
 
     /// An input was handled, with all that came out of it. Returns when the observer wants to speak.
-    fn settled(&mut self, _replica: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, _replica: &AnyReplica) -> Option<Steady> {
         None
     }
 

@@ -92,7 +92,7 @@ impl Driver {
     }
 
     #[inline]
-    pub(super) fn was_closed(&self) -> bool {
+    pub(crate) fn was_closed(&self) -> bool {
         self.closed.load(Ordering::SeqCst)
     }
 

@@ -1,5 +1,7 @@
 //! An open document.
 
+use std::borrow::Cow;
+use std::cell::Cell;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -10,12 +12,13 @@ use super::events::{DocEvents, Origin};
 use super::registry::Found;
 use super::running::Running;
 use super::{Documents, Promise, Status};
-use crate::drive::core::Data;
 use crate::drive::core::later::Later;
+use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::drive::node::error::Error;
 use crate::drive::node::presence::Presence;
-use crate::terms::ErrorKind;
+use crate::model::{DeltaOps as _, Erased, ErasedDelta, Holds as _, data_type, with_editor};
+use crate::terms::{ErrorKind, NodeError, Ticket};
 
 const UNDO_STEPS_MAX: usize = 200;
 /// Pages take the same.
@@ -54,7 +57,7 @@ type Closure<'f, S> = dyn FnMut(&mut <S as DotStore>::Cursor<'_>, Timestamp) -> 
 impl<S: Schema> Doc<S> {
     pub(super) fn open(documents: &Documents, name: &str) -> Result<Self, Error> {
         let (running, node) = match documents.registry().claim(name, true)? {
-            Found::Free(claim) => Running::start(claim)?,
+            Found::Free(claim) => Running::start(claim, data_type::<S, _>())?,
             Found::Open(doc) => {
                 return doc
                     .downcast()
@@ -63,7 +66,13 @@ impl<S: Schema> Doc<S> {
             }
         };
         let history = Mutex::new(History::new(UNDO_STEPS_MAX));
-        let inner = Arc::new(Inner { node, running, history, versions: Mutex::new(()), documents: documents.clone() });
+        let inner = Arc::new(Inner {
+            node: node.typed(),
+            running,
+            history,
+            versions: Mutex::new(()),
+            documents: documents.clone(),
+        });
         inner.running.register(Some(Arc::downgrade(&inner) as _));
         Ok(Self(inner))
     }
@@ -132,10 +141,7 @@ impl<S: Schema> Doc<S> {
     /// Adds a [`seed`](super::seed), unless the document has ever been edited, as far as this device knows. Call it when you
     /// create the document, or after the first sync. Returns whether it was added.
     pub fn plant(&self, seed: &Causal<S>) -> Promise<bool> {
-        let planted = self.node().pending(self.node().core.edit(|replica, now, _| {
-            let is_new = replica.received().is_empty() && !seed.seen().is_empty();
-            Ok((is_new && replica.merge_outside(&seed.to_delta(), &DotSet::new(), now) == Ok(true), replica.ticket()?))
-        }));
+        let planted = self.node().pending(plant(&self.node().core, Erased::from_delta(seed.to_delta())));
         Later::new(async { Ok(planted.await?) })
     }
 
@@ -170,7 +176,7 @@ impl<S: Schema> Doc<S> {
     pub fn read_and_subscribe<R>(&self, f: impl FnOnce(&S) -> R) -> (R, DocEvents) {
         self.node().core.with_replica(|replica, _| {
             replica.report_changes(true);
-            (f(replica.state()), self.0.running.tracker.update(|tracker| tracker.subscribers.add(tracker.status)))
+            (f(replica.data::<S>()), self.0.running.tracker.update(|tracker| tracker.subscribers.add(tracker.status)))
         })
     }
 
@@ -223,8 +229,9 @@ impl<S: Schema> Doc<S> {
 
     /// All of it happens while the replica is held, so subscribers hear of changes in their order.
     fn change(&self, step: Step, f: &mut Closure<'_, S>) -> Promise<bool> {
-        let tracker = &self.0.running.tracker;
-        let edited = self.node().core.edit(|replica, now, returned| {
+        let origin = if matches!(step, Step::Undo | Step::Redo) { Origin::Undo } else { Origin::Local };
+        let returned = &Cell::new(false);
+        let edited = self.node().core.edit(returned, |replica, now| {
             let (stamp, history) = (replica.stamp(now), &mut *self.history());
             let edit = move |root: &mut S::Cursor<'_>| {
                 let noted = match (step, history) {
@@ -235,20 +242,21 @@ impl<S: Schema> Doc<S> {
                 returned.set(true);
                 noted
             };
-            let edited = if tracker.read(|tracker| tracker.subscribers.is_empty()) {
-                replica.try_edit(now, edit)?.map(|(noted, ticket)| (noted, Vec::new(), ticket))
-            } else {
-                replica.try_edit_changes(now, edit)?
-            };
-            Ok(edited.map(|(noted, changes, ticket)| {
-                let origin = if matches!(step, Step::Undo | Step::Redo) { Origin::Undo } else { Origin::Local };
-                tracker.update(|tracker| tracker.subscribers.tell_changes(changes, origin));
-                (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)
-            }))
+            let edited =
+                with_editor::<S, Erased, _, _, _, _>(edit, |editor| self.0.running.edit(replica, editor, origin, now))?;
+            Ok(edited.map(|(noted, ticket)| (if step == Step::Joined { noted.join() } else { noted.keep() }, ticket)))
         });
         let pending = edited.map_err(Error::from).and_then(|edited| Ok(self.node().pending(Ok(edited?))));
         Later::new(async { Ok(pending?.await?) })
     }
+}
+
+/// Merges a whole state into a replica that has nothing yet.
+fn plant(core: &Driver, seed: ErasedDelta) -> Result<(bool, Ticket), NodeError> {
+    core.change(|replica, now| {
+        let (is_new, none) = (replica.received().is_empty() && !seed.is_empty(), DotSet::new());
+        Ok((is_new && replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true), replica.ticket()?))
+    })
 }
 
 impl<S: Schema> Drop for Inner<S> {

@@ -9,16 +9,17 @@ use super::Status;
 use super::events::{DocEvent, Origin, Subscribers};
 use super::registry::{AnyDoc, Claim, Registry};
 use super::storage::{MarkingStorage, Sent};
-use crate::drive::core::any::AnyReplica;
+use crate::drive::core::Driver;
+use crate::drive::core::any::{AnyEditor, AnyReplica};
 use crate::drive::core::observer::Observer;
 use crate::drive::core::refusal::kind_of_link;
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Data, Driver};
 use crate::drive::net::tcp::Service;
-use crate::drive::net::websocket::{self, Endpoint, Greeting as _};
-use crate::drive::node::Node;
+use crate::drive::net::websocket::{self, Greeting as _};
+use crate::drive::node::any::AnyNode;
 use crate::drive::node::error::Error;
-use crate::terms::{Config, Event, NodeError, PeerId, ScopeId, Steady};
+use crate::model::{DataType, Edited, Erased};
+use crate::terms::{Config, Event, Now, PeerId, ScopeId, Steady, Ticket};
 
 pub(super) struct Running {
     pub(super) tracker: Arc<Watch<Tracker>>,
@@ -28,25 +29,7 @@ pub(super) struct Running {
     node: Watch<Option<Linked>>,
 }
 
-type Linked = (Box<dyn AnyNode>, Option<Service>);
-
-trait AnyNode: Send {
-    fn connect(&self, server: Endpoint) -> Service;
-    fn close(self: Box<Self>, tracker: &Watch<Tracker>) -> Result<(), NodeError>;
-}
-
-impl<S: Data> AnyNode for Node<S> {
-    fn connect(&self, server: Endpoint) -> Service {
-        websocket::connect_to(self, server)
-    }
-
-    fn close(self: Box<Self>, tracker: &Watch<Tracker>) -> Result<(), NodeError> {
-        let closing = Node::close(*self);
-        // It takes no more edits, and still has its name.
-        tracker.update(|tracker| tracker.unlink(Status::Closed));
-        closing.wait()
-    }
-}
+type Linked = (AnyNode, Option<Service>);
 
 /// Derives the status from what the node and its link tell.
 pub(super) struct Tracker {
@@ -66,7 +49,7 @@ pub(super) struct Tracker {
 
 impl Running {
     /// Call [`register`](Self::register) next.
-    pub(super) fn start<S: Data>(claim: Claim) -> Result<(Arc<Self>, Node<S>), Error> {
+    pub(super) fn start(claim: Claim, data: DataType<Erased>) -> Result<(Arc<Self>, AnyNode), Error> {
         let (registry, name) = (Arc::clone(&claim.registry), claim.name.clone());
         let storage = MarkingStorage::open(claim)?;
         let mut tracker = Arc::new(Watch::new(Tracker {
@@ -80,11 +63,11 @@ impl Running {
             status: Status::Connecting,
             subscribers: Subscribers::default(),
         }));
-        let node = Node::<S>::start(&registry.workers, Box::new(storage), Config::new(ScopeId::named(&name)))?;
-        let mut opening = node.subscribe();
+        let node = AnyNode::start(data, &registry.workers, Box::new(storage), Config::new(ScopeId::named(&name)))?;
+        let mut opening = node.core.subscription();
         std::iter::from_fn(|| opening.wait(Duration::ZERO)).for_each(|event| tracker.event(&event));
         Driver::observe(&node.core.driver(), Arc::clone(&tracker))?;
-        Ok((Arc::new(Self { tracker, registry, name, node: Watch::new(Some((Box::new(node.clone()), None))) }), node))
+        Ok((Arc::new(Self { tracker, registry, name, node: Watch::new(Some((node.clone(), None))) }), node))
     }
 
     /// Lets others find it, and connects it.
@@ -110,18 +93,39 @@ impl Running {
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
             let (tracker, _runtime) = (Arc::clone(&self.tracker), self.registry.runtime.enter());
             *link = server.map(|server| {
-                node.connect(server.document(&self.name).on_error(move |error| {
-                    tracker.update(|tracker| tracker.unlink(Status::of_link(kind_of_link(error))));
-                    server.failed(error);
-                }))
+                websocket::dial_endpoint(
+                    node.core.driver(),
+                    server.document(&self.name).on_error(move |error| {
+                        tracker.update(|tracker| tracker.unlink(Status::of_link(kind_of_link(error))));
+                        server.failed(error);
+                    }),
+                )
             });
         });
     }
 
     /// Blocks until all is written, and the document is free.
     pub(super) fn close(&self) -> Result<(), Error> {
-        let closed = self.node.update(Option::take).map_or(Ok(()), |(node, _link)| node.close(&self.tracker));
+        let closed = self.node.update(Option::take).map_or(Ok(()), |(node, _link)| {
+            node.close(|| self.tracker.update(|tracker| tracker.unlink(Status::Closed)))
+        });
         Ok(closed?)
+    }
+
+    /// Makes an edit, and tells the subscribers what it has changed.
+    pub(super) fn edit(
+        &self,
+        replica: &mut AnyReplica,
+        editor: &mut AnyEditor<'_>,
+        origin: Origin,
+        now: Now,
+    ) -> Edited<Ticket> {
+        if self.tracker.read(|tracker| tracker.subscribers.is_empty()) {
+            return replica.apply_edit(editor, now);
+        }
+        let Some((changes, ticket)) = replica.try_out_and_merge(editor, now)? else { return Ok(None) };
+        self.tracker.update(|tracker| tracker.subscribers.tell_changes(changes, origin));
+        Ok(Some(ticket))
     }
 }
 
@@ -200,7 +204,7 @@ impl Observer for Arc<Watch<Tracker>> {
         });
     }
 
-    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         self.update(|tracker| {
             if tracker.status == Status::Closed {
                 return;

@@ -12,6 +12,7 @@ use tokio::time::{timeout, timeout_at};
 use super::registry::{Registry, State};
 use super::running::Running;
 use super::{DocEvent, Status};
+use crate::model::data_type;
 
 /// So many closed documents are in memory at once.
 const AT_ONCE: usize = 4;
@@ -64,7 +65,11 @@ async fn send(registry: &Arc<Registry>, name: String) -> Option<Status> {
     let opening = spawn_blocking(move || {
         let claim =
             all.state.update(|state| state.unsent.contains_key(&named).then(|| state.try_claim(&all, &named))?)?;
-        Some(Running::start::<Document>(claim).map(|(running, _)| running).inspect(|running| running.register(None)))
+        Some(
+            Running::start(claim, data_type::<Document, _>())
+                .map(|(running, _)| running)
+                .inspect(|running| running.register(None)),
+        )
     });
     let running = opening.await.ok()??.ok();
     let end = match &running {

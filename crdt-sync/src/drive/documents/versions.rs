@@ -9,7 +9,8 @@ use serde_json::{Value as Json, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::{Doc, Promise, Schema};
+use super::{Doc, Documents, Promise, Schema};
+use crate::drive::core::later::Later;
 use crate::drive::node::error::Error;
 use crate::drive::store::Backend as _;
 use crate::terms::{ErrorKind, NodeError, ScopeId};
@@ -165,17 +166,37 @@ fn not_found() -> Error {
     Error::new(ErrorKind::NotFound, "there is no such version")
 }
 
-async fn ask<S: Schema>(doc: &Doc<S>, method: &str, below: &str, body: String) -> Result<Vec<u8>, Error> {
-    let server = doc
-        .0
-        .documents
-        .registry()
-        .server
-        .as_ref()
-        .ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server"))?;
-    let name = utf8_percent_encode(doc.name(), NON_ALPHANUMERIC);
+fn ask<'a, S: Schema>(
+    doc: &'a Doc<S>,
+    method: &'a str,
+    below: &'a str,
+    body: String,
+) -> Later<'a, Result<Vec<u8>, Error>> {
+    ask_relay(&doc.0.documents, doc.name(), method, below, body)
+}
+
+fn ask_relay<'a>(
+    documents: &'a Documents,
+    name: &'a str,
+    method: &'a str,
+    below: &'a str,
+    body: String,
+) -> Later<'a, Result<Vec<u8>, Error>> {
+    Later::new(request(documents, name, method, below, body))
+}
+
+async fn request(
+    documents: &Documents,
+    plain: &str,
+    method: &str,
+    below: &str,
+    body: String,
+) -> Result<Vec<u8>, Error> {
+    let server =
+        documents.registry().server.as_ref().ok_or_else(|| Error::new(ErrorKind::Offline, "there is no server"))?;
+    let name = utf8_percent_encode(plain, NON_ALPHANUMERIC);
     // A proxy may decode these in a path. Older relays lack the parameter, so other names do without it.
-    let path = if doc.name().contains('/') || matches!(doc.name(), "." | "..") {
+    let path = if plain.contains('/') || matches!(plain, "." | "..") {
         format!("/v1/documents/-/versions{below}{}name={name}", if below.contains('?') { '&' } else { '?' })
     } else {
         format!("/v1/documents/{name}/versions{below}")

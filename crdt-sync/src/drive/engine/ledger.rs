@@ -6,16 +6,17 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::cursor::Cursor;
 use super::pieces::Pieces;
+use crate::model::Erased;
 use crate::replica::{Inbox, missing_cause};
 use crate::terms::Config;
 use crate::wire::Record;
 
-pub(super) struct Ledger<S: DotStore> {
+pub(super) struct Ledger {
     pub(super) cursor: Cursor,
     pub(super) pieces: Pieces,
     /// Dots that the log has named, and that the node may lack.
@@ -28,10 +29,10 @@ pub(super) struct Ledger<S: DotStore> {
     /// still asks for its edits: an answer may bring them in a smaller form.
     pub(super) oversized: Option<u64>,
     /// Records whose causes the log has not brought yet.
-    waiting: Inbox<S>,
+    waiting: Inbox<Erased>,
 }
 
-impl<S: DotStore> Ledger<S> {
+impl Ledger {
     pub(super) fn new(cursor: Cursor, config: &Config) -> Self {
         let pieces = Pieces::new(config.limits.staged_bytes_max.saturating_mul(2));
         Self {
@@ -63,7 +64,7 @@ impl<S: DotStore> Ledger<S> {
         *last = number.max(*last);
     }
 
-    pub(super) fn record(&mut self, record: Arc<Record<S>>, config: &Config) {
+    pub(super) fn record(&mut self, record: Arc<Record<Erased>>, config: &Config) {
         if record.own.is_within(&self.cursor.logged) {
             return;
         }

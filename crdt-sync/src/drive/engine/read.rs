@@ -9,18 +9,13 @@ use super::pieces::Joined;
 use super::rider::{Progress, Rider, aside};
 use super::status::Count;
 use super::wire::{Message, Note};
-use crate::drive::core::Data;
-use crate::replica::Replica;
+use crate::drive::core::any::AnyReplica;
 use crate::terms::{FrameError, Now};
 use crate::wire::ParcelError;
 
-impl<S: Data> Rider<S> {
+impl Rider {
     /// Many small messages share one turn at the node's lock and one batch, as a batch costs more than a record.
-    pub(super) async fn read(
-        &self,
-        messages: &[(u64, Vec<u8>)],
-        progress: &mut Progress<S>,
-    ) -> Result<(), EngineError> {
+    pub(super) async fn read(&self, messages: &[(u64, Vec<u8>)], progress: &mut Progress) -> Result<(), EngineError> {
         if faulty!(self.config, CursorBeforeBatch)
             && let Some((number, last)) = messages.last()
         {
@@ -52,7 +47,7 @@ impl<S: Data> Rider<S> {
     }
 
     /// Returns whether the node could use all of it.
-    fn take_message(&self, message: &[u8], replica: &mut Replica<S>, progress: &mut Progress<S>, now: Now) -> bool {
+    fn take_message(&self, message: &[u8], replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
         let ledger = &mut progress.ledger;
         let is_intact = match Message::read(message) {
             Some(Message::Frames(frames)) => frames.into_iter().all(|frame| {
@@ -99,7 +94,7 @@ impl<S: Data> Rider<S> {
         is_intact
     }
 
-    fn take_note(&self, note: Note<'_>, replica: &mut Replica<S>, progress: &mut Progress<S>, now: Now) -> bool {
+    fn take_note(&self, note: Note<'_>, replica: &mut AnyReplica, progress: &mut Progress, now: Now) -> bool {
         let ledger = &mut progress.ledger;
         match note {
             Note::Request(dots) => {
@@ -143,12 +138,12 @@ impl<S: Data> Rider<S> {
     }
 
     /// The message is intact, and other nodes can use it.
-    fn keep_unread(&self, ledger: &mut Ledger<S>, why: &str) {
+    fn keep_unread(&self, ledger: &mut Ledger, why: &str) {
         ledger.unread = Some(ledger.cursor.number);
         self.report.failed(EngineError::new(why));
     }
 
-    fn keep_oversized(&self, ledger: &mut Ledger<S>, limit: &str) {
+    fn keep_oversized(&self, ledger: &mut Ledger, limit: &str) {
         ledger.oversized = Some(ledger.cursor.number);
         self.report
             .failed(EngineError::new(format_args!("a message in the log is too large for this node: raise `{limit}`")));

@@ -11,7 +11,6 @@ use super::ledger::Ledger;
 use super::rider::{Progress, Rider, aside, in_time};
 use super::status::Count;
 use super::wire::{self, Note};
-use crate::drive::core::Data;
 
 pub(super) struct Repair {
     /// Dots that the node has and the log lacks.
@@ -68,9 +67,9 @@ impl Repair {
     }
 }
 
-impl<S: Data> Rider<S> {
+impl Rider {
     /// Compares the node with its ledger.
-    pub(super) fn compare(&self, Progress { ledger, repair, .. }: &mut Progress<S>) {
+    pub(super) fn compare(&self, Progress { ledger, repair, .. }: &mut Progress) {
         self.hint.core.read(|replica| {
             repair.unsent.update(replica.durably_received().difference(&ledger.cursor.logged));
             ledger.wanted = ledger.wanted.difference(replica.received());
@@ -80,7 +79,7 @@ impl<S: Data> Rider<S> {
     }
 
     /// Appends at most one note.
-    pub(super) async fn repair(&self, progress: &mut Progress<S>) -> Result<(), EngineError> {
+    pub(super) async fn repair(&self, progress: &mut Progress) -> Result<(), EngineError> {
         self.compare(progress);
         let (Progress { ledger, repair, .. }, patience) = (progress, self.ride.patience);
         if let Some(through) = repair.replaced.take() {
@@ -123,7 +122,7 @@ impl<S: Data> Rider<S> {
     /// Deletes a full log and then appends a snapshot, if that makes room. Returns whether it did.
     ///
     /// By then the node has on disk all that it could use of the log. It does not wait for its gaps: a full log takes no answer.
-    async fn refill(&self, ledger: &mut Ledger<S>, repair: &mut Repair) -> Result<bool, EngineError> {
+    async fn refill(&self, ledger: &mut Ledger, repair: &mut Repair) -> Result<bool, EngineError> {
         let through = ledger.cursor.number;
         let snapshot = self.export(&DotSet::new(), through).await?;
         if snapshot.len() as u64 >= ledger.cursor.log_bytes {

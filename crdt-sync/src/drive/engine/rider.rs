@@ -11,14 +11,13 @@ use super::ledger::Ledger;
 use super::repair::Repair;
 use super::status::{Count, Report};
 use super::{Engine, EngineError, Reply, Ride, wire};
-use crate::drive::core::Data;
 use crate::drive::core::random::random;
 use crate::drive::net::backoff::Backoff;
-use crate::drive::net::hint::Hint;
+use crate::drive::net::hint::AnyHint;
 use crate::terms::{Config, Durability};
 
-pub(super) struct Rider<S: Data> {
-    pub(super) hint: Hint<S>,
+pub(super) struct Rider {
+    pub(super) hint: AnyHint,
     pub(super) engine: Box<dyn Engine>,
     pub(super) ride: Ride,
     pub(super) config: Config,
@@ -26,16 +25,16 @@ pub(super) struct Rider<S: Data> {
 }
 
 /// What changes while a node follows the log.
-pub(super) struct Progress<S: Data> {
-    pub(super) ledger: Ledger<S>,
+pub(super) struct Progress {
+    pub(super) ledger: Ledger,
     pub(super) repair: Repair,
     /// The number and hash of the cursor in the store.
     saved: (u64, u64),
     saved_at: Instant,
 }
 
-impl<S: Data> Rider<S> {
-    pub(super) fn new(hint: Hint<S>, engine: Box<dyn Engine>, mut ride: Ride, report: Report) -> Self {
+impl Rider {
+    pub(super) fn new(hint: AnyHint, engine: Box<dyn Engine>, mut ride: Ride, report: Report) -> Self {
         ride.patience = ride.patience.clamp(Duration::from_millis(1), Duration::from_secs(3_600));
         Self { config: hint.core.read(|replica| replica.config().clone()), hint, engine, ride, report }
     }
@@ -99,13 +98,13 @@ impl<S: Data> Rider<S> {
         }
     }
 
-    fn start_at(&self, cursor: Cursor) -> Progress<S> {
+    fn start_at(&self, cursor: Cursor) -> Progress {
         let (saved, saved_at) = ((cursor.number, cursor.hash), Instant::now());
         Progress { ledger: Ledger::new(cursor, &self.config), repair: Repair::new(), saved, saved_at }
     }
 
     /// Follows the log until that fails. It reads the message at the cursor again, to see that the log is still the same.
-    async fn follow(&self, progress: &mut Progress<S>) -> Result<Gone, EngineError> {
+    async fn follow(&self, progress: &mut Progress) -> Result<Gone, EngineError> {
         let Cursor { number, hash, .. } = progress.ledger.cursor;
         let mut pages = self.engine.follow(self.report.scope, number.max(1));
         let (mut is_same_log, mut is_at_end) = (number == 0, false);
@@ -144,7 +143,7 @@ impl<S: Data> Rider<S> {
         Instant::now() + self.ride.patience.mul_f64(0.25 + 0.75 * jitter)
     }
 
-    fn save(&self, Progress { ledger, saved, saved_at, .. }: &mut Progress<S>) {
+    fn save(&self, Progress { ledger, saved, saved_at, .. }: &mut Progress) {
         let place = (ledger.cursor.number, ledger.cursor.hash);
         let is_due = *saved != place && saved_at.elapsed() >= self.ride.cursor_every;
         if is_due && ledger.is_settled() && self.config.durability != Durability::Memory {

@@ -23,15 +23,16 @@
 //! ```
 
 use std::fmt;
+use std::marker::PhantomData;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::drive::core::Data;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
 use crate::drive::core::link::Outgoing;
 use crate::drive::node::Node;
 use crate::drive::node::shared::Shared;
-use crate::replica::Replica;
 use crate::terms::{FrameError, LinkKind, Now, PeerId};
 use crate::wire::frame::PUSH;
 
@@ -40,20 +41,7 @@ use crate::wire::frame::PUSH;
 /// # Errors
 /// If the node is closed, or has as many links as it may have.
 pub fn open<S: Data>(node: &Node<S>, frame_bytes_max: usize) -> Result<Hint<S>, HintError> {
-    open_by(node, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
-}
-
-pub(crate) fn open_by<S: Data>(
-    node: &Node<S>,
-    frame_bytes_max: usize,
-    up: fn(&mut Replica<S>, PeerId, Now),
-) -> Result<Hint<S>, HintError> {
-    let core = Arc::clone(&node.core);
-    let Some((peer, outgoing)) = core.link_up_by(up) else {
-        return Err(if core.is_closed() { HintError::Closed } else { HintError::TooManyLinks });
-    };
-    core.limit_frames(peer, frame_bytes_max);
-    Ok(Hint { core, peer, outgoing })
+    AnyHint::open(&node.core, frame_bytes_max).map(|link| Hint { link, data: PhantomData })
 }
 
 /// A node's end of a shared channel. The link ends when this is dropped.
@@ -61,7 +49,13 @@ pub(crate) fn open_by<S: Data>(
 /// Its frames hold the node's own records, and those that came over its other links. About
 /// [`link_bytes_max`](crate::Limits::link_bytes_max) bytes of them can wait. The node drops further ones.
 pub struct Hint<S: Data> {
-    pub(crate) core: Arc<Shared<S>>,
+    link: AnyHint,
+    data: PhantomData<fn() -> S>,
+}
+
+/// A [`Hint`] without the type of the data.
+pub(crate) struct AnyHint {
+    pub(crate) core: Arc<Shared>,
     pub(crate) peer: PeerId,
     pub(crate) outgoing: Outgoing,
 }
@@ -69,24 +63,13 @@ pub struct Hint<S: Data> {
 impl<S: Data> Hint<S> {
     /// Waits for the next frame to broadcast. Returns `None` once the node is closed.
     pub async fn next(&self) -> Option<Vec<u8>> {
-        loop {
-            if let Some(frame) = self.pass(self.outgoing.next().await?) {
-                return Some(frame);
-            }
-        }
+        self.link.next().await
     }
 
     /// Blocks the thread until the next frame to broadcast. Returns `None` after this time, or once the node is closed.
     #[must_use]
     pub fn wait(&self, for_at_most: Duration) -> Option<Vec<u8>> {
-        let deadline = Instant::now().checked_add(for_at_most);
-        std::iter::from_fn(|| self.outgoing.wait_until(deadline)).find_map(|frame| self.pass(frame))
-    }
-
-    /// Only records go out. Presence, for example, is for links with one peer.
-    fn pass(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
-        self.core.sent(self.peer);
-        (frame.get(1) == Some(&PUSH)).then_some(frame)
+        self.link.wait(for_at_most)
     }
 
     /// Applies a frame from the channel. While the disk is far behind, this waits for it first.
@@ -94,6 +77,42 @@ impl<S: Data> Hint<S> {
     /// # Errors
     /// If the frame is invalid, or the node is closed. Nothing has changed, and a bad frame does not end the link.
     pub fn receive<'a>(&'a self, frame: &'a [u8]) -> Later<'a, Result<(), FrameError>> {
+        self.link.receive(frame)
+    }
+}
+
+impl AnyHint {
+    fn open(core: &Arc<Shared>, frame_bytes_max: usize) -> Result<Self, HintError> {
+        Self::open_by(core, frame_bytes_max, |replica, link, now| replica.peer_up(link, LinkKind::Hint, now))
+    }
+
+    /// Opens a link that `up` reports to the replica.
+    pub(crate) fn open_by(
+        core: &Arc<Shared>,
+        frame_bytes_max: usize,
+        up: fn(&mut AnyReplica, PeerId, Now),
+    ) -> Result<Self, HintError> {
+        let Some((peer, outgoing)) = core.link_up_by(up) else {
+            return Err(if core.is_closed() { HintError::Closed } else { HintError::TooManyLinks });
+        };
+        core.limit_frames(peer, frame_bytes_max);
+        Ok(Self { core: Arc::clone(core), peer, outgoing })
+    }
+
+    pub(crate) async fn next(&self) -> Option<Vec<u8>> {
+        loop {
+            if let Some(frame) = self.pass(self.outgoing.next().await?) {
+                return Some(frame);
+            }
+        }
+    }
+
+    pub(crate) fn wait(&self, for_at_most: Duration) -> Option<Vec<u8>> {
+        let deadline = Instant::now().checked_add(for_at_most);
+        std::iter::from_fn(|| self.outgoing.wait_until(deadline)).find_map(|frame| self.pass(frame))
+    }
+
+    fn receive<'a>(&'a self, frame: &'a [u8]) -> Later<'a, Result<(), FrameError>> {
         Later::new(async move {
             self.room().await;
             let taken = self
@@ -103,12 +122,18 @@ impl<S: Data> Hint<S> {
         })
     }
 
+    /// Only records go out. Presence, for example, is for links with one peer.
+    fn pass(&self, frame: Vec<u8>) -> Option<Vec<u8>> {
+        self.core.sent(self.peer);
+        (frame.get(1) == Some(&PUSH)).then_some(frame)
+    }
+
     pub(crate) async fn room(&self) {
         self.core.disk.room(self.core.limits.held_bytes_max).await;
     }
 }
 
-impl<S: Data> Drop for Hint<S> {
+impl Drop for AnyHint {
     fn drop(&mut self) {
         self.core.link_down(self.peer);
     }
@@ -116,7 +141,7 @@ impl<S: Data> Drop for Hint<S> {
 
 impl<S: Data> fmt::Debug for Hint<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Hint").field(&self.peer).finish()
+        f.debug_tuple("Hint").field(&self.link.peer).finish()
     }
 }
 

@@ -239,7 +239,7 @@ impl Drop for Up {
 }
 
 /// Tells the replica what is known of a new link, before its first frame.
-pub(crate) type Prepare = Box<dyn FnOnce(&mut dyn AnyReplica, PeerId, Now) + Send>;
+pub(crate) type Prepare = Box<dyn FnOnce(&mut AnyReplica, PeerId, Now) + Send>;
 
 /// Holds back the frames of a link. `()` holds back none.
 pub(crate) trait Throttle: Sync {
@@ -279,7 +279,7 @@ pub(crate) async fn run(
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 drop(permit);
-                core.look(|replica| replica.records_from(peer))
+                core.read(|replica| replica.records_from(peer))
             });
             // A peer that floods is one task among others.
             yield_now().await;

@@ -113,7 +113,11 @@ pub fn connect_with_token<S: Data>(node: &Node<S>, address: impl Into<String>, t
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn connect_to<S: Data>(node: &Node<S>, endpoint: Endpoint) -> Service {
-    dial(node.core.driver(), endpoint.route.clone(), Box::new(endpoint))
+    dial_endpoint(node.core.driver(), endpoint)
+}
+
+pub(crate) fn dial_endpoint(core: Arc<Driver>, endpoint: Endpoint) -> Service {
+    dial(core, endpoint.route.clone(), Box::new(endpoint))
 }
 
 /// How a node introduces itself to a server.

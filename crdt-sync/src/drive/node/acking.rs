@@ -8,10 +8,10 @@ use crdt_core::DotSet;
 
 use super::shared::Shared;
 use super::{Node, Pending};
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
 use crate::drive::core::{Data, Driver};
-use crate::replica::Replica;
 use crate::terms::{Ack, Call, LevelError, NodeError, Now, Outcome, Receipt};
 
 /// Other replicas did not confirm an edit. Unless the node refused the edit, it remains applied and keeps replicating.
@@ -61,7 +61,7 @@ pub(crate) trait Home: Send + Sync {
     fn end(&self) -> NodeError;
 }
 
-impl<S: Data> Home for Shared<S> {
+impl Home for Shared {
     fn urge(&self) {
         Driver::urge(self);
     }
@@ -78,10 +78,21 @@ impl<S: Data> Home for Shared<S> {
     }
 }
 
-impl<S: Data> Shared<S> {
+impl Shared {
+    pub(super) fn ask_who_has(
+        self: &Arc<Self>,
+        dots: &DotSet,
+        ack: Ack,
+        within: Duration,
+    ) -> Later<'static, Result<Receipt, AckError>> {
+        let core = Arc::clone(self);
+        let asked = core.acknowledge(|replica, now| replica.acknowledge(dots, ack, now.steady + within, now));
+        later_in_span!("acked", [ack], async move { receipt(&asked?, &*core).await })
+    }
+
     pub(super) fn acknowledge(
         &self,
-        f: impl FnOnce(&mut Replica<S>, Now) -> Result<Call, LevelError>,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<Call, LevelError>,
     ) -> Result<Answering, AckError> {
         let call = self.ask(|replica, calls, now| f(replica, now).map(|call| calls.expect(call)));
         call.map_err(AckError::Node)?.map_err(AckError::Level)
@@ -154,17 +165,6 @@ impl<S: Data> Node<S> {
     /// Asks again who has the edits of a receipt on disk. Use it after [`AckError::Unknown`], or to wait for more replicas than
     /// the first time. Asking changes nothing, so it can be repeated.
     pub fn acked(&self, of: &Receipt, ack: Ack, within: Duration) -> Later<'static, Result<Receipt, AckError>> {
-        self.ask_who_has(&of.dots, ack, within)
-    }
-
-    pub(super) fn ask_who_has(
-        &self,
-        dots: &DotSet,
-        ack: Ack,
-        within: Duration,
-    ) -> Later<'static, Result<Receipt, AckError>> {
-        let core = Arc::clone(&self.core);
-        let asked = core.acknowledge(|replica, now| replica.acknowledge(dots, ack, now.steady + within, now));
-        later_in_span!("acked", [ack], async move { receipt(&asked?, &*core).await })
+        self.core.ask_who_has(&of.dots, ack, within)
     }
 }

@@ -2,8 +2,10 @@
 
 use crdt_core::DotSet;
 
+use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::Data;
+use crate::terms::{NodeError, Ticket};
 use crate::wire::ParcelError;
 
 /// # Without a link
@@ -35,7 +37,7 @@ impl<S: Data> Node<S> {
     /// # Errors
     /// If the store has failed, or the request would not fit a frame.
     pub fn export_request(&self) -> Result<Pending<Vec<u8>>, ParcelError> {
-        self.core.carry(|replica, now| replica.export_request(now)).map(|done| self.pending(done))
+        self.core.export_request().map(|done| self.pending(done))
     }
 
     /// Exports everything that the sender of this request lacks, including removals. Resolves to the parcel once all
@@ -44,7 +46,7 @@ impl<S: Data> Node<S> {
     /// # Errors
     /// If the bytes are not a valid request for this node's data, or the parcel would be too large.
     pub fn export(&self, request: &[u8]) -> Result<Pending<Vec<u8>>, ParcelError> {
-        self.core.carry(|replica, now| replica.export(request, now)).map(|done| self.pending(done))
+        self.core.export(request).map(|done| self.pending(done))
     }
 
     /// Exports all data of this node as a parcel that any peer can import, without a request.
@@ -52,7 +54,7 @@ impl<S: Data> Node<S> {
     /// # Errors
     /// As [`export`](Self::export).
     pub fn export_all(&self) -> Result<Pending<Vec<u8>>, ParcelError> {
-        self.core.carry(|replica, now| replica.export_all(now)).map(|done| self.pending(done))
+        self.core.export_all().map(|done| self.pending(done))
     }
 
     /// Imports a parcel in one atomic step. Resolves to the dots that were new here once they are on disk. See
@@ -61,6 +63,26 @@ impl<S: Data> Node<S> {
     /// # Errors
     /// If the bytes are not a valid parcel for this node. Nothing has changed.
     pub fn import(&self, parcel: &[u8]) -> Result<Pending<DotSet>, ParcelError> {
-        self.core.carry(|replica, now| replica.import(parcel, now)).map(|done| self.pending(done))
+        self.core.import(parcel).map(|done| self.pending(done))
+    }
+}
+
+type Carried<T> = Result<Result<(T, Ticket), NodeError>, ParcelError>;
+
+impl Shared {
+    fn export_request(&self) -> Carried<Vec<u8>> {
+        self.carry(|replica, now| replica.export_request(now))
+    }
+
+    fn export(&self, request: &[u8]) -> Carried<Vec<u8>> {
+        self.carry(|replica, now| replica.export(request, now))
+    }
+
+    fn export_all(&self) -> Carried<Vec<u8>> {
+        self.carry(|replica, now| replica.export_all(now))
+    }
+
+    fn import(&self, parcel: &[u8]) -> Carried<DotSet> {
+        self.carry(|replica, now| replica.import(parcel, now))
     }
 }

@@ -8,13 +8,17 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use crdt_core::Writer;
+
 use super::Node;
 use super::session::Session;
 use super::shared::Shared;
 use crate::drive::core::Data;
+use crate::drive::core::any::{AnyReplica, AnyState};
 use crate::drive::core::calls::Answering;
 use crate::drive::core::later::Later;
-use crate::replica::Replica;
+use crate::model::{Edited, Effect, Erased, ErasedDelta, run_edit};
+use crate::replica;
 use crate::terms::{Call, EditError, Level, NodeError, Outcome, OverQuota, Own, Steady};
 
 /// A commit has not taken effect, or it is not known whether it has.
@@ -93,13 +97,13 @@ impl Turns {
 }
 
 /// A place in that order. The next one's turn comes when it is dropped.
-struct Turn<S: Data> {
-    core: Arc<Shared<S>>,
+struct Turn {
+    core: Arc<Shared>,
     place: (Rank, u64),
 }
 
-impl<S: Data> Turn<S> {
-    fn take(core: &Arc<Shared<S>>, by: Steady, rank: Rank) -> Self {
+impl Turn {
+    fn take(core: &Arc<Shared>, by: Steady, rank: Rank) -> Self {
         let place = core.turns.update(|turns| {
             turns.count += 1;
             turns.waiting.insert((rank, turns.count), by);
@@ -132,7 +136,7 @@ impl<S: Data> Turn<S> {
     }
 }
 
-impl<S: Data> Drop for Turn<S> {
+impl Drop for Turn {
     fn drop(&mut self) {
         self.core.turns.update(|turns| turns.waiting.remove(&self.place));
     }
@@ -183,7 +187,9 @@ impl<S: Data> Node<S> {
         f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send + 'a,
     ) -> Later<'a, Result<R, CommitError<E>>> {
         let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
-        later_in_span!("commit", [], async move { commit(&core, by, Rank::Usual, f).await.map(|(value, _)| value) })
+        later_in_span!("commit", [], async move {
+            commit::<S, _, _>(&core, by, Rank::Usual, f).await.map(|(value, _)| value)
+        })
     }
 
     /// Returns whether a commit has taken effect, after it ended with [`Unknown`](CommitError::Unknown). If it has not,
@@ -193,19 +199,7 @@ impl<S: Data> Node<S> {
     /// [`Unknown`](CommitError::Unknown) again, if the outcome is not decided within this time. If that happens while
     /// the voters are reachable, no replica remembers the outcome. Check the data instead.
     pub fn outcome(&self, commit: Call, within: Duration) -> Later<'static, Result<bool, CommitError<Infallible>>> {
-        let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
-        Later::new(async move {
-            let followed = core.ask(|replica, calls, now| {
-                let call = replica.follow(commit, by, now);
-                calls.expect(call)
-            });
-            match followed.map_err(CommitError::Node)?.outcome().await {
-                Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
-                Outcome::Passed | Outcome::NoMajority { .. } | Outcome::OverQuota(_) => Ok(false),
-                Outcome::Closed => Err(CommitError::Node(core.end())),
-                _ => Err(CommitError::Unknown { call: commit }),
-            }
-        })
+        self.core.outcome(commit, within)
     }
 }
 
@@ -222,28 +216,9 @@ impl<S: Data> Session<S> {
         let by = self.node.core.now().steady + within;
         later_in_span!("commit", [], async move {
             let (core, inner) = (&self.node.core, &mut self.inner);
-            let arrived = core.ask(|replica, calls, now| {
-                let mut need = inner.needs_to_read();
-                need.union_with(&inner.needs_to_edit());
-                calls.expect(replica.wait_for(&need, by, now))
-            });
-            match arrived.map_err(CommitError::Node)?.outcome().await {
-                Outcome::Here(_) => {}
-                Outcome::Busy => return Err(CommitError::Busy),
-                Outcome::Closed => return Err(CommitError::Node(core.end())),
-                _ => return Err(CommitError::NotYet),
-            }
-            let committed = commit(core, by, Rank::Usual, f).await;
-            // Whatever came of it, the closure has read what is here.
-            core.ask(|replica, _, _| {
-                inner.read_anyway(replica, |_| ());
-                match &committed {
-                    Ok((_, Some(own))) => inner.note_commit(replica, *own),
-                    Ok((_, None)) => inner.note_all_written(replica),
-                    Err(_) => {}
-                }
-            })
-            .map_err(CommitError::Node)?;
+            core.before_commit(inner, by).await.map_err(CommitError::without_refusal)?;
+            let committed = commit::<S, _, _>(core, by, Rank::Usual, f).await;
+            core.after_commit(inner, committed.as_ref().ok().map(|(_, own)| *own)).map_err(CommitError::Node)?;
             committed.map(|(value, _)| value)
         })
     }
@@ -259,14 +234,103 @@ impl<S: Data> Session<S> {
             let is_made = outcome.await?;
             if is_made {
                 let (core, inner) = (&self.node.core, &mut self.inner);
-                core.ask(|replica, _, _| inner.note_all_written(replica)).map_err(CommitError::Node)?;
+                core.note_all_written(inner).map_err(CommitError::Node)?;
             }
             Ok(is_made)
         })
     }
 }
 
-impl<S: Data> Shared<S> {
+impl CommitError<()> {
+    /// Takes the closure's error from `refusal`, if that is the reason.
+    fn with<E>(self, refusal: impl FnOnce() -> E) -> CommitError<E> {
+        match self {
+            Self::Refused(()) => CommitError::Refused(refusal()),
+            Self::Unknown { call } => CommitError::Unknown { call },
+            Self::NoMajority => CommitError::NoMajority,
+            Self::Contended { times } => CommitError::Contended { times },
+            Self::NotYet => CommitError::NotYet,
+            Self::Busy => CommitError::Busy,
+            Self::Node(error) => CommitError::Node(error),
+            Self::OverQuota(over) => CommitError::OverQuota(over),
+        }
+    }
+
+    fn without_refusal<E>(self) -> CommitError<E> {
+        self.with(|| unreachable!("no closure has run"))
+    }
+}
+
+impl Shared {
+    /// Waits for all that the session has seen.
+    fn before_commit<'a>(
+        &'a self,
+        session: &'a replica::Session,
+        by: Steady,
+    ) -> Later<'a, Result<(), CommitError<()>>> {
+        Later::new(async move {
+            let arrived = self.ask(|replica, calls, now| {
+                let mut need = session.needs_to_read();
+                need.union_with(&session.needs_to_edit());
+                calls.expect(replica.wait_for(&need, by, now))
+            });
+            match arrived.map_err(CommitError::Node)?.outcome().await {
+                Outcome::Here(_) => Ok(()),
+                Outcome::Busy => Err(CommitError::Busy),
+                Outcome::Closed => Err(CommitError::Node(self.end())),
+                _ => Err(CommitError::NotYet),
+            }
+        })
+    }
+
+    /// Notes in the session what the closure has read, and what it has written if the commit has succeeded.
+    fn after_commit(&self, session: &mut replica::Session, committed: Option<Option<Own>>) -> Result<(), NodeError> {
+        self.ask(|replica, _, _| {
+            session.read_anyway(replica, |_| ());
+            match committed {
+                Some(Some(own)) => session.note_commit(replica, own),
+                Some(None) => session.note_all_written(replica),
+                None => {}
+            }
+        })
+    }
+
+    /// Runs the editor until its commit is decided. It is the last run that counts.
+    fn decide<'a>(
+        self: &'a Arc<Self>,
+        by: Steady,
+        rank: Rank,
+        editor: &'a mut SendEditor<'_>,
+        drafted: &'a mut (dyn FnMut(&AnyReplica) + Send),
+    ) -> Later<'a, Result<Option<Own>, CommitError<()>>> {
+        Later::new(async move {
+            let committed = decide(self, by, rank, editor, drafted).await;
+            #[cfg(feature = "metrics")]
+            super::meter::count_commit(&committed);
+            committed
+        })
+    }
+
+    pub(super) fn outcome(
+        self: &Arc<Self>,
+        commit: Call,
+        within: Duration,
+    ) -> Later<'static, Result<bool, CommitError<Infallible>>> {
+        let (core, by) = (Arc::clone(self), self.now().steady + within);
+        Later::new(async move {
+            let followed = core.ask(|replica, calls, now| {
+                let call = replica.follow(commit, by, now);
+                calls.expect(call)
+            });
+            match followed.map_err(CommitError::Node)?.outcome().await {
+                Outcome::Committed(_) => core.show_commit().await.map(|()| true).map_err(CommitError::Node),
+                Outcome::Passed | Outcome::NoMajority { .. } | Outcome::OverQuota(_) => Ok(false),
+                Outcome::Closed => Err(CommitError::Node(core.end())),
+                _ => Err(CommitError::Unknown { call: commit }),
+            }
+        })
+    }
+
     /// Waits until a crash can't take back what is here.
     async fn show(&self) -> Result<(), NodeError> {
         let ticket = self.ask(|replica, _, _| replica.shown_with())?;
@@ -277,7 +341,7 @@ impl<S: Data> Shared<S> {
     /// its caller commit once more.
     async fn show_commit(&self) -> Result<(), NodeError> {
         match self.show().await {
-            Err(NodeError::StoreStalled) if !self.read(Replica::votes_alone) => Ok(()),
+            Err(NodeError::StoreStalled) if !self.read(AnyReplica::votes_alone) => Ok(()),
             shown => shown,
         }
     }
@@ -297,36 +361,45 @@ impl<S: Data> Shared<S> {
     }
 }
 
-pub(super) async fn commit<S: Data, R, E>(
-    core: &Arc<Shared<S>>,
+pub(super) async fn commit<S: Data, R: Send, E: Send>(
+    core: &Arc<Shared>,
     by: Steady,
     rank: Rank,
-    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
+    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
 ) -> Result<(R, Option<Own>), CommitError<E>> {
-    commit_seeing(core, by, rank, f, &mut |_| ()).await
+    commit_seeing::<S, _, _>(core, by, rank, f, &mut |_| ()).await
 }
 
 /// The same. After each run of `f`, `drafted` sees the replica on whose state it ran.
-pub(super) async fn commit_seeing<S: Data, R, E>(
-    core: &Arc<Shared<S>>,
+pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
+    core: &Arc<Shared>,
     by: Steady,
     rank: Rank,
-    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
-    drafted: &mut (dyn FnMut(&Replica<S>) + Send),
+    mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
+    drafted: &mut (dyn FnMut(&AnyReplica) + Send),
 ) -> Result<(R, Option<Own>), CommitError<E>> {
-    let committed = decide(core, by, rank, f, drafted).await;
-    #[cfg(feature = "metrics")]
-    super::meter::count_commit(&committed);
-    committed
+    let mut answer = None;
+    let mut editor = |state: &mut AnyState, writer: &mut Writer, effect| {
+        // What an earlier run returned may hold something that this one needs.
+        answer = None;
+        run_edit::<S, Erased>(state, writer, effect, &mut |cursor| answer.insert(f(cursor)).is_ok())
+    };
+    match (core.decide(by, rank, &mut editor, drafted).await, answer) {
+        (Ok(own), Some(Ok(value))) => Ok((value, own)),
+        (Err(error), Some(Err(refusal))) => Err(error.with(|| refusal)),
+        (decided, _) => Err(decided.expect_err("the closure of a commit has succeeded").without_refusal()),
+    }
 }
 
-async fn decide<S: Data, R, E>(
-    core: &Arc<Shared<S>>,
+type SendEditor<'a> = dyn FnMut(&mut AnyState, &mut Writer, Effect) -> Edited<ErasedDelta> + Send + 'a;
+
+async fn decide(
+    core: &Arc<Shared>,
     by: Steady,
     rank: Rank,
-    mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E>,
-    drafted: &mut (dyn FnMut(&Replica<S>) + Send),
-) -> Result<(R, Option<Own>), CommitError<E>> {
+    editor: &mut SendEditor<'_>,
+    drafted: &mut (dyn FnMut(&AnyReplica) + Send),
+) -> Result<Option<Own>, CommitError<()>> {
     let turn = Turn::take(core, by, rank);
     if !turn.comes(by).await.map_err(CommitError::Node)? {
         return Err(if core.reaches_majority() {
@@ -338,23 +411,23 @@ async fn decide<S: Data, R, E>(
     let (mut times, mut is_up_to_date) = (0, false);
     loop {
         let proposed = core.ask(|replica, calls, now| {
-            let proposed = replica.propose(now, by, &mut f)?;
+            let proposed = replica.propose_edit(editor, by, now)?;
             drafted(replica);
-            Ok(proposed.map(|(value, call)| (value, call.map(|call| (call, calls.expect(call))))))
+            Ok(proposed.map(|call| call.map(|call| (call, calls.expect(call)))))
         });
-        if matches!(proposed, Ok(Err(EditError::NoOrder))) && !is_up_to_date && !core.read(Replica::is_sequenced) {
+        if matches!(proposed, Ok(Err(EditError::NoOrder))) && !is_up_to_date && !core.read(AnyReplica::is_sequenced) {
             // A relay may still announce voters.
             catch_up(core, by).await?;
             is_up_to_date = true;
             continue;
         }
         let refused = |error: EditError| CommitError::Node(NodeError::Refused(error));
-        let (value, call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
-            Ok((value, Some((call, answering)))) => (value, call, answering),
+        let (call, answering) = match proposed.map_err(CommitError::Node)?.map_err(refused)? {
+            Some(Some(proposed)) => proposed,
             // An answer without an edit is that of a read.
             unchanged if is_up_to_date => {
                 core.show().await.map_err(CommitError::Node)?;
-                return unchanged.map(|(value, _)| (value, None)).map_err(CommitError::Refused);
+                return unchanged.map(|_| None).ok_or(CommitError::Refused(()));
             }
             _ => {
                 catch_up(core, by).await?;
@@ -365,7 +438,7 @@ async fn decide<S: Data, R, E>(
         match answering.outcome().await {
             Outcome::Committed(own) => {
                 core.show_commit().await.map_err(CommitError::Node)?;
-                return Ok((value, Some(own)));
+                return Ok(Some(own));
             }
             Outcome::Passed => {
                 (times, is_up_to_date) = (times + 1, false);
@@ -385,8 +458,8 @@ async fn decide<S: Data, R, E>(
 }
 
 /// Has every commit here that was answered before.
-async fn catch_up<S: Data, E>(core: &Shared<S>, by: Steady) -> Result<(), CommitError<E>> {
-    let outcome = if core.read(Replica::is_sequenced) {
+async fn catch_up(core: &Shared, by: Steady) -> Result<(), CommitError<()>> {
+    let outcome = if core.read(AnyReplica::is_sequenced) {
         core.follow_sequencer(by).await.map_err(CommitError::Node)?
     } else {
         let asked: Result<Result<Answering, _>, _> = core.ask(|replica, calls, now| {

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use super::Node;
 use super::reading::ReadError;
+use super::shared::Shared;
 use super::until::look_until;
 use crate::drive::core::Data;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
-use crate::replica::Replica;
 use crate::storage::{FeedCursor, FeedEntry, FeedError};
 use crate::terms::Now;
 
@@ -44,15 +45,7 @@ impl<S: Data> Node<S> {
         count_max: usize,
         within: Duration,
     ) -> Later<'_, Result<Vec<FeedEntry>, FeedError>> {
-        let (core, by) = (&*self.core, self.core.now().steady + within);
-        let has_news = move |replica: &Replica<S>| !replica.feed().is_ok_and(|feed| feed.end() == cursor);
-        Later::new(async move {
-            match look_until(core, &core.changes, by, |replica| has_news(replica).then_some(())).await {
-                Ok(_) => self.once_durable(move |replica, _| replica.feed()?.after(cursor, count_max)).await,
-                Err(ReadError::Node(error)) => Err(error.into()),
-                Err(_) => Err(FeedError::Busy),
-            }
-        })
+        self.core.feed_after(cursor, count_max, within)
     }
 
     /// Reads the data, and returns the cursor from which the feed continues it. Call this for a new consumer, and after
@@ -64,13 +57,13 @@ impl<S: Data> Node<S> {
         &'a self,
         f: impl FnOnce(&S) -> R,
     ) -> Later<'a, Result<(R, FeedCursor), FeedError>> {
-        self.once_durable(|replica, _| replica.feed().map(|feed| (f(replica.state()), feed.end())))
+        self.core.once_durable(|replica, _| replica.feed().map(|feed| (f(replica.data::<S>()), feed.end())))
     }
 
     /// Stores the cursor of the consumer, and drops the entries before it. It waits for the disk of this node, as an
     /// [`edit`](Self::edit) does.
     pub fn feed_acknowledge(&self, cursor: FeedCursor) -> Later<'_, Result<(), FeedError>> {
-        self.once_durable(|replica, now| replica.feed_acknowledge(cursor, now).map(drop))
+        self.core.feed_acknowledge(cursor)
     }
 
     /// The cursor that was acknowledged last, also before a restart. A consumer that can't store its own cursor continues
@@ -81,17 +74,40 @@ impl<S: Data> Node<S> {
     pub fn feed_acknowledged(&self) -> Result<FeedCursor, FeedError> {
         self.core.read(|replica| Ok(replica.feed()?.acknowledged()))
     }
+}
 
+impl Shared {
     /// Runs the closure at once, and holds its answer back until all that it saw is on disk.
     fn once_durable<'a, R: Send + 'a>(
         &'a self,
-        f: impl FnOnce(&mut Replica<S>, Now) -> Result<R, FeedError>,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, FeedError>,
     ) -> Later<'a, Result<R, FeedError>> {
-        let asked = self.core.ask(|replica, _, now| (f(replica, now), replica.shown_with()));
+        let asked = self.ask(|replica, _, now| (f(replica, now), replica.shown_with()));
         Later::new(async move {
             let (answer, ticket) = asked?;
-            self.core.reach(ticket).await?;
+            self.reach(ticket).await?;
             answer
+        })
+    }
+
+    fn feed_acknowledge(&self, cursor: FeedCursor) -> Later<'_, Result<(), FeedError>> {
+        self.once_durable(|replica, now| replica.feed_acknowledge(cursor, now).map(drop))
+    }
+
+    fn feed_after(
+        &self,
+        cursor: FeedCursor,
+        count_max: usize,
+        within: Duration,
+    ) -> Later<'_, Result<Vec<FeedEntry>, FeedError>> {
+        let (core, by) = (self, self.now().steady + within);
+        let has_news = move |replica: &AnyReplica| !replica.feed().is_ok_and(|feed| feed.end() == cursor);
+        Later::new(async move {
+            match look_until(core, &core.changes, by, |replica| has_news(replica).then_some(())).await {
+                Ok(_) => self.once_durable(move |replica, _| replica.feed()?.after(cursor, count_max)).await,
+                Err(ReadError::Node(error)) => Err(error.into()),
+                Err(_) => Err(FeedError::Busy),
+            }
         })
     }
 }

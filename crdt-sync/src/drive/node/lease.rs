@@ -13,6 +13,7 @@ mod term;
 use std::convert::Infallible;
 use std::fmt;
 use std::future::poll_fn;
+use std::marker::PhantomData;
 use std::sync::{Arc, Weak};
 use std::task::Poll;
 use std::thread;
@@ -27,10 +28,11 @@ use super::Node;
 use super::commit::{CommitError, Rank, commit, commit_seeing};
 use super::shared::Shared;
 use crate::drive::core::Data;
+use crate::drive::core::any::{AnyEditor, AnyReplica};
 use crate::drive::core::later::Later;
 use crate::drive::core::random::random;
 use crate::drive::core::watch::Watch;
-use crate::replica::Replica;
+use crate::model::{Erased, with_editor};
 use crate::terms::{NodeError, Outcome, Steady};
 
 /// Leases by their names, each with its holder. Declare a field of this type in a [`Red`](crdt_core::Red) for
@@ -227,7 +229,7 @@ impl<S: Data> Node<S> {
     {
         let (core, by, name) = (Arc::clone(&self.core), self.core.now().steady + within, name.into());
         let lasts_ms = u32::try_from(lasts.as_millis()).unwrap_or(u32::MAX);
-        Later::new(async move { take(&core, Place { leases, name }, lasts_ms, by).await })
+        Later::new(async move { take::<S, F>(&core, Place { leases, name }, lasts_ms, by).await })
     }
 }
 
@@ -248,35 +250,36 @@ impl<F> Place<F> {
     }
 
     /// Who has it, as far as known here, and when that was known: the lock may take long to come, and others renew meanwhile.
-    fn look<S: Data>(&self, core: &Shared<S>) -> Result<(Option<Holder>, Steady), LeaseError>
+    fn look<S: Data>(&self, core: &Shared) -> Result<(Option<Holder>, Steady), LeaseError>
     where
         F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases>,
     {
         // An edit that fails is a look at what an edit would find.
-        let looked = core.ask(|replica, _, now| {
-            let looked = replica.try_edit(now, |cursor| Err::<Infallible, _>(self.holder::<S>(cursor)));
-            looked.map(|Err(holder)| (holder, now.steady))
+        let look = |cursor: &mut S::Cursor<'_>| Err::<Infallible, _>(self.holder::<S>(cursor));
+        let mut now = Steady::default();
+        let looked = with_editor::<S, Erased, _, _, _, _>(look, |editor| {
+            core.try_out(editor).map(|at| now = at).map(|()| None::<()>)
         });
-        match looked.map_err(LeaseError::Node)? {
-            Ok(looked) => Ok(looked),
-            Err(error) => Err(LeaseError::Node(NodeError::Refused(error))),
-        }
+        let Err(holder) = looked.map_err(LeaseError::Node)?;
+        Ok((holder, now))
     }
 }
 
-async fn take<S: Data, F>(
-    core: &Arc<Shared<S>>,
-    place: Place<F>,
-    lasts_ms: u32,
-    by: Steady,
-) -> Result<Lease, LeaseError>
+impl Shared {
+    /// Runs an editor whose closure only reads, and then fails. Returns the time at which it ran.
+    fn try_out(&self, editor: &mut AnyEditor<'_>) -> Result<Steady, NodeError> {
+        self.ask(|replica, _, now| replica.apply_edit(editor, now).map(|_| now.steady))?.map_err(NodeError::Refused)
+    }
+}
+
+async fn take<S: Data, F>(core: &Arc<Shared>, place: Place<F>, lasts_ms: u32, by: Steady) -> Result<Lease, LeaseError>
 where
     F: for<'a, 'c> Fn(&'a mut S::Cursor<'c>) -> RedCursor<'a, Leases> + Send + Sync + 'static,
 {
     let key = u64::from_le_bytes(random());
     loop {
         let changes = core.changes.read(|count| *count);
-        let (silent, now) = place.look(core)?;
+        let (silent, now) = place.look::<S>(core)?;
         if let Some(holder) = &silent {
             let since = core.holders.update(|seen| seen.since(holder, now));
             let lapses = since + holder.lasts() * 11 / 10;
@@ -288,7 +291,7 @@ where
                 continue;
             }
         }
-        let (mut asked, replica) = (Moment::now(), core.read(Replica::id));
+        let (mut asked, replica) = (Moment::now(), core.read(AnyReplica::id));
         let claim = |cursor: &mut S::Cursor<'_>| {
             asked = Moment::now();
             let holder = place.holder::<S>(cursor);
@@ -300,12 +303,18 @@ where
             Ok(())
         };
         let mut before = 0;
-        let mut drafted = |replica: &Replica<S>| before = replica.dots_of_earlier_groups();
-        match commit_seeing(core, by, Rank::Usual, claim, &mut drafted).await {
+        let mut drafted = |replica: &AnyReplica| before = replica.dots_of_earlier_groups();
+        match commit_seeing::<S, _, _>(core, by, Rank::Usual, claim, &mut drafted).await {
             Ok(((), own)) => {
                 let lasts = Duration::from_millis(lasts_ms.into());
                 let term = Arc::new(Watch::new(Term::new(asked, lasts)));
-                let keeper = Keeper { core: Arc::downgrade(core), place, key, term: Arc::clone(&term) };
+                let keeper = Keeper::<S, F> {
+                    core: Arc::downgrade(core),
+                    place,
+                    key,
+                    term: Arc::clone(&term),
+                    data: PhantomData,
+                };
                 let (keeper, fence) = (Arc::new(keeper), before.saturating_add(own.map_or(0, |own| own.last)));
                 let thread = thread::Builder::new().name("crdt-sync lease".to_owned());
                 let kept = Arc::clone(&keeper);
@@ -323,7 +332,7 @@ where
 }
 
 /// Waits until the data changes, at most until then.
-async fn wait<S: Data>(core: &Shared<S>, changes: u64, until: Steady) -> Result<(), LeaseError> {
+async fn wait(core: &Shared, changes: u64, until: Steady) -> Result<(), LeaseError> {
     let time = core.alarm(until).map_err(LeaseError::Node)?;
     poll_fn(|context| match time.poll(context, Option::take) {
         Poll::Ready(Outcome::Closed) => Poll::Ready(Err(LeaseError::Node(core.end()))),
@@ -337,10 +346,11 @@ async fn wait<S: Data>(core: &Shared<S>, changes: u64, until: Steady) -> Result<
 /// Renews a lease, and gives it back.
 struct Keeper<S: Data, F> {
     /// The node may be closed meanwhile.
-    core: Weak<Shared<S>>,
+    core: Weak<Shared>,
     place: Place<F>,
     key: u64,
     term: Arc<Watch<Term>>,
+    data: PhantomData<fn() -> S>,
 }
 
 impl<S: Data, F> Keeper<S, F>
@@ -387,7 +397,7 @@ where
     ) -> Result<(), CommitError<()>> {
         let core = self.core.upgrade().ok_or(CommitError::Node(NodeError::Closed))?;
         let by = core.now().steady + within;
-        let committed = commit(&core, by, Rank::Urgent, |cursor| {
+        let committed = commit::<S, _, _>(&core, by, Rank::Urgent, |cursor| {
             let holder = self.place.holder::<S>(cursor).filter(|holder| holder.key == self.key).ok_or(())?;
             change(holder, &mut (self.place.leases)(cursor));
             Ok(())
@@ -435,7 +445,7 @@ mod tests {
                 })
             });
             wait.recv().unwrap();
-            let (_, looked) = place.look(&node.core).unwrap();
+            let (_, looked) = place.look::<Office>(&node.core).unwrap();
             (lock.join().unwrap(), looked)
         });
         assert!(looked >= freed, "{looked:?} is before {freed:?}");

@@ -81,10 +81,10 @@ pub(super) fn count_ack(outcome: &Outcome) {
 }
 
 /// Counts a commit, by what its caller was told.
-pub(super) fn count_commit<R, E>(committed: &Result<(R, Option<Own>), CommitError<E>>) {
+pub(super) fn count_commit(committed: &Result<Option<Own>, CommitError<()>>) {
     let outcome = match committed {
-        Ok((_, Some(_))) => "committed",
-        Ok((_, None)) => "unchanged",
+        Ok(Some(_)) => "committed",
+        Ok(None) => "unchanged",
         Err(CommitError::Refused(_)) => "refused",
         Err(CommitError::Unknown { .. }) => "unknown",
         Err(CommitError::NoMajority) => "no_majority",

@@ -222,7 +222,7 @@ impl Observer for Arc<SharedRoom> {
         self.change(|room| room.beat(me, now))
     }
 
-    fn settled(&mut self, _: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, _: &AnyReplica) -> Option<Steady> {
         Some(self.room.read(|room| room.due))
     }
 }

@@ -9,9 +9,10 @@ use crdt_core::{DotSet, ReplicaId};
 use super::Node;
 use super::shared::Shared;
 use crate::drive::core::Data;
+use crate::drive::core::any::{AnyReplica, AnyState, typed};
 use crate::drive::core::calls::{Answering, Calls};
 use crate::drive::core::later::Later;
-use crate::replica::{Replica, Session};
+use crate::replica::Session;
 use crate::terms::{Achieved, Ack, Level, LevelError, NodeError, Now, Outcome, Steady, Ticket};
 
 /// What a read returned, and what it may rely on.
@@ -223,67 +224,98 @@ impl<S: Data> Node<S> {
         within: Duration,
         f: impl Fn(&S) -> R + Send + 'a,
     ) -> (Answer<R>, Later<'a, Result<Answer<R>, ReadError<R>>>) {
-        let now = self.core.now();
-        let at_once =
-            self.core.read(|replica| Answer { value: f(replica.state()), achieved: replica.achieved(None, now) });
+        let mut value = None;
+        let achieved = self.core.read_labelled(&mut |state| value = Some(f(typed::<S>(state))));
+        let at_once = Answer { value: value.expect(WAS_READ), achieved };
         (at_once, self.read_at(level, within, f))
     }
 }
 
+const WAS_READ: &str = "a read that has an answer has run its closure";
+
 /// Reads for a client, or for anybody.
-#[inline(always)]
 pub(crate) fn read<'a, S: Data, R: Send + 'a>(
-    core: &Arc<Shared<S>>,
+    core: &Arc<Shared>,
     level: Level,
     within: Duration,
     mut session: Option<&'a mut Session>,
     f: impl FnOnce(&S) -> R + Send + 'a,
 ) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
-    // Most reads have nothing to wait for. They need no future, no deadline and no turn of the machine.
-    if let Some(replica) = core.while_open()
-        && let Some(newest) = replica.newest_if_durable()
-        && replica.check_level(&level).is_ok()
-        && !replica.is_fenced()
-    {
-        // Only the age depends on the time, and there is none without voters.
-        let now = if replica.config().voters.is_some() { core.now() } else { Now::default() };
-        let achieved = replica.achieved(session.as_ref().map(|session| session.seen()), now);
-        if achieved.meets(&level) {
-            if let Some(session) = &mut session {
-                session.note_read(newest, replica.received());
-            }
-            let value = f(replica.state());
-            let is_due = replica.is_confirmation_due(now);
-            drop(replica);
-            if is_due {
-                // Any input sets the timer.
-                core.with_replica(|_, _| ());
-            }
-            #[cfg(feature = "metrics")]
-            core.reads.count_met(&level, &achieved);
-            return Later::ready(Ok(Answer { value, achieved }));
-        }
+    let (mut f, mut value) = (Some(f), None);
+    let mut look = move |state: &AnyState| f.take().map(|f| f(typed::<S>(state)));
+    if let Some(achieved) = core.read_at_once(&level, session.as_deref_mut(), &mut |state| value = look(state)) {
+        return Later::ready(Ok(Answer { value: value.expect(WAS_READ), achieved }));
     }
-    read_later(core, level, within, session, f)
+    let core = Arc::clone(core);
+    let reader =
+        Reader { level, rest: level, by: core.now().steady + within, session, heard: Vec::new(), missed: None };
+    later_in_span!("read", [level], async move {
+        let read = reader.run(&core, &mut |state| value = look(state)).await;
+        let answer = |Answer { achieved, .. }| Answer { value: value.expect(WAS_READ), achieved };
+        match read {
+            Ok(read) => Ok(answer(read)),
+            Err(error) => Err(error.map_best(answer)),
+        }
+    })
 }
 
-/// Apart, so that [`read`] is small enough to be built into its callers.
-#[inline(never)]
-fn read_later<'a, S: Data, R: Send + 'a>(
-    core: &Arc<Shared<S>>,
-    level: Level,
-    within: Duration,
-    session: Option<&'a mut Session>,
-    f: impl FnOnce(&S) -> R + Send + 'a,
-) -> Later<'a, Result<Answer<R>, ReadError<R>>> {
-    let (core, by) = (Arc::clone(core), core.now().steady + within);
-    let reader = Reader { level, rest: level, by, session, heard: Vec::new(), missed: None };
-    later_in_span!("read", [level], async move {
-        let read = reader.read(&core, f).await;
+impl ReadError<()> {
+    fn map_best<R>(self, f: impl FnOnce(Answer<()>) -> Answer<R>) -> ReadError<R> {
+        let map = |best: Box<Answer<()>>| Box::new(f(*best));
+        match self {
+            Self::NotYet { missing, retired, best } => ReadError::NotYet { missing, retired, best: map(best) },
+            Self::TooOld { by, best } => ReadError::TooOld { by, best: map(best) },
+            Self::NoMajority { heard, of, best } => ReadError::NoMajority { heard, of, best: map(best) },
+            Self::Unconfirmed { by, best } => ReadError::Unconfirmed { by, best: map(best) },
+            Self::CutOff => ReadError::CutOff,
+            Self::Level(error) => ReadError::Level(error),
+            Self::Busy => ReadError::Busy,
+            Self::Node(error) => ReadError::Node(error),
+        }
+    }
+}
+
+impl Shared {
+    fn read_labelled(&self, f: &mut dyn FnMut(&AnyState)) -> Achieved {
+        let now = self.now();
+        self.read(|replica| {
+            f(replica.model_state());
+            replica.achieved(None, now)
+        })
+    }
+
+    /// Calls `f` if the data meets the level already. Most reads do: they need no future, no deadline and no turn of the machine.
+    fn read_at_once(
+        &self,
+        level: &Level,
+        session: Option<&mut Session>,
+        f: &mut dyn FnMut(&AnyState),
+    ) -> Option<Achieved> {
+        let (achieved, is_due) = self.read(|replica| {
+            let newest = replica.newest_if_durable()?;
+            if self.was_closed() || replica.check_level(level).is_err() || replica.is_fenced() {
+                return None;
+            }
+            // Only the age depends on the time, and there is none without voters.
+            let now = if replica.config().voters.is_some() { self.now() } else { Now::default() };
+            let achieved = replica.achieved(session.as_ref().map(|session| session.seen()), now);
+            if !achieved.meets(level) {
+                return None;
+            }
+            if let Some(session) = session {
+                session.note_read(newest, replica.received());
+            }
+            f(replica.model_state());
+            Some((achieved, replica.is_confirmation_due(now)))
+        })?;
+        if is_due {
+            // Any input sets the timer.
+            self.with_replica(|_, _| ());
+        }
         #[cfg(feature = "metrics")]
-        core.reads.count(&level, &read);
-        read
-    })
+        self.reads.count_met(level, &achieved);
+        Some(achieved)
+    }
 }
 
 struct Reader<'s> {
@@ -299,16 +331,32 @@ struct Reader<'s> {
 }
 
 /// What a look at the replica came to.
-enum Look<R> {
+enum Look {
     /// All is there.
-    Read { answer: Answer<R>, ticket: Ticket, confirming: Vec<Answering> },
+    Read { answer: Answer<()>, ticket: Ticket, confirming: Vec<Answering> },
     /// It is there once this has an answer.
     Wait(Answering),
 }
 
-impl Reader<'_> {
-    async fn read<S: Data, R>(mut self, core: &Shared<S>, f: impl FnOnce(&S) -> R) -> Result<Answer<R>, ReadError<R>> {
-        let is_sequenced = |replica: &Replica<S>| replica.is_sequenced() && replica.check_level(&self.level).is_ok();
+type Read = Result<Answer<()>, ReadError<()>>;
+
+impl<'s> Reader<'s> {
+    fn run<'a>(self, core: &'a Shared, f: &'a mut (dyn FnMut(&AnyState) + Send)) -> Later<'a, Read>
+    where
+        's: 'a,
+    {
+        Later::new(async move {
+            #[cfg(feature = "metrics")]
+            let level = self.level;
+            let read = self.read(core, f).await;
+            #[cfg(feature = "metrics")]
+            core.reads.count(&level, &read);
+            read
+        })
+    }
+
+    async fn read(mut self, core: &Shared, f: &mut (dyn FnMut(&AnyState) + Send)) -> Read {
+        let is_sequenced = |replica: &AnyReplica| replica.is_sequenced() && replica.check_level(&self.level).is_ok();
         if self.level.is_linearizable() && core.read(is_sequenced) {
             match core.follow_sequencer(self.by).await.map_err(ReadError::Node)? {
                 Outcome::Here(_) => {
@@ -317,9 +365,8 @@ impl Reader<'_> {
                 missed => self.missed = Some(missed),
             }
         }
-        let mut f = Some(f);
         let (mut answer, ticket, confirming) = loop {
-            let look = core.ask(|replica, calls, now| self.look(replica, calls, now, &mut f));
+            let look = core.ask(|replica, calls, now| self.look(replica, calls, now, f));
             match look.map_err(ReadError::Node)?.map_err(ReadError::Level)? {
                 Look::Read { answer, ticket, confirming } => break (answer, ticket, confirming),
                 Look::Wait(answering) => match answering.outcome().await {
@@ -356,13 +403,13 @@ impl Reader<'_> {
     }
 
     /// Reads if the level is met at this moment, or never will be; else asks for it.
-    fn look<S: Data, R>(
+    fn look(
         &mut self,
-        replica: &mut Replica<S>,
+        replica: &mut AnyReplica,
         calls: &mut Calls,
         now: Now,
-        f: &mut Option<impl FnOnce(&S) -> R>,
-    ) -> Result<Look<R>, LevelError> {
+        f: &mut dyn FnMut(&AnyState),
+    ) -> Result<Look, LevelError> {
         replica.check_level(&self.level)?;
         let token = self.session.as_ref().map(|session| session.seen());
         let linearizable = self.level.is_linearizable() && (!self.heard.is_empty() || !self.rest.asks_quorum());
@@ -376,13 +423,13 @@ impl Reader<'_> {
         let is_met = achieved.meets(&self.level.before_reading());
         // The rest may have come a moment too late, and still before the read.
         self.missed.take_if(|_| is_met);
-        let Some(f) = f.take_if(|_| is_met || self.missed.is_some()) else {
+        if !is_met && self.missed.is_none() {
             let call = replica.ask(&self.rest, token, self.by, now)?;
             return Ok(Look::Wait(calls.expect(call)));
-        };
+        }
         let (value, ticket) = match &mut self.session {
-            Some(session) => session.read_anyway(replica, |data| f(data)),
-            None => (f(replica.state()), replica.shown_with()),
+            Some(session) => session.read_anyway(replica, f),
+            None => (f(replica.model_state()), replica.shown_with()),
         };
         let mut confirming = Vec::new();
         let parts = [

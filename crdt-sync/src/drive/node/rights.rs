@@ -7,8 +7,11 @@ use std::time::Duration;
 use crdt_core::BoundedCounter;
 
 use super::Node;
+use super::shared::Shared;
 use crate::drive::core::Data;
+use crate::drive::core::any::{AnyState, typed};
 use crate::drive::core::later::Later;
+use crate::model::{Erased, ErasedDelta, Holds as _};
 use crate::terms::{NodeError, Outcome};
 
 /// This node does not have enough rights to spend. It keeps any rights that it received during the call.
@@ -94,9 +97,24 @@ impl<S: Data> Node<S> {
         amount: u64,
         within: Duration,
     ) -> Later<'static, Result<(), RightsError>> {
-        let core = Arc::clone(&self.core);
+        let mut counter = Some(counter);
+        self.core.rights(amount, within, &mut |state| {
+            let state = typed::<S>(state);
+            state.rights_entry(counter.take()?(state)?).map(Erased::from_delta)
+        })
+    }
+}
+
+impl Shared {
+    fn rights(
+        self: &Arc<Self>,
+        amount: u64,
+        within: Duration,
+        find: &mut dyn FnMut(&AnyState) -> Option<ErasedDelta>,
+    ) -> Later<'static, Result<(), RightsError>> {
+        let core = Arc::clone(self);
         let asked = core.ask(|replica, calls, now| {
-            let call = replica.gather_rights(amount, now.steady + within, now, counter);
+            let call = replica.gather_rights_at(find(replica.model_state()), amount, now.steady + within, now);
             calls.expect(call)
         });
         Later::new(async move {

@@ -1,18 +1,21 @@
 //! Sessions of clients at a node.
 
+use std::cell::Cell;
 use std::convert::Infallible;
 use std::fmt;
 use std::time::Duration;
 
 use crdt_core::DotSet;
 
-use super::Node;
 use super::acking::AckError;
 use super::reading::{Answer, ReadError, read};
+use super::shared::Shared;
+use super::{Node, guarded};
 use crate::drive::core::Data;
+use crate::drive::core::any::AnyEditor;
 use crate::drive::core::later::Later;
-use crate::replica::{SessionError, last_of};
-use crate::terms::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, Token};
+use crate::replica::{self, SessionError, last_of};
+use crate::terms::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, Ticket, Token};
 
 /// A session: the sequence of reads and edits of one client. The client always sees what it has written and read before,
 /// also when it moves to another [`Node`].
@@ -41,7 +44,7 @@ use crate::terms::{Ack, Guarantees, Level, NodeError, Outcome, Receipt, Steady, 
 /// ```
 pub struct Session<S: Data> {
     pub(crate) node: Node<S>,
-    pub(crate) inner: crate::replica::Session,
+    pub(crate) inner: replica::Session,
 }
 
 impl<S: Data> fmt::Debug for Session<S> {
@@ -69,7 +72,7 @@ impl<S: Data> Node<S> {
     }
 
     fn open_session(&self, token: Option<Token>) -> Result<Session<S>, SessionError> {
-        let inner = self.core.read(|replica| crate::replica::Session::open(replica, token, Guarantees::ALL))?;
+        let inner = self.core.open_session(token)?;
         Ok(Session { node: self.clone(), inner })
     }
 }
@@ -111,18 +114,7 @@ impl<S: Data> Session<S> {
 
     /// Waits until all is here that an edit of this client has to follow. What has arrived stays.
     pub(crate) async fn arrived(&self, by: Steady) -> Result<(), WriteError> {
-        let (core, need) = (&self.node.core, self.inner.needs_to_edit());
-        let waiting = core.ask(|replica, calls, now| {
-            let is_here = need.is_subset(replica.received());
-            (!is_here).then(|| calls.expect(replica.wait_for(&need, by, now)))
-        });
-        let Some(answering) = waiting.map_err(WriteError::Node)? else { return Ok(()) };
-        match answering.outcome().await {
-            Outcome::Here(_) => Ok(()),
-            Outcome::NotYet { missing, retired, .. } => Err(WriteError::NotYet { missing, retired }),
-            Outcome::Busy => Err(WriteError::Busy),
-            _ => Err(WriteError::Node(core.end())),
-        }
+        self.node.core.arrived(self.inner.needs_to_edit(), by).await
     }
 
     /// Edits the data as it is here, and waits for the disk.
@@ -131,18 +123,7 @@ impl<S: Data> Session<S> {
         f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     ) -> Result<Result<R, E>, NodeError> {
         let (core, inner) = (&self.node.core, &mut self.inner);
-        let edited = core.edit(|replica, now, returned| {
-            let before = last_of(replica);
-            let edited = replica.try_edit(now, |cursor| {
-                let answer = f(cursor);
-                returned.set(true);
-                answer
-            })?;
-            if edited.is_ok() {
-                inner.note_write(replica, before);
-            }
-            Ok(edited)
-        });
+        let edited = guarded::<S, _, _>(f, |editor, returned| core.edit_in(inner, editor, returned));
         match edited? {
             Ok((answer, ticket)) => core.reach(ticket).await.map(|()| Ok(answer)),
             Err(error) => Ok(Err(error)),
@@ -151,7 +132,7 @@ impl<S: Data> Session<S> {
 
     /// Asks other replicas to confirm that all edits of this client are on their disks.
     pub fn acked(&self, ack: Ack, within: Duration) -> Later<'static, Result<Receipt, AckError>> {
-        self.node.ask_who_has(self.inner.seen().writes(), ack, within)
+        self.node.core.ask_who_has(self.inner.seen().writes(), ack, within)
     }
 
     /// Returns a token with which the client can continue the session at another node. As text it has about 50 characters,
@@ -160,10 +141,55 @@ impl<S: Data> Session<S> {
     /// # Errors
     /// If the node is closed, or its store has failed or [stalled](NodeError::StoreStalled).
     pub fn token(&mut self) -> Later<'_, Result<Token, NodeError>> {
+        self.node.core.token(&mut self.inner)
+    }
+}
+
+impl Shared {
+    fn open_session(&self, token: Option<Token>) -> Result<replica::Session, SessionError> {
+        self.read(|replica| replica::Session::open(replica, token, Guarantees::ALL))
+    }
+
+    fn arrived(&self, need: DotSet, by: Steady) -> Later<'_, Result<(), WriteError>> {
         Later::new(async move {
-            let (core, inner) = (&self.node.core, &mut self.inner);
-            let (token, ticket) = core.ask(|replica, _, now| inner.token(replica, now))?;
-            core.reach(ticket).await?;
+            let waiting = self.ask(|replica, calls, now| {
+                let is_here = need.is_subset(replica.received());
+                (!is_here).then(|| calls.expect(replica.wait_for(&need, by, now)))
+            });
+            let Some(answering) = waiting.map_err(WriteError::Node)? else { return Ok(()) };
+            match answering.outcome().await {
+                Outcome::Here(_) => Ok(()),
+                Outcome::NotYet { missing, retired, .. } => Err(WriteError::NotYet { missing, retired }),
+                Outcome::Busy => Err(WriteError::Busy),
+                _ => Err(WriteError::Node(self.end())),
+            }
+        })
+    }
+
+    fn edit_in(
+        &self,
+        session: &mut replica::Session,
+        editor: &mut AnyEditor<'_>,
+        returned: &Cell<bool>,
+    ) -> Result<Option<Ticket>, NodeError> {
+        self.edit(returned, |replica, now| {
+            let before = last_of(replica);
+            let edited = replica.apply_edit(editor, now)?;
+            if edited.is_some() {
+                session.note_write(replica, before);
+            }
+            Ok(edited)
+        })
+    }
+
+    pub(super) fn note_all_written(&self, session: &mut replica::Session) -> Result<(), NodeError> {
+        self.ask(|replica, _, _| session.note_all_written(replica))
+    }
+
+    fn token<'a>(&'a self, session: &'a mut replica::Session) -> Later<'a, Result<Token, NodeError>> {
+        Later::new(async move {
+            let (token, ticket) = self.ask(|replica, _, now| session.token(replica, now))?;
+            self.reach(ticket).await?;
             Ok(token)
         })
     }

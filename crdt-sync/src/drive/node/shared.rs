@@ -1,17 +1,28 @@
 //! What the calls of one node have in common.
 
+use std::borrow::Cow;
+use std::cell::Cell;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use crdt_core::plain::Shape;
+use crdt_core::{Conflict, DotSet};
+
+use super::acking::Home;
 use super::commit::Turns;
 use super::lease::Seen;
 use super::wishes::Wishes;
+use crate::drive::core::Driver;
+use crate::drive::core::any::{AnyEditor, AnyReplica};
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data, Driver};
+use crate::model::{DeltaOps as _, ErasedDelta};
+use crate::replica::Health;
+use crate::terms::{NodeError, Ticket};
+use crate::wire::Stats;
 
 /// The core of a node, and the state that only its callers need. Holding this does not keep the node running.
-pub(crate) struct Shared<S: Data> {
-    core: Arc<Core<S>>,
+pub(crate) struct Shared {
+    core: Arc<Driver>,
     /// Who commits, and who waits for that.
     pub(super) turns: Watch<Turns>,
     /// Who holds leases, as far as somebody here waits for them.
@@ -22,8 +33,8 @@ pub(crate) struct Shared<S: Data> {
     pub(super) reads: super::meter::Reads,
 }
 
-impl<S: Data> Shared<S> {
-    pub(super) fn new(core: Arc<Core<S>>) -> Self {
+impl Shared {
+    pub(super) fn new(core: Arc<Driver>) -> Self {
         Self {
             core,
             turns: Watch::default(),
@@ -36,14 +47,55 @@ impl<S: Data> Shared<S> {
 
     /// The core, without the type of its data.
     pub(crate) fn driver(&self) -> Arc<Driver> {
-        Arc::<Core<S>>::clone(&self.core)
+        Arc::clone(&self.core)
+    }
+
+    pub(super) fn home(self: &Arc<Self>) -> Arc<dyn Home> {
+        Arc::clone(self) as _
+    }
+
+    pub(super) fn apply_edit(
+        &self,
+        editor: &mut AnyEditor<'_>,
+        returned: &Cell<bool>,
+    ) -> Result<Option<Ticket>, NodeError> {
+        self.edit(returned, |replica, now| replica.apply_edit(editor, now))
+    }
+
+    pub(super) fn watch_conflicts(&self, shape: Shape) -> Vec<Conflict> {
+        self.with_replica(|replica, _| replica.watch_conflicts(Some(shape)))
+    }
+
+    /// Merges the whole state that a migration has filled. Returns whether it was new.
+    pub(super) fn merge_migration(&self, filled: ErasedDelta) -> bool {
+        self.with_replica(|replica, now| {
+            let is_new = [filled.own(), filled.retired()].iter().any(|dots| !dots.is_subset(replica.received()));
+            is_new && replica.merge_foreign(Cow::Owned(filled), &DotSet::new(), &DotSet::new(), now) == Ok(true)
+        })
+    }
+
+    pub(crate) fn subscription(&self) -> super::Subscription {
+        super::Subscription { events: self.subscribe() }
+    }
+
+    pub(super) fn stats(&self) -> Stats {
+        self.read(AnyReplica::stats)
+    }
+
+    pub(super) fn health(&self) -> Health {
+        let now = self.now();
+        Health { refusal: self.refusal.read(|kind| *kind), ..self.read(|replica| replica.health(now)) }
+    }
+
+    pub(super) fn behind(&self) -> u64 {
+        self.read(AnyReplica::behind)
     }
 }
 
-impl<S: Data> Deref for Shared<S> {
-    type Target = Core<S>;
+impl Deref for Shared {
+    type Target = Driver;
 
-    fn deref(&self) -> &Core<S> {
+    fn deref(&self) -> &Driver {
         &self.core
     }
 }

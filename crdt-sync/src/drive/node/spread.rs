@@ -6,6 +6,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use super::Node;
+use super::shared::Shared;
 use crate::drive::core::Data;
 use crate::drive::core::later::Later;
 
@@ -17,8 +18,14 @@ impl<S: Data> Node<S> {
     /// It resolves to false when the time is over, if the node is closed or its store fails before, and if
     /// [too many calls](crate::Limits::calls_max) wait. The edits remain applied and keep replicating.
     pub fn spread(&self, peers: usize, within: Duration) -> Later<'static, bool> {
-        let (core, by) = (Arc::clone(&self.core), self.core.now().steady + within);
-        let dots = core.look(|replica| replica.written());
+        self.core.spread(peers, within)
+    }
+}
+
+impl Shared {
+    fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
+        let (core, by) = (Arc::clone(self), self.now().steady + within);
+        let dots = core.read(|replica| replica.written());
         core.urge();
         Later::new(async move {
             let time = core.alarm(by);
@@ -26,7 +33,7 @@ impl<S: Data> Node<S> {
                 // It listens before it looks, so that it misses no confirmation.
                 let _ = core.confirmations.poll(context, |_| None::<()>);
                 match &time {
-                    _ if core.look(|replica| replica.holders(&dots)) >= peers => Poll::Ready(true),
+                    _ if core.read(|replica| replica.holders(&dots)) >= peers => Poll::Ready(true),
                     Ok(time) => time.poll(context, Option::take).map(|_| false),
                     Err(_) => Poll::Ready(false),
                 }

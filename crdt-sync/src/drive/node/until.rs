@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use super::Node;
 use super::reading::ReadError;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
 use crate::drive::core::watch::Watch;
-use crate::drive::core::{Core, Data, Driver};
-use crate::replica::Replica;
+use crate::drive::core::{Data, Driver};
 use crate::terms::{NodeError, Outcome, Steady};
 
 impl<S: Data> Node<S> {
@@ -43,7 +43,7 @@ impl<S: Data> Node<S> {
         let core = Arc::clone(&self.core);
         let by = core.now().steady + within;
         later_in_span!("until", [], async move {
-            let look = |replica: &Replica<S>| f(replica.state()).map(|found| (found, replica.shown_with()));
+            let look = |replica: &AnyReplica| f(replica.data::<S>()).map(|found| (found, replica.shown_with()));
             let Some((found, ticket)) = look_until(&core, &core.changes, by, look).await? else { return Ok(None) };
             core.reach(ticket).await.map_err(ReadError::Node)?;
             Ok(Some(found))
@@ -52,11 +52,11 @@ impl<S: Data> Node<S> {
 }
 
 /// Looks at the replica now and whenever `changes` has counted on, until the closure finds something or the time is over.
-pub(super) async fn look_until<S: Data, R>(
-    core: &Core<S>,
+pub(super) async fn look_until<R>(
+    core: &Driver,
     changes: &Watch<u64>,
     by: Steady,
-    mut f: impl FnMut(&Replica<S>) -> Option<R>,
+    mut f: impl FnMut(&AnyReplica) -> Option<R>,
 ) -> Result<Option<R>, ReadError<()>> {
     wait_until(core, changes, by, || core.ask(|replica, _, _| f(replica))).await
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::Node;
 use super::shared::Shared;
 use crate::drive::core::Data;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
-use crate::replica::Replica;
 use crate::strong::Electorate;
 use crate::terms::{Ack, Call, EditError, Level, LevelError, NodeError, Now, Outcome, SealError, Steady, Voters};
 
@@ -87,21 +87,19 @@ impl<S: Data> Node<S> {
         to: &Voters,
         within: Duration,
     ) -> Later<'static, Result<(), ChangeError>> {
-        let operator = Operator { core: Arc::clone(&self.core), by: self.core.now().steady + within };
-        let (from, to) = (from.clone(), to.clone());
-        Later::new(async move { operator.change(&from, &to).await })
+        self.core.change_voters(from, to, within)
     }
 }
 
 /// Makes the calls of one change, all with one deadline.
-struct Operator<S: Data> {
-    core: Arc<Shared<S>>,
+struct Operator {
+    core: Arc<Shared>,
     by: Steady,
 }
 
-impl<S: Data> Operator<S> {
+impl Operator {
     async fn change(&self, from: &Voters, to: &Voters) -> Result<(), ChangeError> {
-        if self.core.read(Replica::is_sequenced) {
+        if self.core.read(AnyReplica::is_sequenced) {
             return Err(ChangeError::Sequenced);
         }
         let mut was_sealed = false;
@@ -170,7 +168,7 @@ impl<S: Data> Operator<S> {
 
     async fn call(
         &self,
-        f: impl FnOnce(&mut Replica<S>, Now) -> Result<Call, SealError>,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<Call, SealError>,
     ) -> Result<Outcome, ChangeError> {
         let asked = self.core.ask(|replica, calls, now| f(replica, now).map(|call| calls.expect(call)));
         match asked.map_err(ChangeError::Node)?.map_err(ChangeError::NotBegun)?.outcome().await {
@@ -186,4 +184,17 @@ impl<S: Data> Operator<S> {
 
 fn no_order(_: LevelError) -> SealError {
     SealError::Refused(EditError::NoOrder)
+}
+
+impl Shared {
+    fn change_voters(
+        self: &Arc<Self>,
+        from: &Voters,
+        to: &Voters,
+        within: Duration,
+    ) -> Later<'static, Result<(), ChangeError>> {
+        let operator = Operator { core: Arc::clone(self), by: self.now().steady + within };
+        let (from, to) = (from.clone(), to.clone());
+        Later::new(async move { operator.change(&from, &to).await })
+    }
 }

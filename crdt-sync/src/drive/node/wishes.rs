@@ -4,7 +4,6 @@ use std::future::poll_fn;
 use std::task::Poll;
 
 use super::shared::Shared;
-use crate::drive::core::Data;
 use crate::terms::{NodeError, Outcome, Steady};
 
 #[derive(Debug, Default)]
@@ -18,7 +17,7 @@ pub(crate) struct Wishes {
     pub(crate) head: u64,
 }
 
-impl<S: Data> Shared<S> {
+impl Shared {
     /// Waits until each commit is here that the sequencer has at this moment.
     pub(crate) async fn follow_sequencer(&self, by: Steady) -> Result<Outcome, NodeError> {
         let time = self.alarm(by)?;

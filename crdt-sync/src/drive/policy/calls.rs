@@ -115,7 +115,7 @@ impl<'a, S: Data> Governed<'a, S> {
             let asking = 1 + levels[1..].iter().filter(|level| asks_others(level)).count();
             let is_in_vain = branch == CutOff::Answer && asks_others(&levels[0]);
             let share = if is_in_vain { Duration::ZERO } else { time.left() / asking as u32 };
-            match read(&node.core, levels[0], share, Some(inner), &mut f).await {
+            match read::<S, _>(&node.core, levels[0], share, Some(inner), &mut f).await {
                 Err(missed) if levels.len() > 1 && !matches!(missed, ReadError::Node(_)) => levels = &levels[1..],
                 last => return last,
             }

@@ -4,7 +4,7 @@
 
 use super::pattern::Operation;
 use super::{Flaw, Pattern, Policies, Policy, PolicyError, Write, on};
-use crate::drive::core::Data;
+use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::terms::Level;
 
@@ -33,6 +33,10 @@ impl Rules {
     /// # Errors
     /// If a rule never applies or can't be kept, or if some calls have no rule.
     pub fn build<S: Data>(self, node: &Node<S>) -> Result<Policies, PolicyError> {
+        self.build_on(&node.core)
+    }
+
+    fn build_on(self, core: &Driver) -> Result<Policies, PolicyError> {
         if self.0.len() > Self::COUNT_MAX {
             return Err(PolicyError::TooMany);
         }
@@ -46,7 +50,7 @@ impl Rules {
             if let Some(other) = deciding.max().filter(|last| *last < at) {
                 return Err(refuse(at, Flaw::ShadowedBy(other + 1)));
             }
-            policy.check(node).map_err(|flaw| refuse(at, flaw))?;
+            policy.check(core).map_err(|flaw| refuse(at, flaw))?;
         }
         if on("*").operations().any(|operation| self.first("*", operation, None).is_none()) {
             return Err(PolicyError::Incomplete);

@@ -1,8 +1,7 @@
 //! What one policy says, and whether a node can keep that.
 
 use super::{Adapt, Flaw, Sla};
-use crate::drive::core::Data;
-use crate::drive::node::Node;
+use crate::drive::core::Driver;
 use crate::terms::{Ack, Level};
 
 /// How some data is read and written.
@@ -113,20 +112,20 @@ impl Policy {
         Self { adapt: Some(adapt), ..self }
     }
 
-    pub(super) fn check<S: Data>(&self, node: &Node<S>) -> Result<(), Flaw> {
+    pub(super) fn check(&self, core: &Driver) -> Result<(), Flaw> {
         let least = match self.write {
             Write::Acked(Ack::Majority | Ack::All) => Level::quorum(),
             Write::Commit => Level::linearizable(),
             _ if self.cut_off != CutOff::Wait => Level::linearizable(),
             _ => Level::session(),
         };
-        if !node.core.read(|replica| replica.config().voters.is_some()) && least.needs_voters() {
+        if !core.read(|replica| replica.config().voters.is_some()) && least.needs_voters() {
             // Without voters it would take itself for cut off, and never ask. A closed node fails each call anyway.
-            let _ = node.core.ask(|replica, _, now| replica.seek_voters(now));
+            let _ = core.ask(|replica, _, now| replica.seek_voters(now));
         }
         // Each alone: a sequencer answers linearizable reads where there is no quorum.
         let mut all = self.levels.iter().chain([&least]);
-        node.core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;
+        core.read(|replica| all.try_for_each(|level| replica.check_level(level))).map_err(Flaw::Level)?;
         for (at, level) in self.levels.iter().enumerate() {
             if self.floor.is_some_and(|floor| !includes(level, &floor)) {
                 return Err(Flaw::BelowFloor);

@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 use crdt_core::DotSet;
 
 use super::Sequencer;
-use crate::drive::core::Data;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::later::Later;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
 use crate::drive::node::shared::Shared;
 use crate::drive::node::wishes::Wishes;
-use crate::replica::Replica;
+use crate::model::Erased;
 use crate::terms::{NodeError, Now, ScopeId, SequencerError, Steady};
 use crate::wire::Entry;
 
@@ -32,7 +31,7 @@ const PAGE_ENTRIES: u32 = 16;
 /// The sequencer keeps the entries of so many dots although all active replicas have them.
 const KEPT_DOTS: u64 = 4_096;
 
-pub(super) fn start<S: Data>(core: Arc<Shared<S>>, sequencer: Box<dyn Sequencer>) -> Result<(), NodeError> {
+pub(super) fn start(core: Arc<Shared>, sequencer: Box<dyn Sequencer>) -> Result<(), NodeError> {
     let scope = core.ask(|replica, _, _| {
         replica.note_sequencer(Err(SequencerError::unavailable("it has not answered yet")));
         replica.config().scope
@@ -55,7 +54,7 @@ pub(super) fn start<S: Data>(core: Arc<Shared<S>>, sequencer: Box<dyn Sequencer>
 struct Proposals(Arc<Watch<Wishes>>);
 
 impl Observer for Proposals {
-    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         if replica.needs_sequencer() {
             self.0.update(|wishes| wishes.append = true);
         }
@@ -63,8 +62,8 @@ impl Observer for Proposals {
     }
 }
 
-struct Worker<S: Data> {
-    core: Arc<Shared<S>>,
+struct Worker {
+    core: Arc<Shared>,
     sequencer: Box<dyn Sequencer>,
     scope: ScopeId,
     /// The number and the past of the entry that was taken in last.
@@ -74,7 +73,7 @@ struct Worker<S: Data> {
     yields_until: Instant,
 }
 
-impl<S: Data> Worker<S> {
+impl Worker {
     fn run(mut self) {
         let (mut pause, mut must_read) = (PAUSE_MIN, true);
         loop {
@@ -106,11 +105,11 @@ impl<S: Data> Worker<S> {
         if must_read || is_asked {
             self.catch_up()?;
         }
-        while let Some(first) = self.core.read(Replica::unsettled) {
+        while let Some(first) = self.core.read(AnyReplica::unsettled) {
             self.read_again(first)?;
             self.with(|replica, now| replica.give_up_slot(first, now))?;
         }
-        if let Some(entry) = self.core.read(Replica::next_entry) {
+        if let Some(entry) = self.core.read(AnyReplica::next_entry) {
             self.append(entry)?;
         }
         self.trim()
@@ -118,7 +117,7 @@ impl<S: Data> Worker<S> {
 
     /// Takes in all entries up to the present head, and tells that head to the readers that wait.
     fn catch_up(&mut self) -> Result<(), SequencerError> {
-        let (asked, mut here) = (self.core.wishes.read(|wishes| wishes.asked), self.core.read(Replica::head));
+        let (asked, mut here) = (self.core.wishes.read(|wishes| wishes.asked), self.core.read(AnyReplica::head));
         // The first page is small, so that a slow line makes progress even if full pages take too long.
         let head = self.read(here + 1, 2)?;
         if head < here {
@@ -129,7 +128,7 @@ impl<S: Data> Worker<S> {
         }
         self.core.wishes.update(|wishes| (wishes.answered, wishes.head) = (asked, head));
         loop {
-            let before = std::mem::replace(&mut here, self.core.read(Replica::head));
+            let before = std::mem::replace(&mut here, self.core.read(AnyReplica::head));
             if here >= head {
                 return Ok(());
             }
@@ -140,7 +139,7 @@ impl<S: Data> Worker<S> {
         }
     }
 
-    fn append(&mut self, mut entry: Entry<S>) -> Result<(), SequencerError> {
+    fn append(&mut self, mut entry: Entry<Erased>) -> Result<(), SequencerError> {
         let (at, to) = (entry.record.own.first - 1, entry.record.own.last);
         thread::sleep(self.yields_until.saturating_duration_since(Instant::now()));
         if !entry.record.after.is_empty() {
@@ -171,7 +170,8 @@ impl<S: Data> Worker<S> {
     /// Takes in a page, and returns the head.
     fn read(&mut self, from: u64, count: u32) -> Result<u64, SequencerError> {
         let page = self.sequencer.read(self.scope, from, count, ANSWER_WITHIN)?;
-        page.entries.iter().try_for_each(|bytes| self.take(Entry::decode(bytes, &self.core.limits)?))?;
+        let data = self.core.read(|replica| replica.model_state().data_type());
+        page.entries.iter().try_for_each(|bytes| self.take(Entry::decode(data, bytes, &self.core.limits)?))?;
         Ok(page.head)
     }
 
@@ -183,14 +183,14 @@ impl<S: Data> Worker<S> {
         }
     }
 
-    fn take(&mut self, entry: Entry<S>) -> Result<(), SequencerError> {
+    fn take(&mut self, entry: Entry<Erased>) -> Result<(), SequencerError> {
         self.with(|replica, now| replica.take_entry(&entry, now))??;
         self.newest = (entry.record.own.last, entry.past);
         Ok(())
     }
 
     fn trim(&mut self) -> Result<(), SequencerError> {
-        let below = self.core.read(Replica::stable_head).saturating_sub(KEPT_DOTS);
+        let below = self.core.read(AnyReplica::stable_head).saturating_sub(KEPT_DOTS);
         if below < self.trimmed + KEPT_DOTS / 8 {
             return Ok(());
         }
@@ -199,7 +199,7 @@ impl<S: Data> Worker<S> {
         self.sequencer.trim(self.scope, below, ANSWER_WITHIN)
     }
 
-    fn with<R>(&self, f: impl FnOnce(&mut Replica<S>, Now) -> R) -> Result<R, SequencerError> {
+    fn with<R>(&self, f: impl FnOnce(&mut AnyReplica, Now) -> R) -> Result<R, SequencerError> {
         self.core.ask(|replica, _, now| f(replica, now)).map_err(SequencerError::unavailable)
     }
 }

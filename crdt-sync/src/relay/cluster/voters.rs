@@ -43,7 +43,7 @@ struct NewId {
 }
 
 impl Observer for NewId {
-    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         if replica.config().voters.is_some() || !replica.received().is_empty() {
             self.written.call_once(|| {
                 if !self.folder.join(ID).exists()

@@ -20,7 +20,8 @@ use crate::drive::core::disk::Done;
 use crate::drive::core::store::reporter;
 use crate::drive::core::workers::Workers;
 use crate::drive::net::tcp::Service;
-use crate::drive::node::Node;
+use crate::drive::node::any::AnyNode;
+use crate::model::data_type;
 use crate::relay::base::blocking::Blocking;
 use crate::relay::storage::repository::Repository;
 use crate::relay::storage::store_failed;
@@ -289,7 +290,8 @@ pub(super) fn opener(
             config.timing.batch_every = BATCH_EVERY;
             // A batch gathers acknowledgements already. If they leave with its edits, a client wakes up once for both.
             config.timing.announce_after = Duration::ZERO;
-            let node = Node::<Document>::start(&workers, Box::new(store), config)?;
+            let node =
+                AnyNode::start(data_type::<Document, _>(), &workers, Box::new(store), config)?.typed::<Document>();
             if let Some(tenure) = &tenure {
                 let report = reporter(Arc::downgrade(&node.core.driver()));
                 tenure.on_loss(Box::new(move |fault| report(Done::Failed(fault.into()))));
@@ -629,7 +631,7 @@ mod tests {
     }
 
     fn in_memory(scope: ScopeId) -> Result<Option<Started>, NodeError> {
-        Node::open(MemoryStorage::new(), Config::new(scope)).map(|node| Some((node, None)))
+        crate::drive::node::Node::open(MemoryStorage::new(), Config::new(scope)).map(|node| Some((node, None)))
     }
 
     fn scope(name: &str) -> ScopeId {

@@ -11,7 +11,6 @@ use super::dirty::Marker;
 use crate::drive::core::any::AnyReplica;
 use crate::drive::core::observer::Observer;
 use crate::drive::core::watch::Watch;
-use crate::replica::Replica;
 use crate::terms::{NodeError, Steady};
 
 /// About what a node without data takes.
@@ -58,10 +57,10 @@ impl Statistics {
         self.known().weighed.is_some_and(|(covered, _)| covered == changes)
     }
 
-    fn weigh(&self, replica: &Replica<Document>, changes: u64) {
+    fn weigh(&self, replica: &AnyReplica, changes: u64) {
         let (start, stats) = (Instant::now(), replica.stats());
         let log = stats.log_bytes.min(replica.config().limits.log_memory_bytes_max);
-        let bytes = EMPTY_BYTES + state_bytes(replica.state()) + log + stats.parked_bytes;
+        let bytes = EMPTY_BYTES + state_bytes(replica.data::<Document>()) + log + stats.parked_bytes;
         let next = Instant::now() + PAUSE_MAX.min(start.elapsed() * PAUSE_FACTOR);
         self.0.update(|known| (known.bytes, known.weighed) = (bytes, Some((changes, next))));
     }
@@ -82,7 +81,7 @@ struct Observing {
 }
 
 impl Observer for Observing {
-    fn settled(&mut self, replica: &dyn AnyReplica) -> Option<Steady> {
+    fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         self.statistics
             .0
             .update(|known| (known.is_empty, known.stands) = (replica.received().is_empty(), replica.stands()));

@@ -50,9 +50,9 @@ impl Write {
             return Ok(Written::replayed(&session.token().await?).reply(Vec::new()));
         }
         // A trial checks the quota, and lets a patch fail before it has written anything.
-        let (stamp, has_existed) = core.edit(|replica, now, _| {
+        let (stamp, has_existed) = core.change(|replica, now| {
             replica.set_quota(self.quota);
-            let (stamp, current) = (replica.stamp(now), Current::of(replica.state()));
+            let (stamp, current) = (replica.stamp(now), Current::of(replica.data::<Document>()));
             let trial = replica.draft_as_guest(fresh_id(), now, |root| {
                 self.condition.check_write(&current)?;
                 patch.apply(root, stamp).map(drop)
@@ -96,7 +96,7 @@ impl Write {
     /// An empty edit takes the key to the disk.
     async fn store_key(&self, session: &mut Session<Document>, state: fn(IdempotencyKey) -> Hash) -> Result<(), Reply> {
         let Some(key) = self.key else { return Ok(()) };
-        session.node.core.edit(|replica, now, _| {
+        session.node.core.change(|replica, now| {
             let dot = replica.edit_as_guest(fresh_id(), now, |_| Ok::<_, Reply>(()))?;
             Ok(dot.map(|dot| self.keys.update(|all| all.add(dot, IdempotencyKey { patch: state(key), ..key }))))
         })??;

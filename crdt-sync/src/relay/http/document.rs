@@ -140,7 +140,8 @@ impl Api {
         if self.shares_documents() || self.documents.open.has(id) || !self.documents.is_new(id).await {
             let check = check.clone();
             in_session(self.guest(id).await?, Token::new(id), move |session| {
-                async move { session.node.core.read(|replica| check(replica.state())).map(|()| Reply::DONE) }.boxed()
+                async move { session.node.core.read(|replica| check(replica.data::<Document>())).map(|()| Reply::DONE) }
+                    .boxed()
             })
             .await?;
         } else {
@@ -292,14 +293,14 @@ impl Write {
         edit: impl FnOnce(&mut Edit<'_, Document>, Timestamp) -> Result<(), Reply>,
     ) -> Result<Written, Reply> {
         self.wait(&mut session, level).await?;
-        let edited = Arc::clone(&session.node.core).edit(|replica, now, _| {
+        let edited = Arc::clone(&session.node.core).change(|replica, now| {
             let earlier = self.key.and_then(|new| Some(self.keys.read(|all| all.patch_of(&new.key))? == new.patch));
             if earlier == Some(false) {
                 return Ok(Err(key_reused()));
             }
             if earlier.is_none() {
                 if !self.condition.is_empty()
-                    && let Err(refusal) = self.condition.check_write(&Current::of(replica.state()))
+                    && let Err(refusal) = self.condition.check_write(&Current::of(replica.data::<Document>()))
                 {
                     return Ok(Err(refusal));
                 }
@@ -311,7 +312,7 @@ impl Write {
                 }
             }
             session.inner.note_all_written(replica);
-            Ok(Ok(earlier.is_none().then(|| Current::of(replica.state()))))
+            Ok(Ok(earlier.is_none().then(|| Current::of(replica.data::<Document>()))))
         })??;
         // This waits for the disk, also if an earlier request has made the edit.
         let token = session.token().await?;

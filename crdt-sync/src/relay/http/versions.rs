@@ -112,7 +112,7 @@ impl Api {
         let quota = self.settings.borrow().config.document_bytes_max;
         in_session(self.guest(document).await?, Token::new(document), move |mut session| {
             let adopt = async move {
-                Arc::clone(&session.node.core).edit(|replica, now, _| {
+                Arc::clone(&session.node.core).change(|replica, now| {
                     replica.set_quota(quota);
                     let adopted = replica.begin_as(state, now, |why| Reply::problem(409, "conflict", why));
                     session.inner.note_all_written(replica);
@@ -127,7 +127,7 @@ impl Api {
 }
 
 fn listed(store: &VersionStore, saved: &Saved) -> Vec<Json> {
-    json::versions(saved, &store.node.core.read(|replica| json::authors(replica.state())))
+    json::versions(saved, &store.node.core.read(|replica| json::authors(replica.data::<Document>())))
 }
 
 fn save(store: &mut VersionStore, name: Option<&str>) -> Outcome {
@@ -191,7 +191,7 @@ async fn sweep(
 ) -> Outcome {
     in_session(guest, token, move |session| {
         let sweep = async move {
-            session.node.core.read(|replica| check_weight(replica.state(), &DotSet::new()))?;
+            session.node.core.read(|replica| check_weight(replica.data::<Document>(), &DotSet::new()))?;
             let is_meant = |path: &[Step]| path.iter().map(json::step).take(below.len()).eq(below.iter().cloned());
             let written = write.run(session, Level::eventual(), |root, _| {
                 root.sweep_hidden();

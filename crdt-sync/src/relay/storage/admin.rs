@@ -15,9 +15,10 @@ use super::folder::at;
 use super::sqlite::file;
 use super::sqlite::tables::Tables;
 use super::{Listed, Stored, Trust};
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::random::{fresh_id, fresh_seed};
+use crate::model::data_type;
 use crate::relay::config::{RelayConfig, RelayPostgres};
-use crate::replica::Replica;
 use crate::storage::parts::{free_name, intact_state, salvaged, state_of};
 use crate::storage::{RedbStorage, Rescued};
 use crate::terms::{Config, NodeError, Now, ScopeId, StorageError, StorageFault};
@@ -118,9 +119,16 @@ impl KeptDocument {
             Some(file) => (RedbStorage::look(&file)?, file),
             None => (store.read(|from| Ok(from.replay(self.id)?.loaded()))?, store.path().to_owned()),
         };
-        let opened = Replica::<Document>::open(loaded, Config::new(self.id), fresh_id(), fresh_seed(), Now::default());
+        let opened = AnyReplica::open_as(
+            data_type::<Document, _>(),
+            loaded,
+            Config::new(self.id),
+            fresh_id(),
+            fresh_seed(),
+            Now::default(),
+        );
         let replica = opened.map_err(|error| NodeError::Open { store: Some(path), error })?;
-        Ok(replica.state().encode())
+        Ok(replica.model_state().encode())
     }
 
     /// Reads the whole document with its versions, and verifies their checksums.

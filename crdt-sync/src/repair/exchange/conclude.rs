@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Delta, DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::super::leg::{Outcome, Verdict};
 use super::super::send::Sender;
 use super::super::told::{is_frontier, received_of};
 use super::super::{RepairAction, Theirs, Told, View, Work};
 use super::{Exchange, Phase, Step, tier_of};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::terms::{Plan, RepairTier};
 use crate::wire::{CancelReason, Finish, Message};
 
-impl<S: DotStore> Exchange<S> {
+impl<S: Model> Exchange<S> {
     /// Draws the conclusions, if all is here.
     pub(super) fn read(&mut self, work: &mut Work<'_, '_, S>) -> Step {
         match &self.phase {
@@ -208,7 +209,7 @@ impl<S: DotStore> Exchange<S> {
     #[allow(clippy::too_many_arguments, reason = "the parts of one commit")]
     fn commit(
         &mut self,
-        delta: Delta<S>,
+        delta: S::Delta,
         received: DotSet,
         frontier: DotSet,
         joined: DotSet,
@@ -224,7 +225,7 @@ impl<S: DotStore> Exchange<S> {
 }
 
 /// What was retired since the summary, which a test may forget to name.
-fn named<S: DotStore>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
+fn named<S: Model>(gone: DotSet, told: &Told, view: &View<'_, S>) -> DotSet {
     #[cfg(any(test, feature = "sim"))]
     if view.config.faults.has(crate::terms::Fault::RetiredSinceUnnamed) {
         return gone.intersection(&told.seen);

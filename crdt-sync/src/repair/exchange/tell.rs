@@ -1,11 +1,12 @@
 //! What this side of a repair tells.
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::super::plan::{Sizes, choose};
 use super::super::send::{Sender, Sketched, Stop};
 use super::super::{RepairAction, Theirs, Work};
 use super::{Exchange, Phase};
+use crate::model::{Model, StateOps as _};
 use crate::sketch::Alphabet;
 use crate::terms::Plan;
 use crate::wire::{Finish, Hello, Message, SummaryOf};
@@ -17,7 +18,7 @@ const RUN_BYTES: usize = 5;
 /// What the name of a base takes.
 const BASE_BYTES: usize = 8;
 
-impl<S: DotStore> Exchange<S> {
+impl<S: Model> Exchange<S> {
     /// The base, if leaving its dots out saves more than naming it takes.
     pub(super) fn worth_its_name<'b>(
         &self,

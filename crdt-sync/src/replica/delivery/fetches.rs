@@ -2,27 +2,28 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
+use crate::model::Model;
 use crate::storage::Fetch;
 use crate::terms::few::Few;
 use crate::terms::{Config, PeerId};
 use crate::wire::Message;
 
-pub(crate) struct Fetches<S: DotStore> {
+pub(crate) struct Fetches<S: Model> {
     next: u64,
     asked: VecDeque<Fetch>,
     wanted: Few<u64, Wanted<S>>,
 }
 
 /// For whom records are fetched, and what is sent after them.
-pub(crate) struct Wanted<S: DotStore> {
+pub(crate) struct Wanted<S: Model> {
     pub(crate) peer: PeerId,
     pub(crate) dots: DotSet,
     pub(crate) then: Option<Message<S>>,
 }
 
-impl<S: DotStore> Fetches<S> {
+impl<S: Model> Fetches<S> {
     pub(super) fn new() -> Self {
         Self { next: 0, asked: VecDeque::new(), wanted: Few::new() }
     }

@@ -4,15 +4,16 @@ use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
 use crdt_core::small::{BTreeMap, BTreeSet};
-use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 
+use crate::model::Model;
 use crate::terms::few::Few;
 use crate::terms::{Limits, Mode, Own};
 use crate::wire::Record;
 
 /// Holds records until their causes are here. What waits is neither announced nor acknowledged, so dropping it is safe:
 /// its gap brings it back.
-pub(crate) struct Inbox<S: DotStore> {
+pub(crate) struct Inbox<S: Model> {
     parked: BTreeMap<Own, Parked<S>>,
     /// What each waits for: one missing dot at a time.
     waiting: BTreeSet<(Dot, Own)>,
@@ -25,7 +26,7 @@ const OVERHEAD: usize = 512;
 /// What each further run of its causes takes. On the wire that can be two bytes.
 const CAUSE_BYTES: usize = 80;
 
-struct Parked<S: DotStore> {
+struct Parked<S: Model> {
     record: Arc<Record<S>>,
     len: usize,
     missing: Dot,
@@ -34,7 +35,7 @@ struct Parked<S: DotStore> {
     later: Vec<Dot>,
 }
 
-impl<S: DotStore> Parked<S> {
+impl<S: Model> Parked<S> {
     fn next_missing(&mut self, received: &DotSet, mode: Mode) -> Option<Dot> {
         while let Some(dot) = self.later.pop() {
             if !received.contains(dot) {
@@ -52,7 +53,7 @@ impl<S: DotStore> Parked<S> {
 }
 
 /// The first dot that a record still waits for; none if it may take effect.
-pub(crate) fn missing_cause<S: DotStore>(record: &Record<S>, received: &DotSet, mode: Mode) -> Option<Dot> {
+pub(crate) fn missing_cause<S: Model>(record: &Record<S>, received: &DotSet, mode: Mode) -> Option<Dot> {
     if mode == Mode::Immediate {
         return None;
     }
@@ -71,7 +72,7 @@ pub(crate) fn missing_cause<S: DotStore>(record: &Record<S>, received: &DotSet, 
 
 /// Records, each after what it builds on beside what is received already; none if something is missing. As quick as
 /// receiving them in that order is.
-pub(crate) fn in_causal_order<S: DotStore>(
+pub(crate) fn in_causal_order<S: Model>(
     records: Vec<Arc<Record<S>>>,
     mut received: DotSet,
     mode: Mode,
@@ -95,7 +96,7 @@ pub(crate) fn in_causal_order<S: DotStore>(
     (inbox.len() == 0).then_some(ordered)
 }
 
-impl<S: DotStore> Inbox<S> {
+impl<S: Model> Inbox<S> {
     pub(crate) fn new() -> Self {
         Self { parked: BTreeMap::new(), waiting: BTreeSet::new(), per_writer: Few::new(), bytes: 0 }
     }

@@ -10,9 +10,10 @@
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::connect::HELLO;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::RepairAction;
 use crate::replica::Replica;
 use crate::replica::links::peer::Rank;
@@ -25,7 +26,7 @@ use crate::wire::{
 /// An honest client proposes one commit at a time, and passes on those of its other tabs.
 const PROPOSALS_OF_WRITER_MAX: usize = 16;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Makes the peer on this link read-only: it receives all edits, and this replica accepts none of its own. The peer
     /// is told and reports [`Event::ReadOnly`]. Call this after [`peer_up`](Self::peer_up) and before the peer's first
     /// frame.
@@ -66,9 +67,10 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Whether a delta has another entry under a reserved dot, or removes a step of a change of the voters.
-    fn tampers(&self, delta: &Delta<S>) -> bool {
+    fn tampers(&self, delta: &S::Delta) -> bool {
         let rewrites = || self.state.equivocations(delta).into_iter().any(|dot| self.view().is_reserved(dot.replica()));
-        self.voting.has_order() && (Electorate::is_removed_by(delta, &self.state, self.voting.group()) || rewrites())
+        self.voting.has_order()
+            && (Electorate::is_removed_by::<S>(delta, &self.state, self.voting.group()) || rewrites())
     }
 
     /// Returns what may be handled of a message. It has no arm for "all others", so each new kind needs a decision.
@@ -206,7 +208,9 @@ impl<S: DotStore> Replica<S> {
 
     fn admit_proposal(&mut self, from: PeerId, kind: u8, call: u64, record: &Record<S>, now: Now) -> bool {
         let Payload::Edit(delta) = &record.payload else { return false };
-        if Electorate::is_written_by(delta) || Electorate::is_removed_by(delta, &self.state, self.voting.group()) {
+        if Electorate::is_written_by::<S>(delta)
+            || Electorate::is_removed_by::<S>(delta, &self.state, self.voting.group())
+        {
             self.send(from, Message::Slot(SlotMessage::Proposed { call, fate: Fate::Dropped }));
             self.refuse(from, kind, RefuseReason::Forbidden);
             return false;
@@ -234,7 +238,7 @@ impl<S: DotStore> Replica<S> {
         }
     }
 
-    fn admit_delta(&mut self, from: PeerId, repair: RepairId, delta: &Delta<S>, received: &DotSet, now: Now) -> bool {
+    fn admit_delta(&mut self, from: PeerId, repair: RepairId, delta: &S::Delta, received: &DotSet, now: Now) -> bool {
         if self.tampers(delta) {
             self.drop_repair(from, now);
             self.refuse(from, HELLO, RefuseReason::Forbidden);

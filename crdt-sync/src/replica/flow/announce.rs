@@ -2,10 +2,10 @@
 //!
 //! Nothing of this happens before the first call that needs voters. Until then both ends behave like replicas without any.
 
-use crdt_core::DotStore;
 #[cfg(feature = "relay")]
 use crdt_core::ReplicaId;
 
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::view::{Told, View};
 #[cfg(feature = "relay")]
@@ -13,7 +13,7 @@ use crate::replica::voting::Alone;
 use crate::terms::{Now, PeerId, is_group};
 use crate::wire::{Announcement, Message};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Says how many [homes](Self::set_home) the driver connects to, whether their links are up or not. Without configured
     /// [voters](crate::Config::voters), a call that needs some waits for the homes to name theirs.
     pub fn expect_homes(&mut self, count: usize) {
@@ -110,7 +110,7 @@ impl<S: DotStore> Replica<S> {
         };
         if said.as_ref() != self.voting.announcement() {
             let group = self.voting.group();
-            self.voting.adopt::<S>(said.clone(), &self.state, self.journal.received(), &mut self.config);
+            self.voting.adopt(said.clone(), self.state.untyped(), self.journal.received(), &mut self.config);
             if group != self.voting.group() {
                 self.order.forget_slots();
             }

@@ -1,7 +1,8 @@
 //! Levels, acknowledgements and tokens: the questions of the application and of peers.
 
-use crdt_core::{Delta, Dot, DotSet, DotStore};
+use crdt_core::{Dot, DotSet};
 
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
 use crate::terms::{
@@ -10,7 +11,7 @@ use crate::terms::{
 };
 use crate::wire::{Answer, Ask, Message, Payload, Verdict};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Waits until this replica has received these dots. [`Event::Answered`](crate::Event::Answered) says so: at once if they are here, and at
     /// `by` at the latest. Meanwhile the replica asks its peers for them.
     ///
@@ -340,7 +341,7 @@ impl<S: DotStore> Replica<S> {
     pub fn fold(&mut self, now: Now) -> Result<(Dot, Ticket), EditError> {
         self.check_editable()?;
         let own = self.mark(now);
-        let delta = Delta::retiring(own.to_dot_set(), DotSet::new());
+        let delta = self.data_type().retiring(own.to_dot_set(), DotSet::new());
         self.write_record(own, Payload::Edit(delta), now);
         self.commit(now);
         Ok((own.last_dot(), self.journal.last_ticket()))

@@ -4,9 +4,10 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::receive::News;
+use crate::model::Model;
 use crate::repair::carried::{Asked, Carried, CarriedNews, ask, read, tell};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::{in_causal_order, missing_cause};
@@ -19,7 +20,7 @@ use crate::wire::{Message, ParcelError, Record};
 /// Bytes of a row of the table of retired replicas: an id, its place in the dictionary, a counter.
 const RETIREMENT_BYTES: usize = 32;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Exports a request: bytes that say what this replica has. A peer answers them with [`export`](Self::export), and
     /// [`import`](Self::import) accepts the answer, at any later time. Send the bytes only once the ticket is durable.
     ///
@@ -53,7 +54,9 @@ impl<S: DotStore> Replica<S> {
     pub fn export(&mut self, request: &[u8], now: Now) -> Result<(Vec<u8>, Ticket), ParcelError> {
         self.close_for_parcel(now)?;
         let Unpacked { open, mut messages } = self.unpack(Kind::Request, request)?;
-        let (Some((Message::Summary(summary), _)), None) = (messages.next::<S>()?, messages.next::<S>()?) else {
+        let (Some((Message::Summary(summary), _)), None) =
+            (messages.next(self.data_type())?, messages.next(self.data_type())?)
+        else {
             return Err(ParcelError::Contradictory);
         };
         let asked = self.with_repairs(None, now, |_, view| Asked::read(*summary, view));
@@ -152,7 +155,7 @@ impl<S: DotStore> Replica<S> {
     }
 
     fn unpack<'b>(&self, kind: Kind, bytes: &'b [u8]) -> Result<Unpacked<'b>, ParcelError> {
-        let unpacked = unpack::<S>(kind, bytes, self.links.seed(), &self.config)?;
+        let unpacked = unpack(self.data_type(), kind, bytes, self.links.seed(), &self.config)?;
         self.misfit(&unpacked.open).map_or(Ok(unpacked), |reason| Err(ParcelError::Incompatible(reason)))
     }
 
@@ -160,7 +163,7 @@ impl<S: DotStore> Replica<S> {
     #[cfg(feature = "engine")]
     pub(super) fn import_openings(&mut self, parcel: &[u8], now: Now) -> Result<(), ParcelError> {
         let Unpacked { open, mut messages } = self.unpack(Kind::Answer, parcel)?;
-        messages.next::<S>()?;
+        messages.next(self.data_type())?;
         self.take_carried_openings(open.replica, &messages.openings, now);
         Ok(())
     }

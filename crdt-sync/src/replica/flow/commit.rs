@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotStore, ReplicaId};
+use crdt_core::ReplicaId;
 
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
 #[cfg(feature = "feed")]
@@ -11,7 +12,7 @@ use crate::storage::{Feed, FeedCursor, FeedError};
 use crate::terms::{Event, Now, Own, PeerId, Steady, Ticket};
 use crate::wire::{Payload, Record};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Closes the open record: what it says, and what it was made on.
     pub(super) fn close_record(&mut self, now: Now) {
         if let Some((own, delta)) = self.journal.take_open_record(&self.config) {
@@ -165,7 +166,7 @@ impl<S: DotStore> Replica<S> {
 }
 
 #[cfg(feature = "feed")]
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// The change feed. Hand on its entries and cursors only when the ticket [`shown_with`](Self::shown_with) is durable.
     ///
     /// # Errors

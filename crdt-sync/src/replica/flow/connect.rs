@@ -1,8 +1,9 @@
 //! Links that come up, say who is there, break the rules, and go down.
 
+use crdt_core::DotSet;
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore};
 
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::terms::{Applicant, DECIDES, Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason, Role};
@@ -15,7 +16,7 @@ pub(super) const HELLO: u8 = 8;
 pub(super) const CANCEL: u8 = 17;
 const BORROW: u8 = 22;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Reports that a link is up. Use a new [`PeerId`] for each link.
     pub fn peer_up(&mut self, peer: PeerId, kind: LinkKind, now: Now) {
         if self.journal.has_failed() {
@@ -116,7 +117,7 @@ impl<S: DotStore> Replica<S> {
     /// What both ends have to agree in: what the application said, else that the data is the same kind of container.
     /// Structs with more fields on one side stay compatible: each keeps what it does not know.
     fn schema(&self) -> u64 {
-        if self.config.schema == 0 { S::KIND as u64 } else { self.config.schema }
+        if self.config.schema == 0 { self.data_type().kind() as u64 } else { self.config.schema }
     }
 
     /// Says again who is here, under a new id.

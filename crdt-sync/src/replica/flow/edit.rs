@@ -1,130 +1,40 @@
 //! Edits: into the state, the open record and the next batch at once.
 
-use core::convert::Infallible;
-
 use crdt_core::codec::VALUE_BYTES_MAX;
-use crdt_core::{BoundedCounter, Change, Delta, DotSet, DotStore, ReplicaId, Timestamp, Writer};
+use crdt_core::{Change, DotSet, ReplicaId, Timestamp, Writer};
 
 use super::receive::News;
+use crate::model::{DeltaOps as _, Edited, Editor, Effect, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::journal::Journal;
 use crate::terms::{Call, EditError, FrameError, Now, Own, PeerId, Steady, Ticket};
 use crate::wire::AskRights;
 
-/// What the closure of an edit returned, what the edit changed, and its ticket.
-type Changed<R> = (R, Vec<Change>, Ticket);
-
-impl<S: DotStore> Replica<S> {
-    /// Edits the data. Returns the result of the closure, and the ticket of the batch that will contain the edit. Show
-    /// the edit to nobody else before [`Event::Durable`](crate::Event::Durable) names this ticket or a later one.
-    ///
-    /// Edits that are made within a few milliseconds are sent as one record.
-    ///
-    /// # Errors
-    /// See [`EditError`]. The data has not changed. It does not change either if the closure panics.
-    pub fn edit<R>(&mut self, now: Now, f: impl FnOnce(&mut S::Cursor<'_>) -> R) -> Result<(R, Ticket), EditError> {
+impl<S: Model> Replica<S> {
+    /// The body of [`try_edit`](Self::try_edit).
+    pub(crate) fn apply_edit(&mut self, editor: &mut Editor<'_, S>, now: Now) -> Edited<Ticket> {
         #[cfg(feature = "feed")]
         if self.journal.feed().is_some() {
-            return self.edit_changes(now, f).map(|(answer, _, ticket)| (answer, ticket));
+            return Ok(self.try_out_and_merge(editor, now)?.map(|(_, ticket)| ticket));
         }
         self.check_editable()?;
         self.check_window()?;
-        let bytes_max = self.entry_bytes_max();
-        let fits = |delta: &Delta<S>| {
-            if fits(delta, bytes_max) { Ok(()) } else { Err(Refusal::Limit(EditError::TooLarge)) }
-        };
-        match self.state.try_edit_if(self.identity.writer_mut(), |cursor| Ok::<_, Refusal<Infallible>>(f(cursor)), fits)
-        {
-            Ok((delta, answer)) => Ok((answer, self.take_in(delta, now))),
-            Err(Refusal::Limit(error)) => Err(error),
-            Err(Refusal::Closure(never)) => match never {},
-        }
+        let effect = Effect::Apply { bytes_max: self.entry_bytes_max() };
+        let delta = editor(&mut self.state, self.identity.writer_mut(), effect)?;
+        Ok(delta.map(|delta| self.take_in(delta, now)))
     }
 
-    /// Edits the data with a closure that can fail. If it returns an error, the data does not change.
-    ///
-    /// # Errors
-    /// The outer error is that of [`edit`](Self::edit), the inner one that of the closure.
-    pub fn try_edit<R, E>(
-        &mut self,
-        now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
-    ) -> Result<Result<(R, Ticket), E>, EditError> {
-        #[cfg(feature = "feed")]
-        if self.journal.feed().is_some() {
-            return Ok(self.try_edit_changes(now, f)?.map(|(answer, _, ticket)| (answer, ticket)));
-        }
+    /// The body of [`try_edit_changes`](Self::try_edit_changes).
+    pub(crate) fn try_out_and_merge(&mut self, editor: &mut Editor<'_, S>, now: Now) -> Edited<(Vec<Change>, Ticket)> {
         self.check_editable()?;
         self.check_window()?;
-        let bytes_max = self.entry_bytes_max();
-        let fits = |delta: &Delta<S>| {
-            if fits(delta, bytes_max) { Ok(()) } else { Err(Refusal::Limit(EditError::TooLarge)) }
-        };
-        match self.state.try_edit_if(self.identity.writer_mut(), |cursor| f(cursor).map_err(Refusal::Closure), fits) {
-            Ok((delta, answer)) => Ok(Ok((answer, self.take_in(delta, now)))),
-            Err(Refusal::Closure(error)) => Ok(Err(error)),
-            Err(Refusal::Limit(error)) => Err(error),
-        }
-    }
-
-    /// Edits the data like [`edit`](Self::edit), and also returns what a reader sees differently. Use it where you cannot know
-    /// that, as with the undo of a [`History`](crdt_core::History). It tries the edit out, takes it back and merges it.
-    ///
-    /// # Errors
-    /// As [`edit`](Self::edit).
-    pub fn edit_changes<R>(
-        &mut self,
-        now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> R,
-    ) -> Result<(R, Vec<Change>, Ticket), EditError> {
-        let Ok(edited) = self.try_edit_changes(now, |cursor| Ok::<_, Infallible>(f(cursor)))?;
-        Ok(edited)
-    }
-
-    /// The same with a closure that can fail, as in [`try_edit`](Self::try_edit).
-    ///
-    /// # Errors
-    /// As that.
-    pub fn try_edit_changes<R, E>(
-        &mut self,
-        now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
-    ) -> Result<Result<Changed<R>, E>, EditError> {
-        let (mut f, mut answer) = (Some(f), None);
-        let edited = self.try_out_and_merge(now, &mut |cursor| {
-            answer = f.take().map(|f| f(cursor));
-            matches!(answer, Some(Ok(_)))
-        })?;
-        match (answer, edited) {
-            (Some(Ok(answer)), Some(((), changes, ticket))) => Ok(Ok((answer, changes, ticket))),
-            (Some(Err(error)), _) => Ok(Err(error)),
-            _ => unreachable!("the closure has run, and its edit was merged unless it failed"),
-        }
-    }
-
-    /// Nothing changes if the closure returns false. It is not generic, so that all edits share this code.
-    fn try_out_and_merge(
-        &mut self,
-        now: Now,
-        f: &mut dyn FnMut(&mut S::Cursor<'_>) -> bool,
-    ) -> Result<Option<Changed<()>>, EditError> {
-        self.check_editable()?;
-        self.check_window()?;
-        let edit = |cursor: &mut S::Cursor<'_>| if f(cursor) { Ok(()) } else { Err(Refusal::Closure(None)) };
-        let take_back = |delta: &Delta<S>| Err(Refusal::Closure(Some(Box::new(delta.clone()))));
-        let delta = match self.state.try_edit_if(self.identity.writer_mut(), edit, take_back) {
-            Err(Refusal::Closure(Some(delta))) => *delta,
-            Err(Refusal::Limit(error)) => return Err(error),
-            _ => return Ok(None),
-        };
-        if !fits(&delta, self.entry_bytes_max()) {
-            return Err(EditError::TooLarge);
-        }
+        let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
+        let Some(delta) = editor(&mut self.state, self.identity.writer_mut(), effect)? else { return Ok(None) };
         let changes = self.merge_changes(&delta);
-        if let Some(own) = own_of(&delta) {
+        if let Some(own) = own_of::<S>(&delta) {
             *self.identity.writer_mut() = Writer::resume(own.replica, own.last);
         }
-        Ok(Some(((), changes, self.take_in(delta, now))))
+        Ok(Some((changes, self.take_in(delta, now))))
     }
 
     /// The most that one entry may take, with its keys: it has to fit a frame, and a row that is read again.
@@ -195,12 +105,12 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Takes an edit that the state has already into the open record and the next batch.
-    fn take_in(&mut self, delta: Delta<S>, now: Now) -> Ticket {
-        let Some(own) = own_of(&delta) else {
+    fn take_in(&mut self, delta: S::Delta, now: Now) -> Ticket {
+        let Some(own) = own_of::<S>(&delta) else {
             // An edit that changes nothing is as durable as all before it.
             return self.journal.ticket_so_far();
         };
-        self.quota.note_own(&delta);
+        self.quota.note_own::<S>(&delta);
         if !self.links.was_linked()
             && let Some(ticket) = self.journal.take_in_alone(own)
         {
@@ -216,7 +126,7 @@ impl<S: DotStore> Replica<S> {
         self.journal.note_received(own);
         self.journal.note_seen(delta.retired());
         let untold = faulty!(self.config, RemovalUntold) && delta.entry_count() == 0;
-        let told = if untold { Delta::retiring(delta.own().clone(), DotSet::new()) } else { delta };
+        let told = if untold { self.data_type().retiring(delta.own().clone(), DotSet::new()) } else { delta };
         self.extend_open_record(own, told, now);
         if self.journal.extend_lease(own.last) {
             let ticket = self.journal.next_ticket();
@@ -241,19 +151,18 @@ impl<S: DotStore> Replica<S> {
 
     /// As if the edit had taken no dots: the state has what it did, and nobody is told.
     #[cfg(any(test, feature = "sim"))]
-    fn take_back_dots(&mut self, delta: &Delta<S>) {
-        use crdt_core::{Causal, Merge as _};
+    fn take_back_dots(&mut self, delta: &S::Delta) {
         let (live, id) = (self.state.live(), self.id());
         let retired = self.state.seen().difference(&live).difference(delta.own());
-        let mut state = Causal::<S>::new();
-        state.merge(self.state.delta_since(&DotSet::new()).restrict(&live));
-        state.merge(Delta::retiring(retired, DotSet::new()));
+        let mut state = self.data_type().state_with_seed(0);
+        state.merge_owned(self.state.restrict(&live));
+        state.merge_owned(self.data_type().retiring(retired, DotSet::new()));
         self.state = state;
         *self.identity.writer_mut() = Writer::resume(id, self.identity.writer().last() - delta.own().len());
     }
 
-    fn extend_open_record(&mut self, own: Own, delta: Delta<S>, now: Now) {
-        let len = Journal::weigh(&delta);
+    fn extend_open_record(&mut self, own: Own, delta: S::Delta, now: Now) {
+        let len = Journal::<S>::weigh(&delta);
         if self.journal.ends_record(&self.config, own, len) {
             self.close_record(now);
         }
@@ -263,28 +172,11 @@ impl<S: DotStore> Replica<S> {
 }
 
 /// Rights to spend move by edits.
-impl<S: DotStore> Replica<S> {
-    /// Asks other replicas for rights to spend from a [`BoundedCounter`], until this replica has `amount` of them.
-    /// [`Event::Answered`](crate::Event::Answered) tells how many are here: by `by` at the latest, and at once if there are enough, or if fewer exist
-    /// anywhere, as far as this replica knows.
-    ///
-    /// The rights that came stay here, also if they are too few. For half a second nobody else gets rights that a
-    /// caller was told of, neither another caller nor another replica, so that they can be spent. A grant only moves
-    /// existing rights between replicas, so the counter never falls below zero.
-    ///
-    /// Costs nothing if the rights are here, and one round trip to a replica that has them if one is linked. Other
-    /// replicas pass the question on, also those that do not know the type of the data. A replica that does not answer
-    /// is asked last from then on.
-    pub fn gather_rights(
-        &mut self,
-        amount: u64,
-        by: Steady,
-        now: Now,
-        counter: impl FnOnce(&S) -> Option<&BoundedCounter>,
-    ) -> Call {
+impl<S: Model> Replica<S> {
+    /// The body of [`gather_rights`](Self::gather_rights). The entry says where the counter lies, if it exists.
+    pub(crate) fn gather_rights_at(&mut self, entry: Option<S::Delta>, amount: u64, by: Steady, now: Now) -> Call {
         let call = self.calls.next_call();
-        let found = counter(&self.state).and_then(|counter| self.state.rights_entry(counter));
-        self.with_rights(|rights, cx| rights.gather(cx, call, found, amount, by, now));
+        self.with_rights(|rights, cx| rights.gather(cx, call, entry, amount, by, now));
         call
     }
 
@@ -332,17 +224,10 @@ impl<S: DotStore> Replica<S> {
         }
         // New receivers make the row longer. Half of the room stays for what this replica has to write itself.
         let bytes_max = self.entry_bytes_max().min(self.config.limits.record_bytes_max) / 2;
-        let allow = |delta: &Delta<S>| {
-            if fits(delta, bytes_max) { Ok(()) } else { Err(crdt_core::EditError::TooLarge) }
-        };
+        let writer = self.identity.writer_mut();
         let made = match granted {
-            Some(amount) => self.state.grant_rights(self.identity.writer_mut(), &ask.entry, ask.to, amount, allow),
-            None => self.state.inherit_rights(
-                self.identity.writer_mut(),
-                &ask.entry,
-                &|id| ask.of.shares_lineage(id),
-                allow,
-            ),
+            Some(amount) => self.state.grant_rights(writer, &ask.entry, ask.to, amount, bytes_max),
+            None => self.state.inherit_rights(writer, &ask.entry, &|id| ask.of.shares_lineage(id), bytes_max),
         };
         let delta = match made {
             Ok(delta) if !delta.is_empty() => delta,
@@ -357,39 +242,8 @@ impl<S: DotStore> Replica<S> {
     }
 }
 
-/// Why an edit was undone.
-pub(super) enum Refusal<E> {
-    Limit(EditError),
-    Closure(E),
-}
-
-impl<E> From<crdt_core::EditError> for Refusal<E> {
-    fn from(error: crdt_core::EditError) -> Self {
-        Self::Limit(error.into())
-    }
-}
-
-/// Whether each entry takes at most that many bytes. Mostly that is certain from afar.
-pub(super) fn fits<S: DotStore>(delta: &Delta<S>, bytes_max: usize) -> bool {
-    let (_, heaviest) = delta.weigh();
-    heaviest.saturating_mul(2) <= bytes_max || fits_exactly(delta.clone(), bytes_max)
-}
-
-fn fits_exactly<S: DotStore>(mut delta: Delta<S>, bytes_max: usize) -> bool {
-    if delta.encode().len() <= bytes_max {
-        return true;
-    }
-    let count = delta.entry_count();
-    if count <= 1 {
-        // What a delta says beside its entries is sets of dots, which are bounded otherwise.
-        return count == 0 || delta.restrict(delta.own()).encode().len() <= bytes_max;
-    }
-    let later = delta.split_off(count / 2);
-    fits_exactly(delta, bytes_max) && fits_exactly(later, bytes_max)
-}
-
-/// The run of dots that a local edit made; none if it changed nothing.
-pub(super) fn own_of<S: DotStore>(delta: &Delta<S>) -> Option<Own> {
+/// The dots that an edit has taken.
+pub(super) fn own_of<S: Model>(delta: &S::Delta) -> Option<Own> {
     debug_assert!(delta.own().run_count() <= 1, "one edit takes its dots in one run");
     let (replica, first, last) = delta.own().only_run()?;
     Some(Own { replica, first, last })

@@ -3,29 +3,31 @@
 //! They do not use the relay's own id. That may be a voter's, whose edits no client can bring back after a restore. They use an id
 //! that can be lent, as if a tab had borrowed it for one edit. So ids do not grow with the edits, or with the openings.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{COUNTER_MAX, Causal, Delta, Dot, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{COUNTER_MAX, Causal, Document, Dot, DotSet, DotStore, ReplicaId, Writer};
 
-use super::edit::{Refusal, fits, own_of};
+use super::edit::own_of;
 use super::receive::News;
+use crate::model::{Effect, Erased, ErasedDelta, Holds, with_editor};
 use crate::replica::Replica;
 use crate::terms::{EditError, Now, OverQuota, Own};
 use crate::wire::{Payload, Record};
 
-type GuestDraft<S> = (Own, Delta<S>);
+type GuestDraft = (Own, ErasedDelta);
 
-impl<S: DotStore> Replica<S> {
+impl Replica<Erased> {
     /// Makes an empty replica a fork of another document's state, within the quota. A repetition changes nothing.
     pub(crate) fn begin_as<E: From<OverQuota>>(
         &mut self,
-        state: Causal<S>,
+        state: Causal<Document>,
         now: Now,
         refuse: fn(&str) -> E,
     ) -> Result<Result<(), E>, EditError> {
         self.check_editable()?;
         if !self.state.seen().is_empty() {
-            return Ok(if self.state.summary() == state.summary() {
+            return Ok(if <Erased as Holds<Document>>::as_state(&*self.state).summary() == state.summary() {
                 Ok(())
             } else {
                 Err(refuse("a document of that name exists"))
@@ -36,11 +38,11 @@ impl<S: DotStore> Replica<S> {
         if voters.chain([self.id()]).any(|id| state.seen().last(id) > 0) {
             return Ok(Err(refuse("the version has edits that a voter made under its own id; patch its data instead")));
         }
-        let delta = state.into_delta();
-        if let Err(over) = self.check_quota(&delta) {
+        let delta = Erased::from_delta(state.into_delta());
+        if let Err(over) = self.check_delta(&delta) {
             return Ok(Err(over.into()));
         }
-        match self.merge_outside(&delta, &DotSet::new(), now) {
+        match self.merge_foreign(Cow::Owned(delta), &DotSet::new(), &DotSet::new(), now) {
             Ok(true) => Ok(Ok(())),
             Ok(false) => Err(EditError::Failed),
             Err(error) => Ok(Err(refuse(&error.to_string()))),
@@ -53,7 +55,7 @@ impl<S: DotStore> Replica<S> {
         &mut self,
         fresh: ReplicaId,
         now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<(), E>,
+        f: impl FnOnce(&mut <Document as DotStore>::Cursor<'_>) -> Result<(), E>,
     ) -> Result<Result<Dot, E>, EditError> {
         let (own, delta) = match self.draft_as_guest(fresh, now, f)? {
             Ok(draft) => draft,
@@ -77,31 +79,28 @@ impl<S: DotStore> Replica<S> {
         &mut self,
         fresh: ReplicaId,
         now: Now,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<(), E>,
-    ) -> Result<Result<GuestDraft<S>, E>, EditError> {
+        f: impl FnOnce(&mut <Document as DotStore>::Cursor<'_>) -> Result<(), E>,
+    ) -> Result<Result<GuestDraft, E>, EditError> {
         self.check_editable()?;
         self.close_record(now);
         let is_usable = |(id, _): &(ReplicaId, u64)| !self.roster.retired().contains_key(id);
         let spare = self.identity.spare_ids(self.state.seen(), self.journal.received()).find(is_usable);
         let (replica, last) = spare.unwrap_or((fresh, 0));
         // The edit is tried out and taken back. Then it arrives like that of a peer.
-        let mut made = None;
-        let edit = |cursor: &mut S::Cursor<'_>| f(cursor).map_err(|error| Refusal::Closure(Some(error)));
-        let take_back = |delta: &Delta<S>| {
-            made = own_of(delta).map(|own| (own, delta.clone()));
-            Err(Refusal::Closure(None))
+        let (mut writer, effect) =
+            (Writer::resume(replica, last), Effect::RollBack { bytes_max: self.entry_bytes_max() });
+        let delta = match with_editor::<Document, Erased, _, _, _, _>(f, |editor| {
+            editor(&mut *self.state, &mut writer, effect)
+        })? {
+            Ok(((), delta)) => delta,
+            Err(error) => return Ok(Err(error)),
         };
-        match self.state.try_edit_if(&mut Writer::resume(replica, last), edit, take_back) {
-            Err(Refusal::Closure(Some(error))) => return Ok(Err(error)),
-            Err(Refusal::Limit(error)) => return Err(error),
-            _ => {}
-        }
         let next = Own { replica, first: last + 1, last: last + 1 };
-        let (own, delta) = made.unwrap_or_else(|| (next, Delta::retiring(next.to_dot_set(), DotSet::new())));
-        if !fits(&delta, self.entry_bytes_max()) {
-            return Err(EditError::TooLarge);
-        }
-        if let Err(over) = self.check_quota(&delta) {
+        let (own, delta) = match own_of::<Erased>(&delta) {
+            Some(own) => (own, delta),
+            None => (next, self.data_type().retiring(next.to_dot_set(), DotSet::new())),
+        };
+        if let Err(over) = self.check_delta(&delta) {
             return Ok(Err(over.into()));
         }
         Ok(Ok((own, delta)))

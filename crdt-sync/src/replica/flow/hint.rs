@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotStore;
-
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::terms::{FrameError, Now, PeerId};
 use crate::wire::{Message, Record};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Handles a frame of a hint link, and returns its records.
     pub(crate) fn take_hint(
         &mut self,
@@ -21,7 +20,7 @@ impl<S: DotStore> Replica<S> {
 
     fn try_hint(&mut self, from: PeerId, frame: &[u8], now: Now) -> Result<Vec<Arc<Record<S>>>, FrameError> {
         self.calls.notice_sleep(now);
-        let Some((message, postmark, _)) = self.links.read(&mut self.stats, from, frame)? else {
+        let Some((message, postmark, _)) = self.links.read(self.data_type(), &mut self.stats, from, frame)? else {
             return Ok(Vec::new());
         };
         let Message::Push(records) = message else {

@@ -1,14 +1,15 @@
 //! Notices that the id is not safe to use, and goes on under a fresh, a former or a lent one.
 
-use crdt_core::{Dot, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{Dot, DotSet, ReplicaId, Writer};
 
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
 use crate::terms::{Event, LinkKind, Now, Opening, PeerId, RefuseReason, Role};
 use crate::wire::{Message, Payload, Record};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Notices dots of this replica's id that were not made here.
     pub(super) fn check_identity(&mut self, dots: &DotSet, now: Now) {
         let me = self.id();
@@ -166,7 +167,7 @@ impl<S: DotStore> Replica<S> {
             let (dots, newest) = (skipped.to_dot_set(), [skipped.last_dot()].into_iter().collect());
             let mut received = self.journal.received().clone();
             received.union_with(&dots);
-            let delta = crdt_core::Delta::retiring(dots, DotSet::new());
+            let delta = self.data_type().retiring(dots, DotSet::new());
             self.take_told(std::borrow::Cow::Owned(delta), &received, &newest, None, now);
         }
         let Some(mut former) = self.identity.take_former() else { return };

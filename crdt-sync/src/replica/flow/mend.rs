@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{Delta, DotSet, DotStore, Moves, ReplicaId};
+use crdt_core::{DotSet, Moves, ReplicaId};
 
 use super::receive::News;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::{RepairAction, Repairs, View};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
@@ -13,7 +14,7 @@ use crate::storage::Stage;
 use crate::terms::{Durability, Event, FrameError, LinkKind, Now, PeerId, RepairTier, Ticket, Transfer};
 use crate::wire::{CancelReason, Message, TransferMessage, last_dots};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Opens a repair with the peer on this link, unless one is in progress. The replica also does so by itself: when a
     /// link comes up, when edits are missing, and periodically.
     pub fn repair_with(&mut self, peer: PeerId, now: Now) {
@@ -124,7 +125,7 @@ impl<S: DotStore> Replica<S> {
         let peers = self.links.peers();
         let is_sending = |peer| peers.get(&peer).is_some_and(|peer| peer.backlog + peer.held > 0);
         let view = View {
-            state: &self.state,
+            state: &*self.state,
             received: self.journal.received(),
             frontier: self.journal.frontier(),
             sketch: self.journal.sketch(),
@@ -198,7 +199,7 @@ impl<S: DotStore> Replica<S> {
     /// what was received.
     pub(super) fn take_told(
         &mut self,
-        delta: Cow<'_, Delta<S>>,
+        delta: Cow<'_, S::Delta>,
         received: &DotSet,
         frontier: &DotSet,
         from: Option<PeerId>,
@@ -218,33 +219,10 @@ impl<S: DotStore> Replica<S> {
         self.tell(news);
     }
 
-    /// Merges a delta that did not arrive on a link, for example from a file or a page that a server has rendered.
-    ///
-    /// `delta` must be the result of [`Causal::delta_since`](crdt_core::Causal::delta_since) for `seen`, or a whole
-    /// state with an empty `seen`. The replica that it comes from must hold exactly `seen ∪ delta.own()`, in causal
-    /// order. It must have [flushed](Self::flush) its edits first, and have them on disk.
-    ///
-    /// Returns whether the delta was merged. It is not merged while this replica lacks some of `seen`, because those
-    /// edits would then be missing for good, nor after the store has failed.
-    ///
-    /// # Errors
-    /// If a dot's counter is implausibly high; see [`counter_jump_max`](crate::Limits::counter_jump_max). Nothing has
-    /// changed.
-    pub fn merge_outside(&mut self, delta: &Delta<S>, seen: &DotSet, now: Now) -> Result<bool, FrameError> {
-        self.merge_outside_with_frontier(Cow::Borrowed(delta), seen, &DotSet::new(), now)
-    }
-
-    /// Like [`merge_outside`](Self::merge_outside), with the [`frontier`](Self::frontier) of the replica that the delta comes
-    /// from. Without it, the next record made here names every writer that the delta brings, in 20 bytes each.
-    ///
-    /// The frontier must be complete, so take it after a flush. Tokens and later edits would not cover what it leaves out.
-    /// It is ignored if it is empty, or has a dot that is not the last of its writer. An owned delta may save a copy.
-    ///
-    /// # Errors
-    /// As [`merge_outside`](Self::merge_outside).
-    pub fn merge_outside_with_frontier(
+    /// The body of [`merge_outside_with_frontier`](Self::merge_outside_with_frontier).
+    pub(crate) fn merge_foreign(
         &mut self,
-        delta: Cow<'_, Delta<S>>,
+        delta: Cow<'_, S::Delta>,
         seen: &DotSet,
         frontier: &DotSet,
         now: Now,
@@ -260,7 +238,7 @@ impl<S: DotStore> Replica<S> {
             return Ok(false);
         }
         if self.screen_carried(&Shown { entries: Some(&delta), ..Shown::of(&received) }, now) {
-            return self.merge_outside_with_frontier(delta, seen, frontier, now);
+            return self.merge_foreign(delta, seen, frontier, now);
         }
         self.with_rescue(|rescue, cx| rescue.check_unshown(cx, &received));
         self.check_identity(&received, now);

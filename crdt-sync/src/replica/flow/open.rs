@@ -2,8 +2,9 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, Delta, DotSet, DotStore, Merge as _, ReplicaId};
+use crdt_core::{Causal, DotSet, DotStore, ReplicaId};
 
+use crate::model::{DataType, DeltaOps as _, Model, StateOps as _, data_type};
 use crate::replica::Replica;
 use crate::replica::calls::Calls;
 use crate::replica::delivery::Delivery;
@@ -40,13 +41,7 @@ impl<S: DotStore> Replica<S> {
     /// # Errors
     /// See [`OpenError`].
     pub fn open(loaded: Loaded, config: Config, fresh: ReplicaId, seed: [u8; 32], now: Now) -> Result<Self, OpenError> {
-        let mut draw = Draw::new(seed);
-        let store_seed = draw.next();
-        let state = loaded.state::<S>(store_seed)?;
-        // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
-        let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
-        let stored = Stored::load(&loaded.rows, &state);
-        Self::open_on((state, Some(stored)), &loaded, config, fresh, (seed, draw, store_seed), now)
+        Self::open_as(data_type::<S, S>(), loaded, config, fresh, seed, now)
     }
 
     /// Like [`open`](Self::open), for a store that keeps the state in its own form: pass the state here.
@@ -77,11 +72,30 @@ impl<S: DotStore> Replica<S> {
         // With the seed of the state, a first sync is merged without a copy.
         let drawn = draw.next();
         let store_seed = if state.hash_seed() == 0 { drawn } else { state.hash_seed() };
-        Self::open_on((state, None), &loaded, config, fresh, (seed, draw, store_seed), now)
+        Self::open_on((Box::new(state), None), &loaded, config, fresh, (seed, draw, store_seed), now)
+    }
+}
+
+impl<S: Model> Replica<S> {
+    pub(crate) fn open_as(
+        data: DataType<S>,
+        loaded: Loaded,
+        config: Config,
+        fresh: ReplicaId,
+        seed: [u8; 32],
+        now: Now,
+    ) -> Result<Self, OpenError> {
+        let mut draw = Draw::new(seed);
+        let store_seed = draw.next();
+        let state = loaded.state_as(data, store_seed)?;
+        // Peers remember no openings of tabs, so a tab could not find out later that its store was put back.
+        let loaded = Loaded { is_newest: loaded.is_newest && config.role == Role::Replica, ..loaded };
+        let stored = Stored::load::<S>(&loaded.rows, &state);
+        Self::open_on((state, Some(stored)), &loaded, config, fresh, (seed, draw, store_seed), now)
     }
 
     fn open_on(
-        (state, stored): (Causal<S>, Option<Stored>),
+        (state, stored): (Box<S::State>, Option<Stored>),
         loaded: &Loaded,
         mut config: Config,
         fresh: ReplicaId,
@@ -92,7 +106,7 @@ impl<S: DotStore> Replica<S> {
         if meta.is_some_and(|meta| meta.scope != config.scope) {
             return Err(OpenError::OtherScope);
         }
-        let voting = Voting::open::<S>(&state, &mut config);
+        let voting = Voting::open(state.untyped(), &mut config);
         // Not of the seed alone: a copy of this store may be opened with the same one.
         let mut unlike = Draw::new(seed_with(seed, fresh));
         let (instance, marker) = (unlike.next(), unlike.next());
@@ -108,9 +122,9 @@ impl<S: DotStore> Replica<S> {
         let view = view!(config, state, roster, identity, journal, links, voting);
         let ids = Draw::new(seed_with(seed.map(|byte| !byte), fresh));
         let mut replica = Self {
-            rescue: Rescue::open(&view, &state, loaded, fresh, ids, now),
-            delivery: Delivery::open(loaded, &config, draw.next(), now),
-            order: Order::load(loaded.slot.as_deref())?,
+            rescue: Rescue::open(&view, &*state, loaded, fresh, ids, now),
+            delivery: Delivery::open(state.data_type(), loaded, &config, draw.next(), now),
+            order: Order::load(state.data_type(), loaded.slot.as_deref())?,
             calls: Calls::new(&config, instance, now.steady),
             rights: Rights::default(),
             outline: crdt_core::Outline::Nothing,
@@ -181,12 +195,16 @@ impl Loaded {
     /// # Errors
     /// If the store is damaged, or holds data of another type.
     pub fn state<S: DotStore>(&self, seed: u64) -> Result<Causal<S>, OpenError> {
-        let mut state = Causal::<S>::with_seed(seed);
+        self.state_as(data_type::<S, S>(), seed).map(|state| *state)
+    }
+
+    fn state_as<S: Model>(&self, data: DataType<S>, seed: u64) -> Result<Box<S::State>, OpenError> {
+        let mut state = data.state_with_seed(seed);
         let mut entries = 0;
         for (dot, row) in &self.rows {
-            let row = rows::read::<S>(*dot, row, seed)?;
+            let row = rows::read(data, *dot, row, seed)?;
             entries += row.entry_count();
-            state.merge(row);
+            state.merge_owned(row);
         }
         if entries != state.live_len() {
             return Err(OpenError::Inconsistent("an entry lies in two rows"));
@@ -195,7 +213,7 @@ impl Loaded {
         if !live.is_subset(&self.seen) || !self.received.is_subset(&self.seen) {
             return Err(OpenError::Inconsistent("an entry or a record is missing from the seen dots"));
         }
-        state.merge(Delta::retiring(self.seen.difference(&live), DotSet::new()));
+        state.merge_owned(data.retiring(self.seen.difference(&live), DotSet::new()));
         Ok(state)
     }
 }

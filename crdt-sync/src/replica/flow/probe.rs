@@ -1,7 +1,8 @@
 //! What the simulator may see of a replica beyond its public methods.
 
-use crdt_core::{Delta, Dot, DotStore};
+use crdt_core::Dot;
 
+use crate::model::Model;
 use crate::replica::Replica;
 use crate::terms::{Call, Own};
 
@@ -20,7 +21,7 @@ pub(crate) struct Load {
     pub(crate) roster: usize,
 }
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Whether its store failed: it takes nothing in any more.
     pub(crate) fn has_failed(&self) -> bool {
         self.journal.has_failed()
@@ -44,7 +45,7 @@ impl<S: DotStore> Replica<S> {
         self.order.slots_taken()
     }
 
-    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, Delta<S>)> {
+    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, S::Delta)> {
         self.order.proposal(commit)
     }
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use crdt_core::{Causal, Delta, DotStore, Draft, Writer};
 
-use super::edit::fits;
 use super::receive::News;
+use crate::model::{DeltaOps, Edited, Editor, Effect, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::order::Order;
@@ -15,77 +15,12 @@ use crate::terms::{
 };
 use crate::wire::{Fate, Message, Payload, Promise, Record, Reply, SlotMessage};
 
-/// Why a closure's changes were undone.
-enum Undone<E> {
-    Closure(E),
-    Limit(EditError),
-    /// They are to be committed.
-    Kept,
-}
-
-impl<E> From<crdt_core::EditError> for Undone<E> {
-    fn from(error: crdt_core::EditError) -> Self {
-        Self::Limit(error.into())
-    }
-}
-
-impl<S: DotStore> Replica<S> {
-    /// Proposes a commit: an edit that takes effect only if no other commit has come before it. The closure sees the
-    /// present state, and the state stays as it is until the commit is decided.
-    ///
-    /// [`Event::Answered`](crate::Event::Answered) tells by `by`, at the latest, what became of it:
-    ///
-    /// * [`Committed`](crate::Outcome::Committed): it has taken effect here, and a majority of the voters has it;
-    /// * [`Passed`](crate::Outcome::Passed): another commit came first, or the edits that this one builds on were issued again.
-    ///   Nothing of it ever takes effect. Propose again: the closure then sees the new state;
-    /// * [`Undecided`](crate::Outcome::Undecided): the time is over, and it may still take effect: [`follow`](Self::follow) it;
-    /// * [`NoMajority`](crate::Outcome::NoMajority): too few voters could be reached. Nothing of it ever takes effect.
-    ///
-    /// The method returns no call if the closure changed nothing. In that case, or if the closure fails, it may have
-    /// seen outdated data. To rule that out, [`ask`](Self::ask) for [`Level::linearizable`](crate::Level::linearizable)
-    /// before you run the closure again.
-    ///
-    /// Without configured voters, ask for that level first, too: it waits until a home has [named some](Self::seek_voters).
-    ///
-    /// The edit is written in the name of the scope, not of this replica. So it must not spend from a
-    /// [`BoundedCounter`](crdt_core::BoundedCounter), whose rights belong to replicas.
-    ///
-    /// Costs two flushes and one round trip at the voter that leads, and another round trip elsewhere. Each voter is sent
-    /// the record twice, and some 60 bytes.
-    ///
-    /// # Errors
-    /// As [`edit`](Self::edit), [`EditError::NoOrder`] without voters, [`EditError::Forbidden`] and
-    /// [`EditError::Contradicted`]. The inner error is the closure's. Nothing has changed then.
-    pub fn propose<R, E>(
-        &mut self,
-        now: Now,
-        by: Steady,
-        f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
-    ) -> Result<Result<(R, Option<Call>), E>, EditError> {
+impl<S: Model> Replica<S> {
+    /// The body of [`propose`](Self::propose).
+    pub(crate) fn propose_edit(&mut self, editor: &mut Editor<'_, S>, by: Steady, now: Now) -> Edited<Option<Call>> {
         let mut writer = self.writer_in_order(now)?;
-        let bytes_max = self.entry_bytes_max();
-        let (mut answer, mut kept) = (None, None);
-        let undone = self.state.try_edit_if(
-            &mut writer,
-            |cursor| {
-                answer = Some(f(cursor).map_err(Undone::Closure)?);
-                Ok(())
-            },
-            |delta: &Delta<S>| {
-                if !fits(delta, bytes_max) {
-                    return Err(Undone::Limit(EditError::TooLarge));
-                }
-                kept = Some(delta.clone());
-                Err(Undone::Kept)
-            },
-        );
-        match undone {
-            Err(Undone::Closure(error)) => return Ok(Err(error)),
-            Err(Undone::Limit(error)) => return Err(error),
-            Err(Undone::Kept) | Ok(_) => {}
-        }
-        let (Some(answer), Some(delta)) = (answer, kept) else { return Err(EditError::Frozen) };
-        Ok(Ok((answer, self.propose_delta(delta, by, now)?)))
+        let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
+        editor(&mut self.state, &mut writer, effect)?.map(|delta| self.propose_delta(delta, by, now)).transpose()
     }
 
     /// How many dots the commits of all other groups have taken. A group begins after all earlier commits. So this, plus the counter
@@ -121,14 +56,14 @@ impl<S: DotStore> Replica<S> {
     }
 
     /// Proposes what that writer has made of the present state.
-    fn propose_delta(&mut self, delta: Delta<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
+    fn propose_delta(&mut self, delta: S::Delta, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
         self.propose_record(delta, true, by, now)
     }
 
     /// The same. A call that is not awaited gets no answer.
     fn propose_record(
         &mut self,
-        delta: Delta<S>,
+        delta: S::Delta,
         is_awaited: bool,
         by: Steady,
         now: Now,
@@ -251,7 +186,7 @@ impl<S: DotStore> Replica<S> {
         let Ok(mut writer) = self.writer_in_order(now) else { return };
         let greatest = || Claim::read(self.state.untyped()?, self.config.scope);
         let claim = self.voting.alone().map(|alone| alone.next_claim(&self.view(), greatest()));
-        let Ok(delta) = Delta::decode(&Claim::write(claim, &mut writer)) else { return };
+        let Ok(delta) = self.data_type().decode(&Claim::write(claim, &mut writer)) else { return };
         if let Some(claim) = claim {
             self.with_order(now, |order, cx| order.note_claim(cx, claim.store));
         }
@@ -360,7 +295,7 @@ impl<S: DotStore> Replica<S> {
 
     /// Commits have arrived. Call this before the replica votes or answers again.
     pub(super) fn follow_voters(&mut self, now: Now) {
-        let Some(are_same) = self.voting.follow::<S>(&self.state, &mut self.config) else { return };
+        let Some(are_same) = self.voting.follow(self.state.untyped(), &mut self.config) else { return };
         if DECIDES && !are_same {
             self.with_order(now, Order::reseat);
         }
@@ -404,7 +339,7 @@ impl<S: DotStore> Replica<S> {
 
     fn propose_step(&mut self, step: &Electorate, is_awaited: bool, by: Steady, now: Now) -> Result<Call, SealError> {
         let mut writer = self.writer_in_order(now).map_err(SealError::Refused)?;
-        let delta = Delta::decode(&step.write(&mut writer)).map_err(|_| SealError::NotARecord)?;
+        let delta = self.data_type().decode(&step.write(&mut writer)).map_err(|_| SealError::NotARecord)?;
         self.propose_record(delta, is_awaited, by, now).map_err(SealError::Refused)?.ok_or(SealError::NotARecord)
     }
 
@@ -443,7 +378,7 @@ impl<S: DotStore> Replica<S> {
     /// As [`propose`](Self::propose).
     pub fn draft(&mut self, now: Now) -> Result<Draft<S>, EditError> {
         let writer = self.writer_in_order(now)?;
-        Ok(Draft::new(core::mem::replace(&mut self.state, Causal::new()), writer))
+        Ok(Draft::new(core::mem::replace(&mut *self.state, Causal::new()), writer))
     }
 
     /// Takes the state back as it was, and returns what the draft did.
@@ -452,7 +387,7 @@ impl<S: DotStore> Replica<S> {
     /// If a step of the draft was refused. The state is back all the same.
     pub fn end_draft(&mut self, draft: Draft<S>) -> Result<Delta<S>, EditError> {
         let delta;
-        (self.state, delta) = draft.end();
+        (*self.state, delta) = draft.end();
         Ok(delta?)
     }
 
@@ -462,7 +397,7 @@ impl<S: DotStore> Replica<S> {
     /// As [`propose`](Self::propose).
     pub fn propose_draft(&mut self, draft: Draft<S>, by: Steady, now: Now) -> Result<Option<Call>, EditError> {
         let delta = self.end_draft(draft)?;
-        if !fits(&delta, self.entry_bytes_max()) {
+        if !DeltaOps::<S>::fits(&delta, self.entry_bytes_max()) {
             return Err(EditError::TooLarge);
         }
         self.propose_delta(delta, by, now)

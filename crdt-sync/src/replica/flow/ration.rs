@@ -4,8 +4,9 @@
 //! that writer by state, not by log. That yields the sum of all its waiting edits, deletions included, which passes or is refused
 //! as one. The next attempt comes when the writer has deleted something, or there is room.
 
-use crdt_core::{Delta, DotSet, DotStore};
+use crdt_core::DotSet;
 
+use crate::model::{DeltaOps as _, Model};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Rank;
@@ -13,7 +14,7 @@ use crate::replica::quota::{Excess, size_of};
 use crate::terms::{Event, Now, Open, OverQuota, PeerId};
 use crate::wire::{CancelReason, Fate, Message, Payload, Record, RepairId, SlotMessage, TransferMessage};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Limits the [size](Self::data_bytes) to which [writers](Self::limit_to_writing) may bring the data.
     ///
     /// Edits beyond it are neither merged nor acknowledged. Their writer keeps them, reports [`Event::OverQuota`], and goes on
@@ -25,15 +26,12 @@ impl<S: DotStore> Replica<S> {
 
     /// The size of the data as a quota counts it: its encoded bytes, and 8 more for each entry. This encodes the whole state.
     pub fn data_bytes(&mut self) -> u64 {
-        self.quota.measure(&self.state)
+        self.quota.measure::<S>(&self.state)
     }
 
-    /// Checks a delta that is not merged yet against the [quota](Self::set_quota).
-    ///
-    /// # Errors
-    /// If it would make the data grow, and end above the quota.
-    pub fn check_quota(&mut self, delta: &Delta<S>) -> Result<(), OverQuota> {
-        self.quota.check(&self.state, delta).map_err(|excess| excess.over)
+    /// The body of [`check_quota`](Self::check_quota).
+    pub(super) fn check_delta(&mut self, delta: &S::Delta) -> Result<(), OverQuota> {
+        self.quota.check::<S>(&self.state, delta).map_err(|excess| excess.over)
     }
 
     fn quota_of(&self, link: PeerId) -> Option<u64> {
@@ -69,7 +67,7 @@ impl<S: DotStore> Replica<S> {
                 let Payload::Edit(delta) = &value.payload else { return true };
                 // If its slot is taken, it has to hear by which commit.
                 let is_open = value.own.first > self.view().slot();
-                let Some(over) = self.check_quota(delta).err().filter(|_| is_open) else { return true };
+                let Some(over) = self.check_delta(delta).err().filter(|_| is_open) else { return true };
                 self.say_over_quota(from, over);
                 self.send(from, Message::Slot(SlotMessage::Proposed { call: *call, fate: Fate::Dropped }));
                 false
@@ -81,7 +79,7 @@ impl<S: DotStore> Replica<S> {
     /// Bounds the stage. An upload may replace all the data, so only its own size can refuse it early.
     fn ration_upload(&mut self, from: PeerId, repair: RepairId, bytes_max: u64, now: Now) -> bool {
         let Some((came, staged)) = self.delivery.repairs.taken(from, repair) else { return true };
-        let (bytes, ceiling) = (size_of(came), self.quota.ceiling(&self.state));
+        let (bytes, ceiling) = (size_of(came), self.quota.ceiling::<S>(&self.state));
         // Each frame repeats some keys.
         if bytes > ceiling.saturating_add(ceiling / 4) {
             self.refuse_repair(
@@ -103,9 +101,9 @@ impl<S: DotStore> Replica<S> {
     pub(super) fn ration_record(&mut self, from: PeerId, record: &Record<S>) -> bool {
         let (Some(_), Payload::Edit(delta)) = (self.quota_of(from), &record.payload) else { return true };
         let passes = if missing_cause(record, self.journal.received(), self.config.mode).is_some() {
-            !self.quota.holds(from) && self.quota.may_park(&self.state, delta, self.delivery.inbox.bytes())
+            !self.quota.holds(from) && self.quota.may_park::<S>(&self.state, delta, self.delivery.inbox.bytes())
         } else {
-            self.check_quota(delta).is_ok()
+            self.check_delta(delta).is_ok()
         };
         if !passes {
             self.quota.hold(from, !delta.retired().is_empty());
@@ -118,11 +116,11 @@ impl<S: DotStore> Replica<S> {
         &mut self,
         from: PeerId,
         repair: RepairId,
-        delta: &Delta<S>,
+        delta: &S::Delta,
         received: &DotSet,
         now: Now,
     ) -> bool {
-        let Some(excess) = self.quota_of(from).and_then(|_| self.quota.check(&self.state, delta).err()) else {
+        let Some(excess) = self.quota_of(from).and_then(|_| self.quota.check::<S>(&self.state, delta).err()) else {
             return true;
         };
         self.note_peer_has(from, received, now);
@@ -179,7 +177,7 @@ impl<S: DotStore> Replica<S> {
         if self.quota.bytes_max().is_none() {
             return;
         }
-        for peer in self.quota.take_attempts(&self.state, &|peer| self.delivery.repairs.is_open(peer), now) {
+        for peer in self.quota.take_attempts::<S>(&self.state, &|peer| self.delivery.repairs.is_open(peer), now) {
             self.delivery.repairs.avoid_log(peer, now.steady);
             self.repair_with(peer, now);
         }

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use crdt_core::plain::Shape;
 use crdt_core::small::Nested as _;
-use crdt_core::{Change, Conflict, ConflictWatch, Dot, DotSet, DotStore, Merge as _, Moves, Observed, ReplicaId};
+use crdt_core::{Change, Conflict, ConflictWatch, Dot, DotSet, Moves, Observed, ReplicaId};
 
 use super::connect::{CANCEL, HELLO};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::terms::{Event, FrameError, LinkKind, Now, Open, PeerId, RefuseReason};
@@ -23,7 +24,7 @@ pub(super) struct News {
     pub(super) received: DotSet,
 }
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Handles one frame that arrived on a link.
     ///
     /// # Errors
@@ -60,7 +61,7 @@ impl<S: DotStore> Replica<S> {
         if kind == PART {
             self.delivery.repairs.hear(from, now.steady);
         }
-        let (message, postmark, bytes) = match self.links.read(&mut self.stats, from, frame) {
+        let (message, postmark, bytes) = match self.links.read(self.data_type(), &mut self.stats, from, frame) {
             Ok(Some(read)) => read,
             Ok(None) if kind == PART => {
                 let checked = self.links.check_parts(&self.config, self.journal.received(), from);
@@ -237,7 +238,7 @@ impl<S: DotStore> Replica<S> {
     fn deliver(&mut self, record: Arc<Record<S>>, from: Option<PeerId>, news: &mut News, now: Now) {
         let own = record.own;
         if faulty!(self.config, LargestTimeWins) && record.time < self.journal.clock().last() {
-            self.state.merge(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+            self.state.merge_owned(self.data_type().retiring(own.to_dot_set(), DotSet::new()));
         } else {
             self.merge_payload(&record.payload, own, news);
         }
@@ -264,28 +265,29 @@ impl<S: DotStore> Replica<S> {
                 if faulty!(self.config, VersionPrefix) && own.first > 1 {
                     let mut prefix = DotSet::new();
                     prefix.insert_run(own.replica, 1, own.first - 1);
-                    self.state.merge(crdt_core::Delta::retiring(DotSet::new(), prefix));
+                    self.state.merge_owned(self.data_type().retiring(DotSet::new(), prefix));
                 }
             }
             Payload::Retire { replica, last } => {
-                self.state.merge(crdt_core::Delta::retiring(own.to_dot_set(), DotSet::new()));
+                self.state.merge_owned(self.data_type().retiring(own.to_dot_set(), DotSet::new()));
                 self.take_retirements([(*replica, *last)]);
             }
         }
     }
 
     /// Merges a delta; says which dots it moved, and what a reader sees differently.
-    pub(super) fn merge_delta(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
-        let merging = self.conflicts.is_some().then(|| ConflictWatch::before(&self.state, &delta));
+    pub(super) fn merge_delta(&mut self, delta: Cow<'_, S::Delta>) -> (Moves, Vec<Change>) {
+        let merging = self.conflicts.is_some().then(|| self.state.conflicts_before(&delta));
         let merged = self.merge_into_state(delta);
-        let conflicts = self.conflicts.as_mut().zip(merging).map(|(watch, merging)| watch.after(&self.state, &merging));
+        let conflicts =
+            self.conflicts.as_mut().zip(merging).map(|(watch, merging)| self.state.conflicts_after(watch, &*merging));
         self.events.extend(conflicts.filter(|all| !all.is_empty()).map(Event::Conflicts));
         merged
     }
 
-    fn merge_into_state(&mut self, delta: Cow<'_, crdt_core::Delta<S>>) -> (Moves, Vec<Change>) {
+    fn merge_into_state(&mut self, delta: Cow<'_, S::Delta>) -> (Moves, Vec<Change>) {
         let moves = self.state.moves_of(&delta);
-        self.quota.note_merge(&self.state, &delta, &moves);
+        self.quota.note_merge::<S>(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);
         self.rescue.watch_mut().merged(&moves.removed, &equivocated, &mut self.events);
         equivocated.into_iter().for_each(|dot| self.tell_equivocation(dot));
@@ -308,15 +310,15 @@ impl<S: DotStore> Replica<S> {
                 return (moves, places.into_iter().map(touched).into_vec());
             }
             match delta {
-                Cow::Owned(delta) => self.state.merge(delta),
-                Cow::Borrowed(delta) => self.state.merge(delta),
+                Cow::Owned(delta) => self.state.merge_owned(delta),
+                Cow::Borrowed(delta) => self.state.merge_borrowed(delta),
             };
             places.into_iter().map(touched).into_vec()
         };
         (moves, changes)
     }
 
-    pub(super) fn merge_changes(&mut self, delta: &crdt_core::Delta<S>) -> Vec<Change> {
+    pub(super) fn merge_changes(&mut self, delta: &S::Delta) -> Vec<Change> {
         #[cfg(feature = "feed")]
         let fresh = self.journal.feed().is_some().then(|| delta.own().difference(self.state.seen()));
         let (mut changes, unseen) = self.state.merge_reporting(delta, self.outline);
@@ -374,7 +376,7 @@ impl<S: DotStore> Replica<S> {
     /// Returns the conflicts in what this shape shows, and tells of later ones as [`Event::Conflicts`]. `None` ends that.
     pub fn watch_conflicts(&mut self, shape: Option<Shape>) -> Vec<Conflict> {
         self.conflicts = shape.map(|shape| Box::new(ConflictWatch::new(shape)));
-        self.conflicts.as_mut().map(|watch| watch.look(&self.state)).unwrap_or_default()
+        self.conflicts.as_mut().map(|watch| self.state.find_conflicts(watch)).unwrap_or_default()
     }
 
     pub(super) fn tell(&mut self, news: News) {

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use crdt_core::{Delta, Dot, DotRun, DotSet, DotStore, ReplicaId, Writer};
+use crdt_core::{Dot, DotRun, DotSet, ReplicaId, Writer};
 
 use super::receive::News;
+use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
 use crate::repair::carried::ask;
 use crate::replica::Replica;
 use crate::replica::rescue::Rescue;
@@ -15,7 +16,7 @@ use crate::replica::rescue::screen::{Finding, Shown};
 use crate::terms::{Event, LinkKind, Now, Open, Own, PeerId, Plan, Role};
 use crate::wire::{CancelReason, Hello, Message, Payload, Record};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Returns whether a message may be handled. The next repair brings the edits that were held back.
     pub(super) fn screen(&mut self, from: PeerId, message: &Message<S>, now: Now) -> bool {
         if let Some(sight) = self.with_rescue(|rescue, cx| rescue.take_peek(cx, from, message)) {
@@ -293,7 +294,7 @@ impl<S: DotStore> Replica<S> {
         let mut replaced = again.own().difference(&DotSet::from_iter([to]));
         replaced.union_with(&old);
 
-        self.merge_own(&Delta::retiring(DotSet::new(), replaced.clone()), &mut news);
+        self.merge_own(&self.data_type().retiring(DotSet::new(), replaced.clone()), &mut news);
         let totals = checkpoint.roll_back(&mut self.state);
         self.journal.withdraw(&replaced, &old);
         self.delivery.outbox.withdraw(&replaced, &old);
@@ -321,7 +322,7 @@ impl<S: DotStore> Replica<S> {
         true
     }
 
-    fn merge_own(&mut self, delta: &Delta<S>, news: &mut News) {
+    fn merge_own(&mut self, delta: &S::Delta, news: &mut News) {
         let (moves, changes) = self.merge_delta(Cow::Borrowed(delta));
         self.journal.note_moves(&moves);
         news.changes.extend(changes);
@@ -420,7 +421,7 @@ impl<S: DotStore> Replica<S> {
 }
 
 /// The greatest counter of an id that these records name.
-fn last_in<S: DotStore>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
+fn last_in<S: Model>(records: &[Arc<Record<S>>], id: ReplicaId) -> u64 {
     let in_record = |record: &Arc<Record<S>>| {
         let own = if record.own.replica == id { record.own.last } else { 0 };
         let removed = if let Payload::Edit(delta) = &record.payload { delta.retired().last(id) } else { 0 };

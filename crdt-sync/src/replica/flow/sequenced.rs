@@ -5,9 +5,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::receive::News;
+use crate::model::Model;
 use crate::replica::Replica;
 use crate::terms::{Now, SequencerError};
 use crate::wire::{Entry, ParcelError, Payload, Record};
@@ -15,7 +16,7 @@ use crate::wire::{Entry, ParcelError, Payload, Record};
 /// An entry carries no larger parcel. By default, etcd refuses requests above 1.5 MiB.
 const CAUSES_BYTES_MAX: usize = 512 << 10;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// How the last exchange with the sequencer went; none if there is no sequencer.
     pub(crate) fn sequencer(&self) -> Option<&Result<(), SequencerError>> {
         self.voting.sequencer()

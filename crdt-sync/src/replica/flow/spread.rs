@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
+use crate::model::{Model, StateOps as _};
 use crate::repair::LogIndex as _;
 use crate::replica::Replica;
 use crate::replica::delivery::Outgoing;
@@ -12,7 +13,7 @@ use crate::storage::LogRecord;
 use crate::terms::{Now, PeerId};
 use crate::wire::{Message, Record};
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// Tells peers of what the last batch brought. No record goes back to where it came from, or to a peer that has it (Enes
     /// et al. 2019), or to one that gets this writer's records by another link.
     pub(super) fn spread(&mut self, now: Now) {
@@ -143,7 +144,8 @@ impl<S: DotStore> Replica<S> {
         let Some(wanted) = self.delivery.fetches.take(id) else { return };
         // One that is broken counts as one that is not there: a repair does without the log.
         let limits = &self.config.limits;
-        let decoded = records.iter().filter_map(|record| Record::<S>::decode_within(&record.bytes, limits).ok());
+        let decoded =
+            records.iter().filter_map(|record| Record::decode_as(self.data_type(), &record.bytes, limits).ok());
         let records: Vec<Arc<Record<S>>> = decoded.map(Arc::new).into_vec();
         let mut came = DotSet::new();
         for record in &records {

@@ -1,8 +1,9 @@
 //! Timers: everything that a replica does by itself after some time.
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
+use crate::model::{Model, StateOps as _};
 use crate::replica::Replica;
 use crate::replica::links::peer::Peer;
 use crate::replica::rescue::Rescue;
@@ -11,7 +12,7 @@ use crate::terms::{Event, FrameError, Now, PeerId, Steady};
 use crate::wire::Message;
 use crate::wire::prefix::from_the_first;
 
-impl<S: DotStore> Replica<S> {
+impl<S: Model> Replica<S> {
     /// The time at which to call [`handle_timeout`](Self::handle_timeout) next. It can change with every input.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Steady> {

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Causal, DotSet, DotStore, ReplicaId, Timestamp, Writer};
+use crdt_core::{DotSet, ReplicaId, Timestamp, Writer};
 
 use super::{Disk, Journal, Pending};
+use crate::model::Model;
 use crate::storage::{Meta, Persist, Stage};
 use crate::terms::{Config, Durability, Now, Ticket};
 use crate::wire::{Message, Record};
@@ -12,7 +13,7 @@ use crate::wire::{Message, Record};
 /// How far ahead of the wall clock the stored bound on timestamps is set, so that it is seldom written.
 const TIME_AHEAD_MS: u64 = 10_000;
 
-impl<S: DotStore> Journal<S> {
+impl<S: Model> Journal<S> {
     /// Whether anything is to be said to a disk.
     pub(crate) fn has_disk(&self) -> bool {
         self.durability != Durability::Memory
@@ -171,7 +172,7 @@ impl<S: DotStore> Journal<S> {
     }
 
     /// Hands the batch to the driver. Without a disk it is durable at once.
-    pub(crate) fn end_batch(&mut self, state: &Causal<S>, meta: Option<Meta>, checkpoints: Option<Vec<u8>>, now: Now) {
+    pub(crate) fn end_batch(&mut self, state: &S::State, meta: Option<Meta>, checkpoints: Option<Vec<u8>>, now: Now) {
         let Pending { put, remove, mut batch, .. } = core::mem::take(&mut self.pending);
         self.disk.last = self.next_ticket();
         if !self.has_disk() {
@@ -180,7 +181,7 @@ impl<S: DotStore> Journal<S> {
             return;
         }
         (batch.meta, batch.checkpoints) = (meta, checkpoints);
-        self.stored.write(state, put, remove, &mut batch);
+        self.stored.write::<S>(state, put, remove, &mut batch);
         self.disk.last_at = now.steady;
         self.disk.on_the_way.push_back((self.disk.last, batch.received.clone()));
         self.disk.persists.push_back(Persist { ticket: self.disk.last, batch });

@@ -1,8 +1,9 @@
 //! How changes get into the feed.
 
-use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Moves};
+use crdt_core::{Change, DotSet, Moves};
 
 use super::Journal;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::storage::feed::Rows;
 use crate::storage::{Feed, FeedCursor, FeedError, Loaded};
 use crate::terms::{Config, OpenError};
@@ -10,7 +11,7 @@ use crate::terms::{Config, OpenError};
 /// So few entries are not weighed before their changes are made.
 const UNWEIGHED_MAX: u64 = 8;
 
-impl<S: DotStore> Journal<S> {
+impl<S: Model> Journal<S> {
     pub(crate) fn open_feed(&mut self, loaded: &Loaded, bytes_max: usize, instance: u64) -> Result<(), OpenError> {
         let rows = &mut self.pending.batch.feed;
         rows.clear();
@@ -31,8 +32,8 @@ impl<S: DotStore> Journal<S> {
     pub(crate) fn offer_to_feed(
         &mut self,
         config: &Config,
-        state: &Causal<S>,
-        delta: &Delta<S>,
+        state: &S::State,
+        delta: &S::Delta,
         moves: &Moves,
         instance: u64,
     ) -> bool {

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use crdt_core::small::BTreeMap;
 use crdt_core::small::Nested as _;
-use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 
+use crate::model::Model;
 use crate::repair::LogIndex;
 use crate::storage::LogEntry;
 use crate::terms::{Limits, Own, Wall};
@@ -14,7 +15,7 @@ use crate::wire::Record;
 
 /// Durable records by their dots, under a budget that no peer can stretch: what the log can't serve, a repair rebuilds
 /// from the state. The newest are in memory, the rest on disk.
-pub(crate) struct Log<S: DotStore> {
+pub(crate) struct Log<S: Model> {
     items: BTreeMap<Own, Item<S>>,
     /// In the order in which they came: what goes first.
     order: VecDeque<Own>,
@@ -25,14 +26,14 @@ pub(crate) struct Log<S: DotStore> {
     memory_bytes: usize,
 }
 
-struct Item<S: DotStore> {
+struct Item<S: Model> {
     record: Option<Arc<Record<S>>>,
     logged_ms: u64,
     len: usize,
     hash: u64,
 }
 
-impl<S: DotStore> LogIndex for Log<S> {
+impl<S: Model> LogIndex for Log<S> {
     fn holds(&self, dots: &DotSet) -> bool {
         dots.is_subset(&self.dots)
     }
@@ -47,7 +48,7 @@ impl<S: DotStore> LogIndex for Log<S> {
 }
 
 /// What the log has of some dots.
-pub(crate) struct Found<S: DotStore> {
+pub(crate) struct Found<S: Model> {
     /// Records in memory.
     pub(crate) records: Vec<Arc<Record<S>>>,
     /// Dots of records that have to be fetched from disk.
@@ -56,7 +57,7 @@ pub(crate) struct Found<S: DotStore> {
     pub(crate) missing: DotSet,
 }
 
-impl<S: DotStore> Log<S> {
+impl<S: Model> Log<S> {
     pub(crate) fn new(entries: &[LogEntry]) -> Self {
         let mut log = Self {
             items: BTreeMap::new(),

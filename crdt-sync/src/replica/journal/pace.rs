@@ -4,9 +4,8 @@
 
 use core::time::Duration;
 
-use crdt_core::DotStore;
-
 use super::{Journal, Pending};
+use crate::model::Model;
 use crate::terms::{Config, Now, Steady};
 
 /// After so many bytes of frames, their records no longer wait for the disk to be free.
@@ -15,7 +14,7 @@ const GATHERED_BYTES_MAX: usize = 1 << 20;
 /// what arrives mostly shares the write of an own edit.
 pub(crate) const LEAF_DELAY: Duration = Duration::from_millis(200);
 
-impl<S: DotStore> Journal<S> {
+impl<S: Model> Journal<S> {
     pub(crate) fn count_frame(&mut self, bytes: usize) {
         self.pending.bytes += bytes;
     }

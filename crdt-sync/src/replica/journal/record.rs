@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{COUNTER_MAX, Delta, DotSet, DotStore, Merge as _};
+use crdt_core::{COUNTER_MAX, DotSet};
 
 use super::{Journal, OpenRecord};
+use crate::model::{DeltaOps as _, Model};
 use crate::storage::LogRecord;
 use crate::terms::{Config, Durability, Now, Own, Steady, Ticket};
 use crate::wire::{Payload, Record};
@@ -14,7 +15,7 @@ const LEASE: u64 = 10_000;
 /// About what a delta takes beside its entries.
 const HEAD_BYTES: usize = 8;
 
-impl<S: DotStore> Journal<S> {
+impl<S: Model> Journal<S> {
     /// When the open record has to be closed, if there is one.
     pub(crate) fn record_due(&self) -> Option<Steady> {
         self.open.as_ref().map(|open| open.due)
@@ -35,7 +36,7 @@ impl<S: DotStore> Journal<S> {
     }
 
     /// About how many bytes an edit adds to its record.
-    pub(crate) fn weigh(delta: &Delta<S>) -> usize {
+    pub(crate) fn weigh(delta: &S::Delta) -> usize {
         HEAD_BYTES + delta.weigh().0 + HEAD_BYTES * delta.retired().run_count()
     }
 
@@ -50,7 +51,7 @@ impl<S: DotStore> Journal<S> {
         &mut self,
         config: &Config,
         own: Own,
-        delta: Delta<S>,
+        delta: S::Delta,
         len: usize,
         is_leaf: bool,
         now: Now,
@@ -58,7 +59,7 @@ impl<S: DotStore> Journal<S> {
         match &mut self.open {
             Some(open) => {
                 open.own.last = own.last;
-                open.delta.merge(delta);
+                open.delta.join(delta);
                 open.len += len;
             }
             None => {
@@ -87,7 +88,7 @@ impl<S: DotStore> Journal<S> {
         heavy || dots >= limits.record_dots_max / share
     }
 
-    pub(crate) fn take_open_record(&mut self, config: &Config) -> Option<(Own, Delta<S>)> {
+    pub(crate) fn take_open_record(&mut self, config: &Config) -> Option<(Own, S::Delta)> {
         let open = self.open.take()?;
         if faulty!(config, AfterAtOpening) {
             self.move_frontier();

@@ -1,8 +1,9 @@
 //! Reads the frames of a link, and counts the bad ones.
 
-use crdt_core::{DotSet, DotStore};
+use crdt_core::DotSet;
 
 use super::Links;
+use crate::model::{DataType, Model};
 use crate::terms::{Config, FrameError, LinkKind, Opening, PeerId, RefuseReason};
 use crate::wire::{Message, Stats};
 
@@ -12,7 +13,7 @@ const WRITER_BYTES: usize = 64;
 /// A message, with the postmark of its frame and the length of all its parts.
 type Read<S> = (Message<S>, Option<Opening>, usize);
 
-impl<S: DotStore> Links<S> {
+impl<S: Model> Links<S> {
     /// Returns the frame once all its pieces are here.
     pub(crate) fn join(&mut self, config: &Config, link: PeerId, piece: &[u8]) -> Result<Option<Vec<u8>>, FrameError> {
         self.peers.get_mut(&link).ok_or(FrameError::Closed)?.pieces.join(piece, &config.limits)
@@ -20,12 +21,13 @@ impl<S: DotStore> Links<S> {
 
     pub(crate) fn read(
         &mut self,
+        data: DataType<S>,
         stats: &mut Stats,
         link: PeerId,
         frame: &[u8],
     ) -> Result<Option<Read<S>>, FrameError> {
         let peer = self.peers.get_mut(&link).ok_or(FrameError::Closed)?;
-        let Some(message) = peer.reader.read::<S>(frame)? else { return Ok(None) };
+        let Some(message) = peer.reader.read_as(data, frame)? else { return Ok(None) };
         let bytes = frame.len() + peer.reader.earlier_bytes;
         stats.received(&message, bytes);
         peer.confirmed |= peer.is_open() && !message.is_greeting();

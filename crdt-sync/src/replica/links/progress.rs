@@ -3,15 +3,16 @@
 use std::collections::VecDeque;
 
 use crdt_core::small::Nested as _;
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::Links;
 use super::peer::WAYS_MAX;
+use crate::model::Model;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
 use crate::terms::{Config, Event, LinkKind, Now, PeerId, Role};
 
-impl<S: DotStore> Links<S> {
+impl<S: Model> Links<S> {
     pub(crate) fn note_has(&mut self, config: &Config, received: &DotSet, link: PeerId, dots: &DotSet) {
         self.change(link, |peer| peer.note_has(dots, received, config.limits.set_runs_max));
     }

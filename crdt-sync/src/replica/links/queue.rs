@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::{Links, Transmit};
+use crate::model::{DeltaOps as _, Model};
 use crate::repair::LogIndex as _;
 use crate::replica::journal::Journal;
 use crate::replica::journal::log::Log;
@@ -15,14 +16,14 @@ use crate::wire::{Answer, Message, Refuse, SlotMessage, Stats, Tier, Verdict};
 const QUESTIONS_BYTES_MAX: usize = 1_024;
 
 /// An output that waits for the disk.
-pub(super) struct Held<S: DotStore> {
+pub(super) struct Held<S: Model> {
     ticket: Ticket,
     pub(super) peer: PeerId,
     len: usize,
     message: Message<S>,
 }
 
-impl<S: DotStore> Links<S> {
+impl<S: Model> Links<S> {
     pub(crate) fn held_bytes(&self) -> usize {
         self.held_bytes
     }
@@ -169,7 +170,7 @@ impl<S: DotStore> Links<S> {
 }
 
 /// About how many bytes a message will be.
-fn len_of<S: DotStore>(message: &Message<S>, log: &Log<S>) -> usize {
+fn len_of<S: Model>(message: &Message<S>, log: &Log<S>) -> usize {
     match message {
         Message::Push(records) => records.iter().map(|record| log.bytes_of(&record.own.to_dot_set()).max(32)).sum(),
         Message::Entries { entries, .. } => 64 * entries.entry_count(),

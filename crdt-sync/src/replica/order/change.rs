@@ -3,9 +3,10 @@
 //! The replica that proposed the seal starts the handover at once. Every old voter starts its own a little later. So a
 //! change ends even if its proposer is gone, and nothing about it has to be stored beside the commits.
 
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::{Context, Order};
+use crate::model::Model;
 use crate::replica::links::peer::{Peer, Rank};
 use crate::replica::view::View;
 use crate::strong::{Electorate, Handover};
@@ -47,7 +48,7 @@ impl Change {
     }
 }
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     /// The step that begins a change. This replica is to propose it.
     pub(crate) fn seal(
         &mut self,

@@ -3,9 +3,10 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{DotStore, ReplicaId};
+use crdt_core::ReplicaId;
 
 use super::{Action, Context, Order};
+use crate::model::Model;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
@@ -17,7 +18,7 @@ const TRIES_MAX: u32 = 4;
 /// Whoever was outbid waits for a time between these. The longer one doubles with each time.
 const REST: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(100)];
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     pub(crate) fn stop_leading(&mut self) {
         self.seat.give_up();
     }

@@ -17,11 +17,11 @@ mod sequenced;
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::DotStore;
 use crdt_core::small::Nested as _;
 
 use super::turns::Turns;
 use super::{Action, Context, Order};
+use crate::model::Model;
 use crate::terms::few::Few;
 use crate::terms::{Call, DECIDES, EditError, Event, Now, Outcome, Own, PeerId, Steady};
 use crate::wire::{Extension, Fate, Message, Record, SlotMessage};
@@ -43,7 +43,7 @@ const LATER: Duration = Duration::from_secs(5);
 const WITHIN_MAX: Duration = Duration::from_secs(60);
 
 /// A record that somebody wants in a slot.
-struct Proposal<S: DotStore> {
+struct Proposal<S: Model> {
     /// Its name in questions to others.
     number: u64,
     record: Arc<Record<S>>,
@@ -75,7 +75,7 @@ struct Proposal<S: DotStore> {
     past: crdt_core::DotSet,
 }
 
-impl<S: DotStore> Proposal<S> {
+impl<S: Model> Proposal<S> {
     /// Who has made it: the upper half of its mark, which all commits of a running replica share. The link would not do, as a
     /// relay passes on the commits of many.
     fn caller(&self) -> u32 {
@@ -103,7 +103,7 @@ enum Origin {
     Peer(PeerId, u64),
 }
 
-pub(super) struct Proposals<S: DotStore> {
+pub(super) struct Proposals<S: Model> {
     waiting: Vec<Proposal<S>>,
     /// The records of the newest slots, by their first dots.
     decided: Few<u64, u64>,
@@ -120,7 +120,7 @@ pub(super) struct Proposals<S: DotStore> {
     taken: Vec<(Own, u64)>,
 }
 
-impl<S: DotStore> Default for Proposals<S> {
+impl<S: Model> Default for Proposals<S> {
     fn default() -> Self {
         Self {
             waiting: Vec::new(),
@@ -135,7 +135,7 @@ impl<S: DotStore> Default for Proposals<S> {
     }
 }
 
-impl<S: DotStore> Proposals<S> {
+impl<S: Model> Proposals<S> {
     fn is_silent(&self, link: PeerId, now: Now) -> bool {
         self.unanswered.get(&link).is_some_and(|since| *since + PATIENCE <= now.steady)
     }
@@ -151,7 +151,7 @@ impl<S: DotStore> Proposals<S> {
     }
 }
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     /// Whether somebody waits for a proposal.
     pub(crate) fn is_awaited(&self) -> bool {
         self.proposals.waiting.iter().any(|one| !matches!(one.origin, Origin::Here { waiting: None, .. }))
@@ -184,7 +184,7 @@ impl<S: DotStore> Order<S> {
         let encoded = record.encode();
         let (bytes, limits) = (encoded.len(), &cx.view.config.limits);
         // A record that the others refuse to read would block its slot, and so all later commits.
-        if bytes > limits.record_bytes_max || Record::<S>::decode_within(&encoded, limits).is_err() {
+        if bytes > limits.record_bytes_max || Record::decode_as(cx.data, &encoded, limits).is_err() {
             return Err(EditError::TooLarge);
         }
         let origin = Origin::Here { name: call, waiting: is_awaited.then_some(call) };
@@ -322,10 +322,11 @@ impl<S: DotStore> Order<S> {
 
     /// The record that is proposed under this name, for those who check what becomes of it.
     #[cfg(feature = "sim")]
-    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, crdt_core::Delta<S>)> {
+    pub(crate) fn proposal(&self, commit: Call) -> Option<(Own, u64, S::Delta)> {
         let is_it = |one: &&Proposal<S>| matches!(one.origin, Origin::Here { name, .. } if name == commit);
         let proposal = self.proposals.waiting.iter().find(is_it)?;
-        Some((proposal.record.own, proposal.hash, proposal.record.delta()))
+        let crate::wire::Payload::Edit(delta) = &proposal.record.payload else { return None };
+        Some((proposal.record.own, proposal.hash, delta.clone()))
     }
 
     /// The records that got a slot here since this was last asked.

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotStore, ReplicaId};
+use crdt_core::{Dot, ReplicaId};
 
 use super::{Action, Context, Order};
+use crate::model::Model;
 use crate::replica::delivery::inbox::missing_cause;
 use crate::replica::view::View;
 use crate::terms::{Ballot, DECIDES, Mode, PeerId, Ticket};
@@ -13,7 +14,7 @@ use crate::wire::{Message, Record, Reply, SlotMessage};
 /// A ballot of a round that is higher by more than this is made up: it would leave no rounds to anybody else.
 const JUMP_MAX: u64 = 1 << 32;
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     pub(super) fn write_vote(&mut self, cx: &mut Context<'_, S>) {
         cx.actions.push(Action::WriteVote(DECIDES.then(|| self.seat.vote.encode())));
     }

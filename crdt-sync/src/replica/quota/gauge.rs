@@ -1,7 +1,8 @@
 //! The size of the data. To measure it costs an encoding of all, so edits only move an estimate.
 
-use crdt_core::{Causal, Change, Delta, DotSet, DotStore, Kind, Moves, Observed};
+use crdt_core::{Change, DotSet, Kind, Moves, Observed, Outline};
 
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::Amount;
 
 /// What an entry counts beside its bytes. A byte can encode sixteen entries, and each of them takes memory.
@@ -15,7 +16,7 @@ pub(crate) fn size_of(amount: Amount) -> u64 {
     amount.bytes as u64 + ENTRY_BYTES * amount.entries as u64
 }
 
-pub(super) fn size_of_entries<S: DotStore>(delta: &Delta<S>) -> u64 {
+pub(super) fn size_of_entries<S: Model>(delta: &S::Delta) -> u64 {
     match delta.entry_count() {
         0 => 0,
         entries => size_of(Amount { bytes: delta.encode().len(), entries }),
@@ -30,7 +31,7 @@ pub(crate) struct Growth {
 }
 
 impl Growth {
-    pub(super) fn of<S: DotStore>(state: &Causal<S>, delta: &Delta<S>, moves: &Moves) -> Self {
+    pub(super) fn of<S: Model>(state: &S::State, delta: &S::Delta, moves: &Moves) -> Self {
         let with_replaced = |dots: &DotSet| {
             let mut dots = dots.clone();
             dots.union_with(&moves.replaced);
@@ -38,11 +39,11 @@ impl Growth {
         };
         let is_all = moves.added == *delta.own() && delta.retired().is_empty();
         let added = if is_all {
-            size_of_entries(delta)
+            size_of_entries::<S>(delta)
         } else {
-            size_of_entries(&delta.restrict(&with_replaced(&moves.added)))
+            size_of_entries::<S>(&delta.restrict(&with_replaced(&moves.added)))
         };
-        Self { added, removed: size_of_entries(&state.restrict(&with_replaced(&moves.removed))) }
+        Self { added, removed: size_of_entries::<S>(&state.restrict(&with_replaced(&moves.removed))) }
     }
 
     /// Whether each new entry takes the place of one that is about as long, or longer.
@@ -52,19 +53,16 @@ impl Growth {
 }
 
 /// Whether a reader sees nothing of the new entries, as after a removal from an `LwwMap`.
-pub(super) fn adds_only_tombstones<S: DotStore>(delta: &Delta<S>, moves: &Moves) -> bool {
+pub(super) fn adds_only_tombstones<S: Model>(delta: &S::Delta, moves: &Moves) -> bool {
     // An item of a list shows because of the tombstone in it.
     let shows_nothing =
         |change: &Change| matches!(change.after, Observed::Absent | Observed::Flag(false) | Observed::Index(_));
-    let may_be_one = |(_, entry): (_, S::Entry)| {
-        let mut kinds = Vec::new();
-        S::kinds_of(&entry, &mut kinds);
-        matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
-    };
-    let added = delta.restrict(&moves.added);
-    moves.replaced.is_empty()
-        && added.entries().all(may_be_one)
-        && Causal::<S>::new().merge_changes(&added).iter().all(shows_nothing)
+    let (added, mut all_may_be_one) = (delta.restrict(&moves.added), true);
+    added.visit_kinds(&mut |kinds| {
+        all_may_be_one &= matches!(kinds.last(), Some(Kind::LwwMap | Kind::RwSet | Kind::DwFlag))
+    });
+    let changes = || added.data_type().state_with_seed(0).merge_reporting(&added, Outline::Nothing).0;
+    moves.replaced.is_empty() && all_may_be_one && changes().iter().all(shows_nothing)
 }
 
 #[derive(Default)]
@@ -82,20 +80,20 @@ impl Gauge {
         cfg!(not(crdt_small)) && self.bytes.is_some()
     }
 
-    pub(super) fn measure<S: DotStore>(&mut self, state: &Causal<S>) -> u64 {
+    pub(super) fn measure<S: Model>(&mut self, state: &S::State) -> u64 {
         let bytes = size_of(Amount { bytes: state.encode().len(), entries: state.live_len() });
         *self = Self { bytes: Some(bytes), error: 0, has_shrunk: false };
         bytes
     }
 
     /// The size, exact enough to compare it with `mark`.
-    pub(super) fn read<S: DotStore>(&mut self, state: &Causal<S>, mark: u64) -> u64 {
+    pub(super) fn read<S: Model>(&mut self, state: &S::State, mark: u64) -> u64 {
         let is_unsure = |bytes: u64| {
             self.error > bytes / ERROR_PART && self.error >= bytes.abs_diff(mark) || self.has_shrunk && bytes > mark
         };
         match self.bytes {
             Some(bytes) if !is_unsure(bytes) => bytes,
-            _ => self.measure(state),
+            _ => self.measure::<S>(state),
         }
     }
 
@@ -105,8 +103,8 @@ impl Gauge {
     }
 
     /// An own edit, which the state already has.
-    pub(super) fn note_own<S: DotStore>(&mut self, delta: &Delta<S>) {
-        self.note(Growth { added: size_of_entries(delta), removed: 0 });
+    pub(super) fn note_own<S: Model>(&mut self, delta: &S::Delta) {
+        self.note(Growth { added: size_of_entries::<S>(delta), removed: 0 });
         self.has_shrunk |= !delta.retired().is_empty();
     }
 }

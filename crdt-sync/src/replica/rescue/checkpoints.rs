@@ -8,31 +8,33 @@
 //! checkpoints := (replica (16) · counter of the first dot (8) · length (8) · running totals, as a delta)*
 //! ```
 
-use crdt_core::{Causal, Checkpoint, Delta, Dot, DotSet, DotStore, Merge as _, ReplicaId, Writer};
+use crdt_core::{Dot, DotSet, ReplicaId, Writer};
+
+use crate::model::{CheckpointOps as _, DataType, DeltaOps as _, Model, StateOps as _};
 
 /// How many checkpoints a store keeps.
 const COUNT_MAX: usize = 64;
 /// How many bytes it spends on them, apart from the newest one.
 const BYTES_MAX: usize = 1 << 20;
 
-pub(super) struct Checkpoints<S: DotStore> {
+pub(super) struct Checkpoints<S: Model> {
     /// Oldest first. The last one may have no edits yet.
-    all: Vec<Checkpoint<S>>,
+    all: Vec<Box<S::Checkpoint>>,
     /// So many of the last ones belong to this opening: one for each id that it has had.
     of_this_run: usize,
 }
 
-impl<S: DotStore> Checkpoints<S> {
+impl<S: Model> Checkpoints<S> {
     pub(super) fn none() -> Self {
         Self { all: Vec::new(), of_this_run: 1 }
     }
 
     /// Reads those whose edits are still unshown. Bytes that can't be read count as none: a clash is then only reported.
-    pub(super) fn load(mut bytes: &[u8], unshown: &DotSet) -> Self {
+    pub(super) fn load(data: DataType<S>, mut bytes: &[u8], unshown: &DotSet) -> Self {
         let mut all = Vec::new();
         while !bytes.is_empty() {
             let is_unshown = |first: Dot| (1..=first.counter()).contains(&unshown.last(first.replica()));
-            match read(&mut bytes) {
+            match read(data, &mut bytes) {
                 Some(checkpoint) if is_unshown(checkpoint.first()) => all.push(checkpoint),
                 Some(_) => all.clear(),
                 None => return Self::none(),
@@ -42,7 +44,7 @@ impl<S: DotStore> Checkpoints<S> {
     }
 
     /// The bytes of the newest ones that have edits.
-    pub(super) fn encode(&self, state: &Causal<S>) -> Vec<u8> {
+    pub(super) fn encode(&self, state: &S::State) -> Vec<u8> {
         let (mut rows, mut room) = (Vec::new(), BYTES_MAX);
         for checkpoint in self.all.iter().rev().filter(|one| one.dots(state).is_some()).take(COUNT_MAX) {
             let (first, totals) = (checkpoint.first(), checkpoint.totals().encode());
@@ -62,12 +64,12 @@ impl<S: DotStore> Checkpoints<S> {
     }
 
     /// The store was opened, and goes on with this writer.
-    pub(super) fn begin(&mut self, state: &Causal<S>, writer: &Writer) {
-        self.all.push(Checkpoint::new(state, writer));
+    pub(super) fn begin(&mut self, state: &S::State, writer: &Writer) {
+        self.all.push(state.checkpoint(writer));
     }
 
     /// This opening goes on with another writer.
-    pub(super) fn follow(&mut self, state: &Causal<S>, writer: &Writer) {
+    pub(super) fn follow(&mut self, state: &S::State, writer: &Writer) {
         let unused = self.all.pop_if(|last| last.dots(state).is_none());
         self.of_this_run += usize::from(unused.is_none());
         self.begin(state, writer);
@@ -77,25 +79,25 @@ impl<S: DotStore> Checkpoints<S> {
         self.firsts().rev().take(self.of_this_run)
     }
 
-    pub(super) fn push(&mut self, checkpoint: Checkpoint<S>) {
+    pub(super) fn push(&mut self, checkpoint: Box<S::Checkpoint>) {
         self.all.push(checkpoint);
     }
 
-    pub(super) fn pop(&mut self) -> Option<Checkpoint<S>> {
+    pub(super) fn pop(&mut self) -> Option<Box<S::Checkpoint>> {
         self.all.pop()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Checkpoint<S>> {
-        self.all.iter()
+    pub(super) fn iter(&self) -> impl Iterator<Item = &S::Checkpoint> {
+        self.all.iter().map(|checkpoint| &**checkpoint)
     }
 
     /// The first dot after each checkpoint.
     pub(super) fn firsts(&self) -> impl DoubleEndedIterator<Item = Dot> {
-        self.all.iter().map(Checkpoint::first)
+        self.all.iter().map(|checkpoint| checkpoint.first())
     }
 
     /// The dots of all edits since the oldest checkpoint.
-    pub(super) fn dots(&self, state: &Causal<S>) -> DotSet {
+    pub(super) fn dots(&self, state: &S::State) -> DotSet {
         self.all.iter().filter_map(|checkpoint| checkpoint.dots(state)).collect()
     }
 
@@ -106,7 +108,7 @@ impl<S: DotStore> Checkpoints<S> {
     }
 
     /// Drops them all, and returns the one with this first dot. It knows the writers that came after it.
-    pub(super) fn take(&mut self, first: Dot) -> Option<Checkpoint<S>> {
+    pub(super) fn take(&mut self, first: Dot) -> Option<Box<S::Checkpoint>> {
         let mut from_there = self.all.drain(..).skip_while(|checkpoint| checkpoint.first() != first);
         let mut checkpoint = from_there.next()?;
         from_there.for_each(|later| checkpoint.followed_by(later.first().replica()));
@@ -114,18 +116,18 @@ impl<S: DotStore> Checkpoints<S> {
     }
 }
 
-fn read<S: DotStore>(bytes: &mut &[u8]) -> Option<Checkpoint<S>> {
+fn read<S: Model>(data: DataType<S>, bytes: &mut &[u8]) -> Option<Box<S::Checkpoint>> {
     let (replica, rest) = bytes.split_first_chunk()?;
     let (counter, rest) = rest.split_first_chunk()?;
     let (len, rest) = rest.split_first_chunk()?;
     let totals;
     (totals, *bytes) = rest.split_at_checked(u64::from_le_bytes(*len).try_into().ok()?)?;
     let first = Dot::new(ReplicaId::from_bytes(*replica), u64::from_le_bytes(*counter))?;
-    Some(restore(first, Delta::decode(totals).ok()?))
+    Some(restore::<S>(first, data.decode(totals).ok()?))
 }
 
-pub(super) fn restore<S: DotStore>(first: Dot, totals: Delta<S>) -> Checkpoint<S> {
-    let mut state = Causal::<S>::new();
-    state.merge(totals);
-    Checkpoint::new(&state, &Writer::resume(first.replica(), first.counter() - 1))
+pub(super) fn restore<S: Model>(first: Dot, totals: S::Delta) -> Box<S::Checkpoint> {
+    let mut state = totals.data_type().state_with_seed(0);
+    state.merge_owned(totals);
+    state.checkpoint(&Writer::resume(first.replica(), first.counter() - 1))
 }

@@ -3,11 +3,12 @@
 //! Such a store has no log, so it keeps the hash of the first record with each checkpoint. Other replicas may read it, and send
 //! the edits that they find. So the replica asks its driver about that before it moves any.
 
-use crdt_core::{Causal, Delta, Dot, DotStore, ReplicaId};
+use crdt_core::{Delta, Dot, DotStore, ReplicaId};
 
 use super::checkpoints::{Checkpoints, restore};
 use super::reissue::Reissue;
 use super::{Action, Context, Rescue};
+use crate::model::{CheckpointOps as _, Model};
 use crate::replica::view::View;
 use crate::terms::Own;
 use crate::wire::Record;
@@ -15,13 +16,13 @@ use crate::wire::Record;
 /// Where edits begin that nobody was sent; see [`Replica::guard_edits`](crate::Replica::guard_edits).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct Unsent<S: DotStore> {
+pub struct Unsent<S: Model> {
     /// The dot of the first one.
     pub first: Dot,
     /// The [hash](Record::hash64) of its record.
     pub hash: u64,
     /// The writer's [running totals](crdt_core::Checkpoint::totals) before it.
-    pub totals: Delta<S>,
+    pub totals: S::Delta,
 }
 
 impl<S: DotStore> Unsent<S> {
@@ -86,7 +87,7 @@ impl Guard {
     }
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     pub(crate) fn guard_edits(&mut self, cx: &mut Context<'_, S>, unsent: Vec<Unsent<S>>, is_shared: bool) {
         self.unshown.is_on = true;
         self.guard = Guard { is_on: true, is_shared, kept_id: Some(cx.view.id()), ..Guard::default() };
@@ -102,7 +103,7 @@ impl<S: DotStore> Rescue<S> {
             self.watch_edits(cx.view, first, Some(hash));
             if goes_on && cx.view.received.contains(first) {
                 self.guard.hashes.push((first, hash));
-                checkpoints.push(restore(first, totals));
+                checkpoints.push(restore::<S>(first, totals));
             }
         }
         self.unshown.has_stored_checkpoints = true;
@@ -121,18 +122,21 @@ impl<S: DotStore> Rescue<S> {
     pub(crate) fn unsent(&self) -> Vec<Unsent<S>> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
         let all = checkpoints.iter();
-        all.filter_map(|one| Some(Unsent::new(one.first(), self.guard.hash_of(one.first())?, one.totals()))).collect()
+        all.filter_map(|one| {
+            Some(Unsent { first: one.first(), hash: self.guard.hash_of(one.first())?, totals: one.totals() })
+        })
+        .collect()
     }
 
     /// Keeps the hashes from the log, as the store of a page would have.
     #[cfg(feature = "sim")]
-    pub(crate) fn keep_hashes(&mut self, state: &Causal<S>, log: &crate::replica::journal::log::Log<S>) {
+    pub(crate) fn keep_hashes(&mut self, state: &S::State, log: &crate::replica::journal::log::Log<S>) {
         let firsts = self.checkpoint_firsts(state).into_iter();
         self.guard.hashes = firsts.filter_map(|first| Some((first, log.hash_of(first)?))).collect();
     }
 
     /// An own record was closed.
-    pub(crate) fn guard_record(&mut self, state: &Causal<S>, record: &Record<S>) {
+    pub(crate) fn guard_record(&mut self, state: &S::State, record: &Record<S>) {
         if !self.guard.is_on {
             return;
         }

@@ -13,9 +13,10 @@
 //! **How the writer hears of it.** A peer tells it when they meet, and in parcels. The two may never meet again, so replicas
 //! also pass on what they remember, a little at a time.
 
-use crdt_core::{Dot, DotSet, DotStore, ReplicaId};
+use crdt_core::{Dot, DotSet, ReplicaId};
 
 use super::{Action, Context, Rescue};
+use crate::model::Model;
 use crate::replica::identity::NO_OPENING;
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
@@ -154,7 +155,7 @@ impl Openings {
 }
 
 /// Learning and keeping the openings of others.
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     pub(crate) fn own_openings(&self) -> &[Opening] {
         &self.openings.own
     }
@@ -250,7 +251,7 @@ impl<S: DotStore> Rescue<S> {
 }
 
 /// Telling the writer.
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     /// The openings that may be told, newest first.
     fn openings_to_tell(&self, view: &View<'_>) -> impl Iterator<Item = Opening> {
         self.openings

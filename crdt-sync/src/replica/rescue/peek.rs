@@ -3,9 +3,10 @@
 //! A peer that got edits in a repair has no record of them. So the replica opens a repair as if it lacked its own edits, looks at
 //! the entries that come, and cancels. Peers of every release answer that.
 
-use crdt_core::{Causal, Checkpoint, Delta, Dot, DotSet, DotStore, Merge as _, Writer};
+use crdt_core::{Dot, DotSet, Writer};
 
 use super::{Action, Context, Rescue};
+use crate::model::{CheckpointOps as _, DeltaOps as _, Model, StateOps as _};
 use crate::terms::PeerId;
 use crate::terms::schedule::Draw;
 use crate::wire::{CancelReason, Message, RepairId};
@@ -41,7 +42,7 @@ pub(crate) enum Sight {
     Unclear,
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     /// The link on which an answer is to come.
     pub(crate) fn peeks_at(&self) -> Option<PeerId> {
         self.suspicion.peek.as_ref().map(|peek| peek.link)
@@ -74,7 +75,7 @@ impl<S: DotStore> Rescue<S> {
             }
             Message::Entries { repair: of, entries, .. } if *of == repair => {
                 peek.live.extend(entries.entry_dots().intersection(cx.view.received).iter().filter(is_asked));
-                peek.live.extend(totals_in(entries, first).iter().filter(is_asked));
+                peek.live.extend(totals_in::<S>(entries, first).iter().filter(is_asked));
                 peek.differs = cx.state.equivocations(entries).into_iter().filter(is_asked).chain(peek.differs).min();
                 return Some(Sight::Nothing);
             }
@@ -104,8 +105,8 @@ impl<S: DotStore> Rescue<S> {
 }
 
 /// The dots of the running totals that the writer of this dot has among these entries.
-fn totals_in<S: DotStore>(entries: &Delta<S>, of: Dot) -> DotSet {
-    let mut state = Causal::<S>::new();
-    state.merge(entries);
-    Checkpoint::new(&state, &Writer::resume(of.replica(), state.seen().last(of.replica()))).totals().entry_dots()
+fn totals_in<S: Model>(entries: &S::Delta, of: Dot) -> DotSet {
+    let mut state = entries.data_type().state_with_seed(0);
+    state.merge_borrowed(entries);
+    state.checkpoint(&Writer::resume(of.replica(), state.seen().last(of.replica()))).totals().entry_dots()
 }

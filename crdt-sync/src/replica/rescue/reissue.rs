@@ -5,16 +5,17 @@
 //! checkpoints until one of its edits leaves (`unshown.rs`). Until then, it looks for a clash in all that comes in
 //! (`screen.rs`).
 
-use crdt_core::{Causal, Checkpoint, Dot, DotRun, DotSet, DotStore, ReplicaId};
+use crdt_core::{Dot, DotRun, DotSet, ReplicaId};
 
 use super::checkpoints::Checkpoints;
 use super::{Action, Context, Rescue};
+use crate::model::{CheckpointOps as _, Model, StateOps as _};
 use crate::replica::view::View;
 use crate::terms::schedule::Draw;
 use crate::terms::{Opening, Own};
 
 /// What becomes of the unshown edits.
-pub(super) enum Reissue<S: DotStore> {
+pub(super) enum Reissue<S: Model> {
     /// They keep their dots.
     Never,
     /// They keep their dots, although a message that was held back has shown that another run uses the id.
@@ -26,17 +27,17 @@ pub(super) enum Reissue<S: DotStore> {
 }
 
 /// What outlasts the checkpoints of one time without a link.
-pub(super) struct Moves<S: DotStore> {
+pub(super) struct Moves<S: Model> {
     /// The old and the new dots of the latest moves, oldest first. Callers may still name the old ones.
     done: Vec<(DotRun, DotRun)>,
     /// The last checkpoint that was dropped. The next one reads only what was written since.
-    dropped: Option<Checkpoint<S>>,
+    dropped: Option<Box<S::Checkpoint>>,
     /// The random id of this opening, and what makes further ones of it.
     fresh: ReplicaId,
     draw: Draw,
 }
 
-impl<S: DotStore> Moves<S> {
+impl<S: Model> Moves<S> {
     const DONE_MAX: usize = 16;
 
     pub(super) fn new(fresh: ReplicaId, draw: Draw) -> Self {
@@ -54,7 +55,7 @@ impl<S: DotStore> Moves<S> {
     }
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     /// The last link has gone, and no record is open. Somebody else may use the id before the next link is up.
     pub(crate) fn renew_checkpoint(&mut self, cx: &mut Context<'_, S>) {
         if self.reissuable(cx.state).is_empty() {
@@ -66,12 +67,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// Sets a checkpoint before the next edit. Nobody was shown the edits of these earlier ones.
-    pub(super) fn set_checkpoint_behind(
-        &mut self,
-        view: &View<'_>,
-        state: &Causal<S>,
-        mut checkpoints: Checkpoints<S>,
-    ) {
+    pub(super) fn set_checkpoint_behind(&mut self, view: &View<'_>, state: &S::State, mut checkpoints: Checkpoints<S>) {
         match self.moves.dropped.take() {
             Some(dropped) => checkpoints.push(dropped.advance(state, view.identity.writer())),
             None => checkpoints.begin(state, view.identity.writer()),
@@ -95,7 +91,7 @@ impl<S: DotStore> Rescue<S> {
     pub(super) fn set_checkpoint(
         &mut self,
         view: &View<'_>,
-        state: &Causal<S>,
+        state: &S::State,
         mut checkpoints: Checkpoints<S>,
         fresh: ReplicaId,
     ) {
@@ -128,18 +124,18 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// The dots of the edits that can still be issued again.
-    pub(crate) fn reissuable(&self, state: &Causal<S>) -> DotSet {
+    pub(crate) fn reissuable(&self, state: &S::State) -> DotSet {
         if let Reissue::Possible(checkpoints, _) = &self.reissue { checkpoints.dots(state) } else { DotSet::new() }
     }
 
     /// The first of these edits in each opening, oldest first.
-    pub(crate) fn checkpoint_firsts(&self, state: &Causal<S>) -> Vec<Dot> {
+    pub(crate) fn checkpoint_firsts(&self, state: &S::State) -> Vec<Dot> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return Vec::new() };
         checkpoints.firsts().filter(|first| state.seen().contains(*first)).collect()
     }
 
     /// The first of these edits under an id since the last opening.
-    pub(super) fn first_of_this_run(&self, state: &Causal<S>, id: ReplicaId) -> Option<Dot> {
+    pub(super) fn first_of_this_run(&self, state: &S::State, id: ReplicaId) -> Option<Dot> {
         let Reissue::Possible(checkpoints, _) = &self.reissue else { return None };
         checkpoints.firsts_of_this_run().find(|first| first.replica() == id && state.seen().contains(*first))
     }
@@ -150,12 +146,12 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// A record of unshown edits was closed. The first one of an opening takes its checkpoint to the store.
-    pub(super) fn store_checkpoint_of(&mut self, state: &Causal<S>, own: Own) {
+    pub(super) fn store_checkpoint_of(&mut self, state: &S::State, own: Own) {
         self.has_new_checkpoints |= self.first_of_this_run(state, own.replica) == Dot::new(own.replica, own.first);
     }
 
     /// What a batch has to store of the checkpoints, if they have changed.
-    pub(crate) fn take_checkpoints(&mut self, view: &View<'_>, state: &Causal<S>) -> Option<Vec<u8>> {
+    pub(crate) fn take_checkpoints(&mut self, view: &View<'_>, state: &S::State) -> Option<Vec<u8>> {
         if !core::mem::take(&mut self.has_new_checkpoints) {
             return None;
         }
@@ -217,7 +213,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// Gives up all checkpoints. Returns the one that begins with this dot, and the id to which its edits may move.
-    pub(crate) fn take_checkpoint(&mut self, first: Dot) -> Option<(Checkpoint<S>, ReplicaId)> {
+    pub(crate) fn take_checkpoint(&mut self, first: Dot) -> Option<(Box<S::Checkpoint>, ReplicaId)> {
         let Reissue::Possible(checkpoints, fresh) = &mut self.reissue else { return None };
         Some((checkpoints.take(first)?, *fresh))
     }

@@ -15,12 +15,13 @@
 use core::time::Duration;
 use std::sync::Arc;
 
-use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
+use crdt_core::{Dot, DotSet};
 
 use super::peek::Peek;
 use super::peek::Sight;
 use super::reissue::Reissue;
 use super::{Context, Rescue};
+use crate::model::{Model, StateOps as _};
 use crate::replica::journal::log::Log;
 use crate::replica::view::View;
 use crate::terms::{Now, Opening, PeerId, Steady};
@@ -44,15 +45,15 @@ pub(super) struct Suspicion {
 }
 
 /// What one message or parcel shows of its sender.
-pub(crate) struct Shown<'a, S: DotStore> {
+pub(crate) struct Shown<'a, S: Model> {
     /// Dots that it knows. Only the greatest one of each id matters.
     pub(crate) dots: &'a DotSet,
     pub(crate) records: &'a [Arc<Record<S>>],
-    pub(crate) entries: Option<&'a Delta<S>>,
+    pub(crate) entries: Option<&'a S::Delta>,
     pub(crate) openings: &'a [Opening],
 }
 
-impl<'a, S: DotStore> Shown<'a, S> {
+impl<'a, S: Model> Shown<'a, S> {
     pub(crate) fn of(dots: &'a DotSet) -> Self {
         Self { dots, records: &[], entries: None, openings: &[] }
     }
@@ -69,7 +70,7 @@ pub(crate) enum Finding {
     Open(Dot),
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     pub(crate) fn is_screening(&self, view: &View<'_>) -> bool {
         matches!(self.reissue, Reissue::Possible(..))
             && !view.identity.is_frozen()
@@ -77,7 +78,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// Whether the peer's entries could tell more than is known. They could only show that the clash begins in an earlier opening.
-    pub(crate) fn is_unclear(&self, state: &Causal<S>, first: Dot) -> bool {
+    pub(crate) fn is_unclear(&self, state: &S::State, first: Dot) -> bool {
         self.suspicion.other_run.is_none() || self.first_of_this_run(state, first.replica()) != Some(first)
     }
 
@@ -122,7 +123,7 @@ impl<S: DotStore> Rescue<S> {
         self.suspicion.named = None;
     }
 
-    pub(crate) fn note_sight(&mut self, view: &View<'_>, state: &Causal<S>, sight: Sight) {
+    pub(crate) fn note_sight(&mut self, view: &View<'_>, state: &S::State, sight: Sight) {
         // The driver reports every way out, so only a copy of a store that is open could have sent the edits of this run.
         let is_vouched =
             |first: Dot| self.guard.is_on() && self.first_of_this_run(state, first.replica()) == Some(first);
@@ -151,7 +152,7 @@ impl<S: DotStore> Rescue<S> {
     }
 
     /// Notes the signs of another run. Returns the greatest dot in question that peers have named.
-    pub(crate) fn note_signs(&mut self, state: &Causal<S>, shown: &Shown<'_, S>) -> Option<Dot> {
+    pub(crate) fn note_signs(&mut self, state: &S::State, shown: &Shown<'_, S>) -> Option<Dot> {
         let dots = self.reissuable(state);
         let lost: Vec<Opening> =
             shown.openings.iter().copied().filter(|heard| self.openings.is_behind(*heard)).collect();
@@ -195,7 +196,7 @@ impl<S: DotStore> Rescue<S> {
     ///
     /// Only edits that can't have been in the copy may move. Those are the edits from the opening on in which the two runs are
     /// known to differ, or else the edits of this run.
-    pub(crate) fn clash_by_signs(&self, view: &View<'_>, state: &Causal<S>) -> Option<Dot> {
+    pub(crate) fn clash_by_signs(&self, view: &View<'_>, state: &S::State) -> Option<Dot> {
         let other_run = self.suspicion.other_run?;
         match self.suspicion.made_elsewhere {
             Some(made) if view.received.contains(made) => {

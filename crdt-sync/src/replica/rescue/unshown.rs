@@ -12,9 +12,10 @@
 
 use std::sync::Arc;
 
-use crdt_core::{Dot, DotSet, DotStore, Writer};
+use crdt_core::{Dot, DotSet, Writer};
 
 use super::{Action, Context, Rescue};
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::repair::{LogIndex as _, RepairAction};
 use crate::replica::links::peer::Peer;
 use crate::replica::view::View;
@@ -77,7 +78,7 @@ impl Unshown {
     }
 }
 
-impl<S: DotStore> Rescue<S> {
+impl<S: Model> Rescue<S> {
     /// The first edit of each id that was made and not shown. The store keeps them.
     pub(crate) fn first_unshown(&self, view: &View<'_>) -> DotSet {
         self.unshown.firsts.intersection(view.received)

@@ -7,13 +7,14 @@
 
 use std::collections::VecDeque;
 
-use crdt_core::{Causal, Delta, Dot, DotSet, DotStore};
+use crdt_core::{Dot, DotSet};
 
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::replica::journal::log::Log;
 use crate::terms::{Event, Own, PeerId};
 use crate::wire::Message;
 
-pub(crate) struct Watch<S: DotStore> {
+pub(crate) struct Watch<S: Model> {
     unconfirmed: DotSet,
     /// Hashes of records that the log may lack, by their first dots.
     hashes: Vec<(Dot, u64)>,
@@ -22,19 +23,19 @@ pub(crate) struct Watch<S: DotStore> {
 }
 
 /// Unconfirmed edits of one id. A peer had the first of their dots before it was sent anything.
-struct Doubt<S: DotStore> {
+struct Doubt<S: Model> {
     link: PeerId,
     first: Dot,
     /// The hash of the own record, while the peer may still send its own.
     hash: Option<u64>,
     dots: DotSet,
-    entries: Delta<S>,
+    entries: S::Delta,
     is_syncing: bool,
     has_lost_entries: bool,
     is_compared: bool,
 }
 
-impl<S: DotStore> Watch<S> {
+impl<S: Model> Watch<S> {
     pub(super) fn new() -> Self {
         Self { unconfirmed: DotSet::new(), hashes: Vec::new(), doubts: Vec::new() }
     }
@@ -53,7 +54,7 @@ impl<S: DotStore> Watch<S> {
     }
 
     /// A permanent replica says for the first time on a link what it has. Returns the dots whose records to ask it for.
-    pub(super) fn doubt(&mut self, link: PeerId, theirs: &DotSet, state: &Causal<S>, log: &Log<S>) -> DotSet {
+    pub(super) fn doubt(&mut self, link: PeerId, theirs: &DotSet, state: &S::State, log: &Log<S>) -> DotSet {
         for (replica, first, last) in self.unconfirmed.runs() {
             let dots = Own { replica, first, last }.to_dot_set();
             let Some(first) = Dot::new(replica, first).filter(|first| theirs.contains(*first)) else { continue };
@@ -118,7 +119,7 @@ impl<S: DotStore> Watch<S> {
     }
 }
 
-impl<S: DotStore> Doubt<S> {
+impl<S: Model> Doubt<S> {
     fn report_if(&self, is_contested: bool, events: &mut VecDeque<Event>) -> bool {
         if is_contested {
             events.push_back(Event::Contested { dots: self.dots.clone(), entries: self.entries.encode() });

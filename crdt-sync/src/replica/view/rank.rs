@@ -2,9 +2,10 @@
 
 use std::borrow::Cow;
 
-use crdt_core::{DotSet, DotStore, ReplicaId};
+use crdt_core::{DotSet, ReplicaId};
 
 use super::View;
+use crate::model::{DeltaOps as _, Model};
 use crate::replica::links::peer::{Peer, Rank};
 use crate::strong::Electorate;
 use crate::terms::PeerId;
@@ -68,7 +69,7 @@ impl View<'_> {
     }
 
     /// The reserved dots that a record builds on, or removes, and that no server has brought.
-    pub(crate) fn unvouched_causes<S: DotStore>(&self, record: &Record<S>) -> DotSet {
+    pub(crate) fn unvouched_causes<S: Model>(&self, record: &Record<S>) -> DotSet {
         let removed = match &record.payload {
             Payload::Edit(delta) => delta.retired().difference(delta.own()),
             Payload::Retire { .. } => DotSet::new(),

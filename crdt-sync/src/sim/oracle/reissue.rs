@@ -8,6 +8,7 @@ use crdt_core::laws::execution::EventId;
 use crdt_core::{Checkpoint, Delta, Dot, DotRun, DotSet, Merge, Writer};
 
 use super::{Knowledge, Named, Oracle, number_of};
+use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
 
@@ -76,7 +77,11 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// Looks what has become of such edits after an input. Returns whether they were just issued again.
-    pub(in crate::sim) fn follow_reissue(&mut self, node: usize, replica: &Replica<S>) -> Result<bool, Violation> {
+    pub(in crate::sim) fn follow_reissue<M: Holds<S>>(
+        &mut self,
+        node: usize,
+        replica: &Replica<M>,
+    ) -> Result<bool, Violation> {
         let could_reissue = std::mem::replace(&mut self.nodes[node].may_reissue, replica.may_reissue());
         if !could_reissue && self.nodes[node].provisional.names.is_empty() {
             return Ok(false);

@@ -9,6 +9,7 @@ use crdt_core::laws::Enrolled;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Oracle;
+use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::violation::{Check, Violation};
 use crate::terms::{Achieved, Ack, Guarantees, Level, Receipt, Token, Voters};
@@ -112,7 +113,12 @@ impl<S: Enrolled> Oracle<S> {
     }
 
     /// A replica says that all whom it counts as active have these edits on disk.
-    pub(in crate::sim) fn stable(&self, node: usize, replica: &Replica<S>, dots: &DotSet) -> Result<(), Violation> {
+    pub(in crate::sim) fn stable<M: Holds<S>>(
+        &self,
+        node: usize,
+        replica: &Replica<M>,
+        dots: &DotSet,
+    ) -> Result<(), Violation> {
         let lacks = |other: &ReplicaId| self.disks_with(dots, |id| id == *other) == 0 && !dots.is_empty();
         let lacking = replica.active().map(|(other, _)| other).find(lacks);
         self.blind.holds(Check::Honest, lacking.is_none() || self.is_in_doubt(), || {

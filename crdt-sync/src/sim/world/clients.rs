@@ -10,6 +10,7 @@ use core::time::Duration;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
+use crate::model::{Holds, with_editor};
 use crate::replica::{Session, SessionError};
 use crate::sim::oracle::sessions::{Sight, Writing};
 use crate::sim::violation::{Check, Violation};
@@ -75,7 +76,7 @@ impl<S: Enrolled> Client<S> {
     }
 }
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// A client turns to a replica; none if there are no clients, it still waits elsewhere, or nobody is there.
     fn welcome(&mut self, client: usize, node: usize) -> Result<Option<(usize, Session)>, Violation> {
         if self.clients.is_empty() {
@@ -297,9 +298,12 @@ impl<S: Enrolled> World<S> {
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
         // The same input may have brought edits that this one is based on.
         self.oracle.look(node, replica)?;
-        let (before, received) = (replica.state().summary(), replica.received().clone());
-        let edited = session.try_edit(replica, now, |cursor| S::perform(cursor, &op));
-        let delta = replica.state().diff(&before);
+        let (before, received) = (replica.data::<S>().summary(), replica.received().clone());
+        let edited = with_editor::<S, M, _, _, _, _>(
+            |cursor| S::perform(cursor, &op),
+            |editor| session.apply_edit(replica, editor, now),
+        );
+        let delta = replica.data::<S>().diff(&before);
         let ticket = match edited {
             Ok(Ok(((), ticket))) => ticket,
             refused => {

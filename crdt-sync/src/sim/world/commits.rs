@@ -5,6 +5,7 @@ use core::time::Duration;
 use crdt_core::laws::{Enrolled, StoreOp};
 
 use super::World;
+use crate::model::{Holds, with_editor};
 use crate::sim::violation::{Check, Violation};
 use crate::terms::{Call, Outcome, Own, Ticket};
 
@@ -24,21 +25,24 @@ pub(super) struct Commit {
     shown_with: Option<Ticket>,
 }
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Somebody commits at a replica, and waits so many milliseconds at most.
     pub(super) fn propose(&mut self, node: usize, op: StoreOp<S>, ms: u64) -> Result<(), Violation> {
         let (now, life) = (self.nodes[node].now(self.now), self.nodes[node].life);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let before = (replica.state().summary(), replica.state().encode());
+        let before = (replica.data::<S>().summary(), replica.data::<S>().encode());
         let by = now.steady + Duration::from_millis(ms);
-        let proposed = replica.propose(now, by, |cursor| S::perform(cursor, &op));
-        let after = (replica.state().summary(), replica.state().encode());
+        let proposed = with_editor::<S, M, _, _, _, _>(
+            |cursor| S::perform(cursor, &op),
+            |editor| replica.propose_edit(editor, by, now),
+        );
+        let after = (replica.data::<S>().summary(), replica.data::<S>().encode());
         Check::Unchanged.holds(before == after, || format!("to propose a commit has changed replica {node}"))?;
         if let Ok(Ok(((), Some(name)))) = proposed {
             if let Some((own, hash, delta)) = replica.proposal(name) {
                 self.tally.contended += u64::from(self.commits.iter().any(|other| other.own.first == own.first));
                 self.tally.behind += u64::from(replica.votes() && self.oracle.is_decided(own));
-                self.oracle.proposed(node, op, hash, delta);
+                self.oracle.proposed(node, op, hash, M::into_delta(delta));
                 self.commits.push(Commit { node, life, name, waits_for: name, own, hash, shown_with: None });
             }
             self.tally.proposals += 1;

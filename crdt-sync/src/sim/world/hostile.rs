@@ -4,6 +4,7 @@ use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
 
 use super::World;
+use crate::model::Holds;
 use crate::sim::chance::Chance;
 use crate::sim::step::Hostile;
 use crate::sim::violation::{Check, Violation};
@@ -13,7 +14,7 @@ use crate::wire::{FrameWriter, Message, with_check};
 /// More links than a replica has repair slots.
 const CROWD: u128 = 10;
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn harass(&mut self, node: usize, what: Hostile, seed: u64) -> Result<(), Violation> {
         if self.nodes[node].replica.is_none() {
             return Ok(());
@@ -87,13 +88,13 @@ impl<S: Enrolled> World<S> {
 
     fn throw(&mut self, node: usize, peer: crate::terms::PeerId, frame: &[u8]) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
-        let before = (replica.state().dots_digest(), replica.received().clone());
+        let before = (replica.data::<S>().dots_digest(), replica.received().clone());
         let refused = replica.stats().frames_refused;
         self.tally.hostile += 1;
         self.hand_over(node, peer, frame)?;
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         self.tally.hostile_refused += u64::from(replica.stats().frames_refused > refused);
-        let after = (replica.state().dots_digest(), replica.received().clone());
+        let after = (replica.data::<S>().dots_digest(), replica.received().clone());
         Check::Unchanged.holds(before == after, || format!("a stranger's frame {frame:?} has changed replica {node}"))
     }
 }

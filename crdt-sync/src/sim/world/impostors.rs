@@ -6,6 +6,7 @@ use crdt_core::laws::Enrolled;
 use crdt_core::{Delta, DotSet, ReplicaId, Timestamp};
 
 use super::World;
+use crate::model::Holds;
 use crate::replica::Replica;
 use crate::sim::chance::Chance;
 use crate::sim::violation::{Check, Violation};
@@ -14,7 +15,7 @@ use crate::wire::{Ask, FrameWriter, Message, Payload, Record, Refuse, SlotMessag
 
 const IMPOSTOR: ReplicaId = ReplicaId::from_u128(99);
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// On links that come up from now on, voters take all other replicas for [writers](Replica::limit_to_writing).
     pub fn limit_clients_to_writing(&mut self) {
         self.servers = self.profile.config.voters.as_ref().map_or(0, |voters| voters.ids().len());
@@ -30,7 +31,7 @@ impl<S: Enrolled> World<S> {
         let group = group_of(self.profile.config.scope);
         let victim = chance.pick(&[voters.ids(), &[group, replica.id()]].concat());
         let next = |replica_id| {
-            let counter = replica.state().seen().last(replica_id) + 1;
+            let counter = replica.data::<S>().seen().last(replica_id) + 1;
             Own { replica: replica_id, first: counter, last: counter }
         };
         let claims = claims::<S>(next(victim), next(group), voters.hash());
@@ -44,7 +45,7 @@ impl<S: Enrolled> World<S> {
         let (peer, writes) = (self.stranger(node, LinkKind::Stream)?, chance.percent(70));
         self.input(node, |to, now| if writes { to.limit_to_writing(peer) } else { to.limit_to_reading(peer, now) })?;
         let facts = |world: &Self| {
-            let of = |to: &Replica<S>| (to.id(), to.votes(), to.state().dots_digest(), to.retired().count());
+            let of = |to: &Replica<M>| (to.id(), to.votes(), to.data::<S>().dots_digest(), to.retired().count());
             (world.replica(node).map(of), world.tally.identities_lost)
         };
         let mut writer = FrameWriter::new(LinkKind::Stream, config.scope, &config.limits);

@@ -3,12 +3,13 @@
 use crdt_core::laws::Enrolled;
 
 use super::World;
+use crate::model::Holds;
 use crate::sim::violation::{Check, Violation};
 
 /// Beyond its limit a link may be lined up one more push, of what was flushed together, and short messages besides.
 const ONE_PUSH: usize = 4_096;
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn check_loads(&self, node: usize) -> Result<(), Violation> {
         let Some(replica) = &self.nodes[node].replica else { return Ok(()) };
         let (stats, limits, load) = (replica.stats(), &replica.config().limits, replica.load());

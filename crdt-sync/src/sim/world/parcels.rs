@@ -6,6 +6,7 @@ use crdt_core::DotSet;
 use crdt_core::laws::Enrolled;
 
 use super::World;
+use crate::model::Holds;
 use crate::sim::chance::Chance;
 use crate::sim::step::Damage;
 use crate::sim::violation::{Check, Violation};
@@ -35,7 +36,7 @@ enum What {
     Answer { of: Option<Memory>, received: DotSet },
 }
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     fn memory(&self, node: usize) -> Memory {
         (node, self.nodes[node].memory)
     }
@@ -133,10 +134,10 @@ impl<S: Enrolled> World<S> {
         let (bytes, received, of) = (damaged(bytes, damage), received.clone(), *of);
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let before = (replica.state().encode(), replica.received().clone());
+        let before = (replica.data::<S>().encode(), replica.received().clone());
         let was_reissued = replica.reissued().is_some();
         let taken = replica.import(&bytes, now);
-        let after = (replica.state().encode(), replica.received().clone());
+        let after = (replica.data::<S>().encode(), replica.received().clone());
         // The parcel may have shown that the store was put back. The oracle checks what the state is then.
         let moved = replica.reissued().filter(|_| !was_reissued).map(|(from, _)| from);
         let had = before.1.difference(&DotSet::from_iter(moved));

@@ -3,6 +3,7 @@
 use crdt_core::laws::Enrolled;
 
 use super::World;
+use crate::model::Holds;
 use crate::sim::net::Weather;
 use crate::sim::violation::{Check, Violation};
 
@@ -19,7 +20,7 @@ const CONTENT_ROUNDS: u64 = 40;
 /// What may still go on is given up when nothing is heard for half of this.
 const ANSWER_MS: u64 = 60_000;
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Ends all faults: cuts, losses, slow disks, stopped replicas.
     ///
     /// # Errors
@@ -87,13 +88,13 @@ impl<S: Enrolled> World<S> {
         self.oracle.check_owed()?;
         self.look_closely()?;
         self.oracle.check_history()?;
-        let first = self.nodes[0].replica.as_ref().map(|replica| replica.state().encode()).unwrap_or_default();
+        let first = self.nodes[0].replica.as_ref().map(|replica| replica.data::<S>().encode()).unwrap_or_default();
         for number in 0..self.nodes.len() {
             let Some(replica) = &self.nodes[number].replica else { continue };
             if self.tally.rescues > 0 {
-                self.oracle.check_removals(number, replica.state())?;
+                self.oracle.check_removals(number, replica.data::<S>())?;
             }
-            let bytes = replica.state().encode();
+            let bytes = replica.data::<S>().encode();
             Check::Converges.holds(bytes == first, || {
                 format!("replicas 0 and {number} have received the same and hold different bytes")
             })?;
@@ -112,7 +113,7 @@ impl<S: Enrolled> World<S> {
     }
 
     fn have_equal_bytes(&self) -> bool {
-        let mut bytes = self.nodes.iter().filter_map(|node| Some(node.replica.as_ref()?.state().encode()));
+        let mut bytes = self.nodes.iter().filter_map(|node| Some(node.replica.as_ref()?.data::<S>().encode()));
         let first = bytes.next();
         bytes.all(|other| Some(other) == first)
     }
@@ -198,7 +199,7 @@ impl<S: Enrolled> World<S> {
     }
 
     fn differences(&self) -> String {
-        let row = |(number, node): (usize, &crate::sim::node::Node<S>)| match &node.replica {
+        let row = |(number, node): (usize, &crate::sim::node::Node<M>)| match &node.replica {
             Some(replica) => {
                 let (received, retired) = (replica.received(), replica.retired().collect::<Vec<_>>());
                 format!("\n  replica {number} ({}) has {received:?} and knows as retired {retired:?}", node.id)

@@ -5,13 +5,14 @@ use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_core::{Dot, DotSet};
 
 use super::{Happening, World};
+use crate::model::{Holds, with_editor};
 use crate::sim::chance::Chance;
 use crate::sim::disk::{Image, Marker};
 use crate::sim::step::Step;
 use crate::sim::violation::{Check, Violation};
 use crate::terms::Fault;
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     /// Takes one step, and lets what it sets off at once happen.
     ///
     /// # Errors
@@ -94,12 +95,15 @@ impl<S: Enrolled> World<S> {
     fn failed_edit(&mut self, node: usize, op: &StoreOp<S>) -> Result<(), Violation> {
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let before = (replica.state().summary(), replica.state().encode());
-        let edited = replica.try_edit(now, |cursor| {
-            S::perform(cursor, op)?;
-            Err::<(), _>(Refused("on purpose".into()))
-        });
-        let after = (replica.state().summary(), replica.state().encode());
+        let before = (replica.data::<S>().summary(), replica.data::<S>().encode());
+        let edited = with_editor::<S, M, _, _, _, _>(
+            |cursor| {
+                S::perform(cursor, op)?;
+                Err::<(), _>(Refused("on purpose".into()))
+            },
+            |editor| replica.apply_edit(editor, now),
+        );
+        let after = (replica.data::<S>().summary(), replica.data::<S>().encode());
         Check::Unchanged.holds(!matches!(edited, Ok(Ok(_))) && before == after, || {
             format!("an edit that failed has changed replica {node}")
         })?;
@@ -194,12 +198,12 @@ impl<S: Enrolled> World<S> {
         let down = self.nodes[whom].replica.is_none();
         let now = self.nodes[node].now(self.now);
         let Some(replica) = &mut self.nodes[node].replica else { return Ok(()) };
-        let (read, before) = (replica.state().read(), replica.received().clone());
+        let (read, before) = (replica.data::<S>().read(), replica.received().clone());
         if replica.retire(id, now).is_err() {
             return self.drain(node);
         }
         let took = replica.received().difference(&before);
-        let read_after = replica.state().read();
+        let read_after = replica.data::<S>().read();
         self.tally.retirements += 1;
         self.tally.retired_dormant += u64::from(down);
         Check::Retirement.holds(read == read_after, || {

@@ -4,6 +4,7 @@ use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
+use crate::model::Holds;
 use crate::sim::violation::Violation;
 use crate::terms::{LinkKind, Role};
 
@@ -12,7 +13,7 @@ const OFFERED: usize = 2;
 /// A home has given up a page that is gone for so long, where it gives up any.
 const VANISHED_MS: u64 = 60_000;
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn role(&self, node: usize) -> Role {
         if node + self.profile.tabs < self.nodes.len() { Role::Replica } else { Role::Tab }
     }

@@ -3,11 +3,12 @@
 use crdt_core::laws::Enrolled;
 
 use super::{Happening, World};
+use crate::model::Holds;
 use crate::sim::net::{Fate, damaged};
 use crate::sim::violation::{Check, Violation};
 use crate::terms::{FrameError, PeerId};
 
-impl<S: Enrolled> World<S> {
+impl<S: Enrolled, M: Holds<S>> World<S, M> {
     pub(super) fn fresh_peer(&mut self) -> PeerId {
         self.peers += 1;
         PeerId(self.peers)
@@ -81,10 +82,10 @@ impl<S: Enrolled> World<S> {
     ) -> Result<Option<FrameError>, Violation> {
         let mut refused = None;
         let Some(replica) = &self.nodes[node].replica else { return Ok(None) };
-        let before = (replica.state().dots_digest(), replica.received().digest());
+        let before = (replica.data::<S>().dots_digest(), replica.received().digest());
         self.input(node, |replica, now| refused = replica.handle_message(peer, frame, now).err())?;
         if let (Some(error), Some(replica)) = (&refused, &self.nodes[node].replica) {
-            let after = (replica.state().dots_digest(), replica.received().digest());
+            let after = (replica.data::<S>().dots_digest(), replica.received().digest());
             self.oracle.blind.holds(Check::Unchanged, before == after, || {
                 format!("replica {node} refused a frame ({error}) and took some of it in")
             })?;

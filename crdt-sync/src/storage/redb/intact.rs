@@ -14,6 +14,7 @@ use super::key::{Key, dot};
 use super::look::{log_entry, log_record, table};
 use super::seal::unseal;
 use super::tables::{LOG, LOG_INDEX, META, ROWS, SMALL};
+use crate::model::data_type;
 use crate::storage::{Meta, rows};
 use crate::terms::{Own, StorageFault};
 use crate::wire::{Payload, Record};
@@ -108,7 +109,9 @@ impl Intact {
 pub(crate) fn state_of<S: DotStore>(entries: &BTreeMap<Dot, Vec<u8>>) -> Result<Causal<S>, StorageFault> {
     let mut state = Causal::<S>::new();
     for (dot, row) in entries {
-        state.merge(rows::read::<S>(*dot, row, 0).map_err(|error| StorageFault::Foreign(error.to_string()))?);
+        state.merge(
+            rows::read(data_type::<S, S>(), *dot, row, 0).map_err(|error| StorageFault::Foreign(error.to_string()))?,
+        );
     }
     Ok(state)
 }

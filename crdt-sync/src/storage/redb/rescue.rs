@@ -103,7 +103,7 @@ pub(crate) fn salvaged<S: DotStore>(found: &Causal<S>, loaded: &Loaded) -> Optio
     if lacking.is_empty() {
         return None;
     }
-    let mut batch = Batch::rescued(Rows::of(&|dots| found.restrict(dots), &lacking).put, None);
+    let mut batch = Batch::rescued(Rows::of::<S>(&|dots| found.restrict(dots), &lacking).put, None);
     batch.frontier = batch.frontier.map(|new| join_frontiers((&loaded.frontier, &loaded.received), (&new, &lacking)));
     // The feed would lack these changes, so its consumers start anew.
     batch.feed = loaded.feed.keys().map(|number| (*number, None)).collect();

@@ -6,9 +6,10 @@
 //! Every record keeps fields that it does not know, so an application declares nothing. `remove` and `retire_all` leave
 //! the elements, and only those count that a commit wrote.
 
-use crdt_core::{Causal, Delta, Document, Dot, DotStore, Merge as _, ReplicaId, Value, Writer};
+use crdt_core::{Causal, Delta, Document, Dot, DotStore, ReplicaId, Value, Writer};
 
 use super::Electorate;
+use crate::model::{DeltaOps as _, Model, StateOps as _};
 use crate::terms::Voters;
 
 const FIELD: &str = Document::VOTERS;
@@ -41,14 +42,14 @@ impl Electorate {
     }
 
     /// Whether a delta has an entry in the field of the steps.
-    pub(crate) fn is_written_by<S: DotStore>(delta: &Delta<S>) -> bool {
-        let mut alone = Causal::<S>::new();
-        alone.merge(delta);
+    pub(crate) fn is_written_by<S: Model>(delta: &S::Delta) -> bool {
+        let mut alone = delta.data_type().state_with_seed(0);
+        alone.merge_borrowed(delta);
         alone.untyped().is_some_and(|fields| fields.g_set(FIELD).is_some())
     }
 
     /// Whether a delta removes a step from this state. No edit does that.
-    pub(crate) fn is_removed_by<S: DotStore>(delta: &Delta<S>, state: &Causal<S>, group: ReplicaId) -> bool {
+    pub(crate) fn is_removed_by<S: Model>(delta: &S::Delta, state: &S::State, group: ReplicaId) -> bool {
         let mut removes = false;
         if let Some(steps) = state.untyped().and_then(|fields| fields.g_set(FIELD)) {
             let is_removed = |dot: Dot| dot.replica() == group && delta.retired().contains(dot);
@@ -80,6 +81,8 @@ pub(super) fn adding(step: Vec<u8>, writer: &mut Writer) -> Delta<Document> {
 
 #[cfg(test)]
 mod tests {
+    use crdt_core::Merge as _;
+
     use super::*;
 
     #[test]

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use crdt_core::codec::{Decoder, Encoder};
-use crdt_core::{DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId};
+use crdt_core::{DecodeError, DecodeErrorKind, DotSet, ReplicaId};
 
 use super::sets::{read_frontier, read_live, write_frontier, write_live};
+use crate::model::{DataType, DeltaOps as _, Model};
 use crate::terms::{FrameError, Limits, Mode, Open, OverQuota, Plan, RefuseReason, Role, ScopeId, Voters};
 use crate::wire::announcement::{ASK_VOTERS, Announcement, VOTERS};
 use crate::wire::record::codec::{Before, read_last};
@@ -96,7 +97,7 @@ fn bounded(count: usize, limit: &'static str, allowed: usize) -> Result<usize, F
     if count > allowed { Err(FrameError::too_large(limit, allowed as u64)) } else { Ok(count) }
 }
 
-impl<S: DotStore> Message<S> {
+impl<S: Model> Message<S> {
     /// The kind of its frame.
     #[must_use]
     pub fn kind(&self) -> u8 {
@@ -302,6 +303,7 @@ impl<S: DotStore> Message<S> {
     }
 
     pub(super) fn read_body(
+        data: DataType<S>,
         kind: u8,
         scope: ScopeId,
         limits: &Limits,
@@ -319,7 +321,7 @@ impl<S: DotStore> Message<S> {
             2 => {
                 let count = bounded(from.count(5)?, "push_records_max", limits.push_records_max)?;
                 let mut before = Before::default();
-                let record = |_| Record::read(&mut before, limits, from).map(Arc::new);
+                let record = |_| Record::read(data, &mut before, limits, from).map(Arc::new);
                 Self::Push((0..count).map(record).collect::<Result<_, _>>()?)
             }
             3 => Self::Have(from.dot_set()?),
@@ -343,7 +345,7 @@ impl<S: DotStore> Message<S> {
             11 => Self::Entries {
                 repair: read_repair(from)?,
                 index: read_u32(from)?,
-                entries: Delta::read_entries_from(from)?,
+                entries: data.read_entries_from(from)?,
             },
             12 => Self::Cells { repair: read_repair(from)?, from: read_u32(from)?, cells: read_cells(limits, from)? },
             13 => Self::LiveSet { repair: read_repair(from)?, live: read_live(limits, from)? },
@@ -391,13 +393,13 @@ impl<S: DotStore> Message<S> {
             }
             ASK_VOTERS => Self::AskVoters,
             VOTERS => Self::Voters(Announcement::read(from)?),
-            ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(from)?)),
+            ASK_RIGHTS => Self::AskRights(Box::new(AskRights::read(data, from)?)),
             super::HEARD => Self::Heard(crate::terms::Opening {
                 replica: from.replica()?,
                 nonce: read_u64(from)?,
                 last: read_last(from)?,
             }),
-            kind => Self::Slot(SlotMessage::read(kind, scope, limits, from)?),
+            kind => Self::Slot(SlotMessage::read(data, kind, scope, limits, from)?),
         })
     }
 }

@@ -7,10 +7,11 @@
 //! Together the bytes are one frame as a hint link would carry it, without its check. So it brings its own ids, and the
 //! dictionary of the link stays small.
 
-use crdt_core::{DecodeError, DecodeErrorKind, DotStore};
+use crdt_core::{DecodeError, DecodeErrorKind};
 
 use super::check::{CHECK_BYTES, with_check};
 use super::{FrameReader, FrameWriter, too_long};
+use crate::model::{DataType, Model};
 use crate::terms::{FrameError, Limits, LinkKind, Open};
 use crate::wire::Message;
 
@@ -35,7 +36,7 @@ impl FrameWriter {
     }
 
     /// Like [`try_write`](Self::try_write), but in parts if need be. Returns the first frame, and those that must follow it.
-    pub(crate) fn try_write_all<S: DotStore>(
+    pub(crate) fn try_write_all<S: Model>(
         &mut self,
         message: &Message<S>,
         path_bytes_max: usize,
@@ -47,7 +48,7 @@ impl FrameWriter {
     }
 
     /// The parts of a message, without their checks. None if the peer would not take them.
-    pub(crate) fn parts<S: DotStore>(&self, message: &Message<S>, path_bytes_max: usize) -> Option<Vec<Vec<u8>>> {
+    pub(crate) fn parts<S: Model>(&self, message: &Message<S>, path_bytes_max: usize) -> Option<Vec<Vec<u8>>> {
         if !self.writes_long || !KINDS.contains(&message.kind()) {
             return None;
         }
@@ -79,7 +80,11 @@ impl FrameReader {
     }
 
     /// Takes a part. Returns the message after its last one.
-    pub(super) fn read_part<S: DotStore>(&mut self, part: &[u8]) -> Result<Option<Message<S>>, FrameError> {
+    pub(super) fn read_part<S: Model>(
+        &mut self,
+        data: DataType<S>,
+        part: &[u8],
+    ) -> Result<Option<Message<S>>, FrameError> {
         let limits = widened(&self.limits);
         let mut frame = core::mem::take(&mut self.parts);
         let [_, _, 0, more @ (0 | 1), bytes @ ..] = part else {
@@ -97,7 +102,7 @@ impl FrameReader {
             return Ok(None);
         }
         self.earlier_bytes = frame.len() - bytes.len();
-        Self::new(LinkKind::Hint, self.scope, &limits).seeded(self.seed).read_bare(&frame)
+        Self::new(LinkKind::Hint, self.scope, &limits).seeded(self.seed).read_bare(data, &frame)
     }
 }
 

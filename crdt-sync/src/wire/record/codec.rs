@@ -14,9 +14,10 @@
 //! The dots it creates stand in front, so its delta does not repeat them, and columns of dots start at the first one.
 
 use crdt_core::codec::{DecodeLimits, Decoder, Encoder, Ids, VERSION_MAX};
-use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, Delta, DotSet, DotStore, ReplicaId, Timestamp};
+use crdt_core::{COUNTER_MAX, DecodeError, DecodeErrorKind, DotSet, DotStore, ReplicaId, Timestamp};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::model::{DataType, DeltaOps as _, Model, data_type};
 use crate::terms::{FrameError, Limits, Own};
 use crate::wire::{Extension, Payload, Record};
 
@@ -44,6 +45,25 @@ impl Before {
 }
 
 impl<S: DotStore> Record<S> {
+    /// The record that has these bytes.
+    ///
+    /// # Errors
+    /// If the bytes are not a valid record within the default limits. An unsupported mandatory extension is reported as
+    /// an unknown code.
+    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        Self::decode_within(bytes, &Limits::default())
+    }
+
+    /// Decodes a record within the given limits. Pass the limits under which the record was written.
+    ///
+    /// # Errors
+    /// If the bytes are not a valid record within these limits.
+    pub fn decode_within(bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
+        Self::decode_as(data_type::<S, S>(), bytes, limits)
+    }
+}
+
+impl<S: Model> Record<S> {
     /// Encodes the record as canonical bytes, with full ids. The log stores these bytes, and the record's hash is
     /// computed from them. The record is never larger in a frame.
     #[must_use]
@@ -59,20 +79,7 @@ impl<S: DotStore> Record<S> {
         crate::wire::frame::with_version(to)
     }
 
-    /// The record that has these bytes.
-    ///
-    /// # Errors
-    /// If the bytes are not a valid record within the default limits. An unsupported mandatory extension is reported as
-    /// an unknown code.
-    pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
-        Self::decode_within(bytes, &Limits::default())
-    }
-
-    /// Decodes a record within the given limits. Pass the limits under which the record was written.
-    ///
-    /// # Errors
-    /// If the bytes are not a valid record within these limits.
-    pub fn decode_within(bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
+    pub(crate) fn decode_as(data: DataType<S>, bytes: &[u8], limits: &Limits) -> Result<Self, DecodeError> {
         let no_ids = Ids::default();
         let mut from = Decoder::new(bytes, &no_ids);
         let version = from.byte()?;
@@ -97,7 +104,7 @@ impl<S: DotStore> Record<S> {
             ..DecodeLimits::default()
         };
         let mut from = Decoder::within(bytes, start, &ids, parts);
-        let record = Self::read(&mut Before::default(), limits, &mut from).map_err(|error| match error {
+        let record = Self::read(data, &mut Before::default(), limits, &mut from).map_err(|error| match error {
             FrameError::Malformed(error) => error,
             FrameError::Extension { tag } => from.error(DecodeErrorKind::Unknown(tag as u8)),
             _ => from.error(DecodeErrorKind::TooLarge),
@@ -180,7 +187,12 @@ impl<S: DotStore> Record<S> {
         *before = Before { own: Some(self.own), ms: self.time.ms() };
     }
 
-    pub(crate) fn read(before: &mut Before, limits: &Limits, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
+    pub(crate) fn read(
+        data: DataType<S>,
+        before: &mut Before,
+        limits: &Limits,
+        from: &mut Decoder<'_>,
+    ) -> Result<Self, FrameError> {
         let start = from.position();
         let head = from.byte()?;
         if head & !KNOWN != 0 {
@@ -196,7 +208,7 @@ impl<S: DotStore> Record<S> {
             return Err(from.error(DecodeErrorKind::NotCanonical).into());
         }
         let payload = if head & RETIRE == 0 {
-            Payload::Edit(Delta::read_from(own.to_dot_set(), from)?)
+            Payload::Edit(data.read_from(own.to_dot_set(), from)?)
         } else {
             Payload::Retire { replica: from.replica()?, last: read_last(from)? }
         };

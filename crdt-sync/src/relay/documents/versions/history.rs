@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crdt_core::Retention;
+use crdt_core::{Document, Retention};
 use tokio::sync::Mutex;
 
 use super::{Saved, State, Trouble, Versions, load, now_ms, own_limits};
@@ -66,7 +66,9 @@ impl VersionHistory {
     ) -> Arc<Self> {
         let all = Arc::clone(all);
         let found = all.pause().and_then(|_| {
-            node.core.read(|replica| (replica.state().live_len() > 0).then(|| (now_ms(), replica.state().encode())))
+            node.core.read(|replica| {
+                (replica.data::<Document>().live_len() > 0).then(|| (now_ms(), replica.data::<Document>().encode()))
+            })
         });
         let store = VersionStore {
             repository: Arc::clone(repository),
@@ -139,7 +141,7 @@ impl VersionHistory {
         let changes = node.core.changes.read(|count| *count);
         if is_stored && self.all.pause().is_some() && self.activity.read(|activity| activity.may_lack(changes)) {
             let save = |store: &mut VersionStore, _memory| {
-                store.save(&store.node.core.read(|replica| replica.state().clone()), None).map(drop)
+                store.save(&store.node.core.read(|replica| replica.data::<Document>().clone()), None).map(drop)
             };
             self.report(self.on(&self.all.closing, 1, save).await);
         }
@@ -205,7 +207,7 @@ impl VersionStore {
             )
         };
         self.stored_bytes.set(self.stored_bytes.get().or_else(read));
-        let state = self.node.core.read(|replica| state_bytes(replica.state()));
+        let state = self.node.core.read(|replica| state_bytes(replica.data::<Document>()));
         let stored = self.stored_bytes.get().unwrap_or(0) + self.found.as_ref().map_or(0, |(_, bytes)| bytes.len());
         stored.saturating_mul(BYTES_PER_STORED_BYTE).saturating_add(state * BYTES_PER_STATE_BYTE)
     }
@@ -215,7 +217,7 @@ impl VersionStore {
         let core = &self.node.core;
         let (state, ticket) = core.ask(|replica, _, now| {
             replica.flush(now);
-            (replica.state().clone(), replica.shown_with())
+            (replica.data::<Document>().clone(), replica.shown_with())
         })?;
         Later::new(core.reach(ticket)).wait()?;
         Ok(state)

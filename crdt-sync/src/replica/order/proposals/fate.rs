@@ -1,15 +1,16 @@
 //! What becomes of a proposal, and who is told.
 
-use crdt_core::{Dot, DotStore};
+use crdt_core::Dot;
 
 use super::{KEPT_MAX, LATER, Origin, PATIENCE, Proposal};
+use crate::model::Model;
 use crate::replica::journal::log::Log;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
 use crate::terms::{Call, DECIDES, Now, Outcome, Own, PeerId, Steady, group_of};
 use crate::wire::{Fate, Message, Record, SlotMessage};
 
-impl<S: DotStore> Proposal<S> {
+impl<S: Model> Proposal<S> {
     pub(super) fn is_decided(&self, view: &View<'_>) -> bool {
         self.record.own.first <= view.received.last(self.record.own.replica)
     }
@@ -25,7 +26,7 @@ impl<S: DotStore> Proposal<S> {
     }
 }
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     /// A record of the group has taken effect here: it has its slot.
     pub(crate) fn note_slot(&mut self, cx: &mut Context<'_, S>, record: &Record<S>, from: Option<PeerId>) {
         self.proposals.fastest = from;
@@ -169,7 +170,7 @@ impl<S: DotStore> Order<S> {
     }
 }
 
-pub(super) fn answer<S: DotStore>(call: Call, fate: Fate, own: Own) -> Action<S> {
+pub(super) fn answer<S: Model>(call: Call, fate: Fate, own: Own) -> Action<S> {
     match fate {
         Fate::Chosen => Action::Answer(call, Outcome::Committed(own)),
         Fate::Passed => Action::Answer(call, Outcome::Passed),

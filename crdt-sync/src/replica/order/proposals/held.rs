@@ -2,16 +2,15 @@
 //!
 //! Once a voter may have such a proposal, those edits must keep their dots. So it waits until a peer has said what it has.
 
-use crdt_core::DotStore;
-
 use super::{Origin, Proposal};
+use crate::model::Model;
 use crate::replica::order::{Action, Context, Order};
 use crate::terms::{Now, Steady};
 use crate::wire::{Fate, Record};
 
 const HELD: Steady = Steady(u64::MAX);
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     /// The only voter has nobody to wait for. A sequencer is read before it is written to.
     pub(super) fn hold_new_proposal(&mut self, cx: &mut Context<'_, S>) {
         let is_alone = cx.view.votes() && cx.view.majority() == 1;

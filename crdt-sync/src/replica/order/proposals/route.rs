@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotStore;
-
 use super::{HOPS_MAX, Origin, Proposal, WITHIN_MAX};
+use crate::model::Model;
 use crate::replica::links::peer::Rank;
 use crate::replica::order::{Action, Context, Order};
 use crate::replica::view::View;
@@ -12,7 +11,7 @@ use crate::strong::Electorate;
 use crate::terms::{DECIDES, LinkKind, Now, PeerId};
 use crate::wire::{Message, Payload, Record, SlotMessage};
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     /// Whether this voter is to put a proposal to the others, or whoever leads.
     fn is_led_here(proposal: &Proposal<S>, leader: Option<PeerId>) -> bool {
         let came_from_there = matches!(proposal.origin, Origin::Peer(link, _) if leader == Some(link));
@@ -30,7 +29,7 @@ impl<S: DotStore> Order<S> {
     }
 
     fn fits_slot(view: &View<'_>, record: &Record<S>) -> bool {
-        let begins_group = || matches!(&record.payload, Payload::Edit(delta) if Electorate::is_written_by(delta));
+        let begins_group = || matches!(&record.payload, Payload::Edit(delta) if Electorate::is_written_by::<S>(delta));
         record.own.replica == view.voting.group() && (!view.awaits_first_commit() || begins_group())
     }
 

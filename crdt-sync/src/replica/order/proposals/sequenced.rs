@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use crdt_core::DotStore;
-
 use super::Origin;
+use crate::model::Model;
 use crate::replica::order::{Context, Order};
 use crate::replica::view::View;
 use crate::wire::{Entry, Fate, Record};
 
-impl<S: DotStore> Order<S> {
+impl<S: Model> Order<S> {
     pub(crate) fn has_proposals(&self) -> bool {
         !self.proposals.waiting.is_empty()
     }

@@ -1,0 +1,93 @@
+//! The calls by which a node reaches its replica.
+
+use std::cell::Cell;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+
+use crdt_core::Timestamp;
+
+use super::Driver;
+use super::any::AnyReplica;
+use super::calls::Calls;
+use super::link::Outgoing;
+use crate::terms::{EditError, NodeError, Now, PeerId};
+use crate::wire::ParcelError;
+
+impl Driver {
+    /// Makes a link, and has `up` report it to the replica.
+    pub(crate) fn link_up_by(&self, up: fn(&mut AnyReplica, PeerId, Now)) -> Option<(PeerId, Outgoing)> {
+        self.input(|machine, now| self.add_link(machine).inspect(|(peer, _)| up(&mut machine.replica, *peer, now)))
+    }
+
+    /// An edit. The caller sets `returned` once the application's closure has returned. If that closure panics, the replica has
+    /// undone what it did, and the panic goes on. A panic after it is a fault of this library, and may leave the state half-way:
+    /// then nothing more is shown or stored.
+    pub(crate) fn edit<R>(
+        &self,
+        returned: &Cell<bool>,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, EditError>,
+    ) -> Result<R, NodeError> {
+        let outcome = self.input(|machine, now| {
+            if self.was_closed() {
+                return Ok(Err(NodeError::Closed));
+            }
+            // Whoever tries again after an error would else make the same edit many times.
+            if self.durable.read(|durable| durable.is_stalled) {
+                return Ok(Err(NodeError::Refused(EditError::Busy)));
+            }
+            let edit = || f(&mut machine.replica, now).map_err(NodeError::Refused);
+            let outcome = catch_unwind(AssertUnwindSafe(edit));
+            if outcome.is_err() && returned.get() {
+                self.fail(machine, "an edit panicked".to_owned());
+            }
+            self.changes.update(|count| *count += 1);
+            outcome
+        });
+        outcome.unwrap_or_else(|panic| resume_unwind(panic))
+    }
+
+    /// A change that runs no closure of the application.
+    pub(crate) fn change<R>(
+        &self,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, EditError>,
+    ) -> Result<R, NodeError> {
+        self.edit(&Cell::new(false), f)
+    }
+
+    /// A parcel made or taken in.
+    pub(crate) fn carry<R>(
+        &self,
+        f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, ParcelError>,
+    ) -> Result<Result<R, NodeError>, ParcelError> {
+        self.input(
+            |machine, now| {
+                if self.was_closed() { Ok(Err(NodeError::Closed)) } else { f(&mut machine.replica, now).map(Ok) }
+            },
+        )
+    }
+
+    /// Puts questions to the replica. Their answers come to whoever expects them.
+    pub(crate) fn ask<R>(&self, f: impl FnOnce(&mut AnyReplica, &mut Calls, Now) -> R) -> Result<R, NodeError> {
+        self.input(|machine, now| {
+            self.check_open()?;
+            Ok(f(&mut machine.replica, &mut machine.calls, now))
+        })
+    }
+
+    /// Looks at the replica. A closure that panics here has changed nothing.
+    pub(crate) fn read<R>(&self, f: impl FnOnce(&AnyReplica) -> R) -> R {
+        f(&self.lock().replica)
+    }
+
+    /// A timestamp above all that this node has issued or followed.
+    pub(crate) fn stamp(&self) -> Timestamp {
+        self.input(|machine, now| machine.replica.stamp(now))
+    }
+
+    pub(crate) fn with_replica<R>(&self, f: impl FnOnce(&mut AnyReplica, Now) -> R) -> R {
+        self.input(|machine, now| f(&mut machine.replica, now))
+    }
+
+    pub(crate) fn take_former_id(&self) {
+        self.input(|machine, now| machine.replica.take_former_id(now));
+    }
+}

@@ -1,0 +1,199 @@
+//! The operations of the protocol on states.
+
+use core::any::Any;
+
+use crdt_core::{
+    BoundedCounter, Causal, Change, Checkpoint, Conflict, ConflictWatch, Delta, Document, Dot, DotSet, DotStore,
+    EditError, Merge as _, Moves, Outline, Path, ReplicaId, Writer,
+};
+
+use super::delta::fits;
+use super::{Constructors, Holds, Model, data_type};
+
+/// Names the model of a state, as [`DeltaOf`](super::DeltaOf) does for a delta.
+pub trait StateOf {
+    /// The model whose [`State`](Model::State) this is.
+    type Model;
+}
+
+impl<S: DotStore> StateOf for Causal<S> {
+    type Model = S;
+}
+
+/// The methods of [`Causal`] that the protocol calls. Those without a comment keep their name and meaning.
+pub trait StateOps<M: Model>: Any {
+    fn data_type(&self) -> &'static dyn Constructors<M>;
+    fn seen(&self) -> &DotSet;
+    fn live(&self) -> DotSet;
+    fn live_len(&self) -> usize;
+    fn live_runs_len(&self) -> usize;
+    fn live_within(&self, dots: &DotSet) -> DotSet;
+    fn live_outside(&self, dots: &DotSet) -> DotSet;
+    fn dots_digest(&self) -> u64;
+    fn content_digest(&self) -> u128;
+    fn encode(&self) -> Vec<u8>;
+    fn untyped(&self) -> Option<&Document>;
+    fn restrict(&self, dots: &DotSet) -> M::Delta;
+    fn moves_of(&self, delta: &M::Delta) -> Moves;
+    fn equivocations(&self, delta: &M::Delta) -> Vec<Dot>;
+    fn places_of(&self, delta: &M::Delta) -> Vec<Path>;
+    /// Merges a delta, and may take over its entries without a copy.
+    fn merge_owned(&mut self, delta: M::Delta) -> bool;
+    /// Merges a delta.
+    fn merge_borrowed(&mut self, delta: &M::Delta) -> bool;
+    fn merge_reporting(&mut self, delta: &M::Delta, outline: Outline) -> (Vec<Change>, Vec<Path>);
+    fn mark(&mut self, writer: &mut Writer) -> Dot;
+    fn forget_removed(&mut self);
+    /// Calls [`Checkpoint::new`].
+    fn checkpoint(&self, writer: &Writer) -> Box<M::Checkpoint>;
+    fn rights_counter(&self, entry: &M::Delta) -> Option<&BoundedCounter>;
+    fn grant_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &M::Delta,
+        to: ReplicaId,
+        amount: u64,
+        bytes_max: usize,
+    ) -> Result<M::Delta, EditError>;
+    fn inherit_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &M::Delta,
+        is_own: &dyn Fn(ReplicaId) -> bool,
+        bytes_max: usize,
+    ) -> Result<M::Delta, EditError>;
+    /// Calls [`ConflictWatch::look`].
+    fn find_conflicts(&self, watch: &mut ConflictWatch) -> Vec<Conflict>;
+    /// Keeps what the merge of this delta will remove, for [`conflicts_after`](Self::conflicts_after).
+    fn conflicts_before(&self, delta: &M::Delta) -> Box<dyn Any>;
+    /// Returns the conflicts that the merge has caused.
+    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any) -> Vec<Conflict>;
+}
+
+impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
+    fn data_type(&self) -> &'static dyn Constructors<M> {
+        data_type::<S, M>()
+    }
+
+    fn seen(&self) -> &DotSet {
+        self.seen()
+    }
+
+    fn live(&self) -> DotSet {
+        self.live()
+    }
+
+    fn live_len(&self) -> usize {
+        self.live_len()
+    }
+
+    fn live_runs_len(&self) -> usize {
+        self.live_runs_len()
+    }
+
+    fn live_within(&self, dots: &DotSet) -> DotSet {
+        self.live_within(dots)
+    }
+
+    fn live_outside(&self, dots: &DotSet) -> DotSet {
+        self.live_outside(dots)
+    }
+
+    fn dots_digest(&self) -> u64 {
+        self.dots_digest()
+    }
+
+    fn content_digest(&self) -> u128 {
+        self.content_digest()
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        self.encode()
+    }
+
+    fn untyped(&self) -> Option<&Document> {
+        S::untyped(self)
+    }
+
+    fn restrict(&self, dots: &DotSet) -> M::Delta {
+        M::from_delta(self.restrict(dots))
+    }
+
+    fn moves_of(&self, delta: &M::Delta) -> Moves {
+        self.moves_of(M::as_delta(delta))
+    }
+
+    fn equivocations(&self, delta: &M::Delta) -> Vec<Dot> {
+        self.equivocations(M::as_delta(delta))
+    }
+
+    fn places_of(&self, delta: &M::Delta) -> Vec<Path> {
+        self.places_of(M::as_delta(delta))
+    }
+
+    fn merge_owned(&mut self, delta: M::Delta) -> bool {
+        self.merge(M::into_delta(delta))
+    }
+
+    fn merge_borrowed(&mut self, delta: &M::Delta) -> bool {
+        self.merge(M::as_delta(delta))
+    }
+
+    fn merge_reporting(&mut self, delta: &M::Delta, outline: Outline) -> (Vec<Change>, Vec<Path>) {
+        self.merge_reporting(M::as_delta(delta), outline)
+    }
+
+    fn mark(&mut self, writer: &mut Writer) -> Dot {
+        self.mark(writer)
+    }
+
+    fn forget_removed(&mut self) {
+        self.forget_removed();
+    }
+
+    fn checkpoint(&self, writer: &Writer) -> Box<M::Checkpoint> {
+        M::from_checkpoint(Checkpoint::new(self, writer))
+    }
+
+    fn rights_counter(&self, entry: &M::Delta) -> Option<&BoundedCounter> {
+        self.rights_counter(M::as_delta(entry))
+    }
+
+    fn grant_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &M::Delta,
+        to: ReplicaId,
+        amount: u64,
+        bytes_max: usize,
+    ) -> Result<M::Delta, EditError> {
+        self.grant_rights(writer, M::as_delta(entry), to, amount, |delta| check_size(delta, bytes_max))
+            .map(M::from_delta)
+    }
+
+    fn inherit_rights(
+        &mut self,
+        writer: &mut Writer,
+        entry: &M::Delta,
+        is_own: &dyn Fn(ReplicaId) -> bool,
+        bytes_max: usize,
+    ) -> Result<M::Delta, EditError> {
+        self.inherit_rights(writer, M::as_delta(entry), is_own, |delta| check_size(delta, bytes_max)).map(M::from_delta)
+    }
+
+    fn find_conflicts(&self, watch: &mut ConflictWatch) -> Vec<Conflict> {
+        watch.look(self)
+    }
+
+    fn conflicts_before(&self, delta: &M::Delta) -> Box<dyn Any> {
+        Box::new(ConflictWatch::before(self, M::as_delta(delta)))
+    }
+
+    fn conflicts_after(&self, watch: &mut ConflictWatch, before: &dyn Any) -> Vec<Conflict> {
+        watch.after(self, before.downcast_ref().expect("the same state has made it"))
+    }
+}
+
+fn check_size<S: DotStore>(delta: &Delta<S>, bytes_max: usize) -> Result<(), EditError> {
+    if fits(delta, bytes_max) { Ok(()) } else { Err(EditError::TooLarge) }
+}
