@@ -3,10 +3,12 @@
 //! * The programs of the READMEs and their guides, and `new_user/product_surface.rs`, compile without a warning and run to their end.
 //!   Each `rust` block that is not marked `ignore` is a program. The one that takes arguments runs as two processes.
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
+//! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
 //! * The programs compile with only the dependencies and features that their README names.
 //!
-//! The first two use the libraries that were built for the tests.
+//! The first three use the libraries that were built for the tests.
 
+mod compiled_once;
 mod markdown;
 mod misuse;
 mod two_processes;
@@ -20,6 +22,7 @@ use crate::run::{self, Failure};
 use crate::steps::{Checked, Verdict};
 
 const PRODUCT_SURFACE: &str = "xtask/new_user/product_surface.rs";
+const EVERY_NODE_CALL: &str = "xtask/new_user/every_node_call.rs";
 const MISUSE: &str = "xtask/new_user/misuse";
 
 /// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
@@ -85,6 +88,16 @@ pub(crate) fn misuse() -> Checked {
     Ok(Verdict::Covered(format!("{} programs", files.len())))
 }
 
+/// A build without optimisation takes generic code from its libraries, so only an optimised one shows what is compiled again.
+pub(crate) fn compiled_once() -> Checked {
+    let file = scratch("compiled-once")?.join("main.ll");
+    let options =
+        ["-Dwarnings", "-Copt-level=3", "-Cno-prepopulate-passes", "-Ccodegen-units=1", "--emit=llvm-ir", "-o"];
+    run::run(rustc(&libraries()?).arg(EVERY_NODE_CALL).args(options).arg(&file))?;
+    let lines = compiled_once::judge(&run::read(&file)?).map_err(Failure::new)?;
+    Ok(Verdict::Covered(format!("{lines} lines of LLVM IR")))
+}
+
 /// Checks each project as a crate of its own, without the features that the workspace switches on.
 pub(crate) fn dependencies() -> Checked {
     for Project { dependencies, programs } in projects()? {
@@ -106,7 +119,11 @@ pub(crate) fn dependencies() -> Checked {
 
 /// The programs that no page holds.
 pub(crate) fn files() -> Result<Vec<PathBuf>, Failure> {
-    Ok([rust_files(&run::root().join(MISUSE))?, vec![run::root().join(PRODUCT_SURFACE)]].concat())
+    Ok([
+        rust_files(&run::root().join(MISUSE))?,
+        [PRODUCT_SURFACE, EVERY_NODE_CALL].map(|file| run::root().join(file)).to_vec(),
+    ]
+    .concat())
 }
 
 fn projects() -> Result<[Project; 3], Failure> {
