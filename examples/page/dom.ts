@@ -37,7 +37,7 @@ export function write(element: HTMLElement, text: string): void {
  * Before an element goes, or what is in it: a focus in there moves to what it is part of, or it would be back at the top of
  * the page.
  */
-export function leave(element: HTMLElement): void {
+function leave(element: HTMLElement): void {
   if (element.contains(document.activeElement)) element.parentElement?.closest<HTMLElement>("[tabindex]")?.focus({ preventScroll: true });
 }
 
@@ -81,12 +81,14 @@ export function perFrame(draw: () => void): () => void {
   };
 }
 
-/** Tells that something was done in this tab, by whoever: the guide waits for it. */
-export function did(what: string): void {
-  document.dispatchEvent(new CustomEvent("did", { detail: what }));
+/** The switch "Online" at the top of the page. Each scene with links of its own follows it. */
+export const isOnline = () => document.documentElement.dataset.offline !== "true";
+
+export function setOnline(on: boolean): void {
+  document.documentElement.dataset.offline = String(!on);
+  document.dispatchEvent(new Event("switch"));
 }
 
-/** Calls a function with all that is done in this tab. */
-export function onDid(listener: (what: string) => void): void {
-  document.addEventListener("did", (event) => listener((event as CustomEvent<string>).detail));
+export function onSwitch(listener: () => void): void {
+  document.addEventListener("switch", listener);
 }

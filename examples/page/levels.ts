@@ -2,16 +2,18 @@
 import { type Answer, CrdtError, type Level } from "crdt-wasm";
 
 import { byId, el, write } from "./dom.ts";
-import { PRODUCTS, type Stall } from "./market.ts";
+import type { Stall } from "./market.ts";
+import { act } from "./tab.ts";
 import { bytes, levels as texts } from "./texts.ts";
 
 const LEVELS = ["eventual", "bounded", "quorum", "committed"] as const;
 const OLDEST_MS = 5_000;
 const WITHIN_MS = 1_000;
 
-/** Reads at each level whenever somebody wants to look. */
-export function levels(stall: Stall): void {
-  const likes = () => PRODUCTS.reduce((sum, name) => sum + Number(stall.root[name].likes.value), 0);
+/** Reads at each level whenever somebody wants to look. Returns the function that draws the likes. */
+export function levels(stall: Stall): () => void {
+  const likes = () => Number(stall.root.likes.value);
+  byId("like").addEventListener("click", () => act(stall, () => stall.root.likes.increment()));
   const rows = LEVELS.map((level) => {
     const [saw, age, cost] = [el("td"), el("td"), el("td")];
     byId("levels").append(el("tr", { "data-level": level }, el("th", { scope: "row" }, texts.names[level]), saw, age, cost));
@@ -31,6 +33,7 @@ export function levels(stall: Stall): void {
     }
     look.disabled = false;
   });
+  return () => write(byId("likes"), String(likes()));
 }
 
 /** The answer at this level, or the best that there was in time. */

@@ -3,8 +3,8 @@ import { connect, type Link } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
 import { type Account, ACCOUNTS, Bank, type End, type Voters } from "./bank.ts";
-import { byId, el, keep, onDid, write } from "./dom.ts";
-import { money, names, reads, order as texts } from "./texts.ts";
+import { byId, el, isOnline, keep, onSwitch, write } from "./dom.ts";
+import { money, nobody, reads, order as texts } from "./texts.ts";
 
 const CLAIMS_MAX = 4;
 
@@ -16,16 +16,14 @@ export function order(voters: Voters): void {
   let link: Link | undefined;
   const followSwitch = () => {
     link?.close();
-    link = document.documentElement.dataset.offline === "true" ? undefined : connect(bank.doc, webSocket(voters.relay));
+    link = isOnline() ? connect(bank.doc, webSocket(voters.relay)) : undefined;
   };
   followSwitch();
-  onDid((what) => {
-    if (what === "online" || what === "offline") followSwitch();
-  });
+  onSwitch(followSwitch);
 
   const obey = (press: Press) => {
     if ("from" in press) return tell("transfer-said", (unknown) => bank.transfer(press.from, unknown), texts.paid(press.from), () => texts.tooLittle(press.from));
-    const [{ name }, me] = [press, byId<HTMLInputElement>("name").value.trim() || names.nobody];
+    const [{ name }, me] = [press, byId<HTMLInputElement>("name").value.trim() || nobody];
     return tell("claim-said", (unknown) => bank.claim(name, me, unknown), texts.yours(name), () => texts.taken(name, bank.ownerOf(name)));
   };
   // Nobody can click in two tabs within one round trip.

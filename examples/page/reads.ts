@@ -3,7 +3,7 @@ import { CrdtError } from "crdt-wasm";
 
 import { watchLikes } from "./age.ts";
 import { look, order, type Sight } from "./customer.ts";
-import { byId, el, onDid, write } from "./dom.ts";
+import { byId, el, onSwitch, write } from "./dom.ts";
 import { reads as texts } from "./texts.ts";
 import { type Pair, Visit } from "./visit.ts";
 
@@ -56,9 +56,7 @@ export function reads(pair: Pair): void {
   both.addEventListener("click", () => run(() => visit.inStep(), () => order(visit, carries()), move));
   onlyMove.addEventListener("click", () => run(move));
   like.addEventListener("click", () => busy || visit.doc.root.likes.increment());
-  onDid((what) => {
-    if (what === "online" || what === "offline") visit.followSwitch();
-  });
+  onSwitch(() => visit.followSwitch());
   void run(arrive);
 }
 

@@ -1,4 +1,4 @@
-// One scene at a time. The address says which: `#/cart`. An element with `data-in` is shown only in the scenes that it lists.
+// One scene at a time. The address says which: `#/seats`. An element with `data-in` is shown only in the scenes that it lists.
 import { byId, el, write } from "./dom.ts";
 import { scenes as texts } from "./texts.ts";
 
@@ -33,23 +33,10 @@ export function focusScene(): void {
   byId("scene-title").focus();
 }
 
-/** Shows a scene without a new entry in the history, and leaves the focus alone. */
-export function replaceScene(name: string): void {
-  history.replaceState(null, "", `#/${name}`);
-  draw();
-}
-
 /** Runs a function once, when one of these scenes is first shown. */
 export function startIn(names: readonly string[], start: () => void): void {
   waiting.set(start, names);
   draw();
-}
-
-/** Shows an element only in these scenes. */
-export function onlyIn(names: readonly string[], element: HTMLElement): HTMLElement {
-  element.dataset.in = names.join(" ");
-  showOrHide(element);
-  return element;
 }
 
 function showOrHide(element: HTMLElement): void {

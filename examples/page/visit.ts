@@ -2,6 +2,8 @@
 import { connect, createDoc, type Link, t } from "crdt-wasm";
 import { webSocket } from "crdt-wasm/connect";
 
+import { isOnline } from "./dom.ts";
+
 /** Two relays that are peers, and the voters of one document. */
 export interface Pair {
   readonly relays: readonly [string, string];
@@ -35,7 +37,7 @@ export class Visit {
   /** The switch at the top of the page cuts this link, too. */
   followSwitch(): void {
     this.#link?.close();
-    this.#link = document.documentElement.dataset.offline === "true" ? undefined : connect(this.doc, webSocket(this.#relay));
+    this.#link = isOnline() ? connect(this.doc, webSocket(this.#relay)) : undefined;
   }
 
   /** Resolves when the copy has what the relay has, and the relay has stored all edits of the copy. */

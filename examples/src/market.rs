@@ -6,22 +6,18 @@
 //!      ╲       ╱   WebSocket       ║          ║        the same bytes
 //!       ╚═════╩══════════► relay ◄═╩══════════╝
 //! ```
-//! [`goods`] is the data, the same as `examples/page/market.ts` declares. [`hand`] edits it now and then, [`terminal`] when it
-//! is told to, and [`site`] serves the page. A [`pair`] of further relays, with a slow [`cable`] between them, shows
+//! [`goods`] is the data, the same as `examples/page/market.ts` declares. [`terminal`] edits it when it is told to,
+//! and [`site`] serves the page. A [`pair`] of further relays, with a slow [`cable`] between them, shows
 //! sessions and bounded age. The [`bank`] has three more, each a [`voter`] in a process of its own, and shows commits.
-//! [`workspace`] puts the team workspace in front of all that.
 
 pub mod bank;
 pub mod cable;
 pub mod goods;
-pub mod hand;
 pub mod pair;
 #[cfg(feature = "nats")]
 pub mod plug;
 mod policies;
 pub mod site;
-pub mod sum;
 mod switches;
 pub mod terminal;
 pub mod voter;
-pub mod workspace;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { card, flip, open, openAt, picture, tidy, until, visit } from "./stall.mjs";
+import { flip, open, openAt, picture, press, tidy, until, visit } from "./stall.mjs";
 
 let stall;
 let site;
@@ -25,7 +25,7 @@ test("each level says what it saw, and no level claims what it can't know withou
   // Only the relay of the demo itself lets Warehouse and Kiosk vote.
   site = await openAt("127.0.0.1");
   const [page, other] = [await stall.tab(stall.browser, site.url), await stall.tab(stall.browser, site.url)];
-  await card(page, "bread").getByRole("button", { name: "Like bread" }).click();
+  await press(page, "Add a like");
   // Each level has a second to confirm its read. On a busy machine, any of them may miss that.
   const linked = await until(() => look(page), (levels) => Object.values(levels).every(([saw]) => /^\d+ likes?$/.test(saw)));
   for (const [level, [saw, age]] of Object.entries(linked)) {
@@ -35,7 +35,7 @@ test("each level says what it saw, and no level claims what it can't know withou
   await picture(page, "levels", 1280);
 
   await flip(page);
-  await card(other, "bread").getByRole("button", { name: "Like bread" }).click();
+  await press(other, "Add a like");
   const cut = await look(page);
   assert.equal(cut.eventual[0], linked.eventual[0], "what others have written since is not here");
   for (const level of ["quorum", "committed"]) assert.match(cut[level][0], /^not confirmed: \d+ likes?$/, level);

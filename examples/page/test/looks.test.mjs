@@ -1,9 +1,9 @@
-// How the page looks and is used: sizes, contrast, keyboard, motion, screen readers; and what it says of costs.
+// How the page looks and is used: sizes, contrast, keyboard and screen readers.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, card, drawn, figure, flip, note, open, picture, setPrice, shown, tidy, until, visit } from "./stall.mjs";
+import { figure, open, picture, tidy, until, visit } from "./stall.mjs";
 
 const AXE = readFileSync(new URL("../node_modules/axe-core/axe.min.js", import.meta.url), "utf8");
 
@@ -13,29 +13,6 @@ before(async () => {
 });
 after(() => stall?.stop());
 afterEach(() => tidy(stall));
-
-/** A page with most of what it can show: conflicts of prices and of notes, news, others, and something in the cart. */
-async function busy() {
-  const [page, other] = [await stall.tab(), await stall.tab()];
-  for (const tab of [page, other]) await visit(tab, "cart");
-  await card(page, "bread").getByRole("button", { name: "Put in cart: bread" }).click();
-  await note(other, "bread", "in slices");
-  await until(() => page.getByLabel("Note on bread").inputValue(), (text) => text === "in slices");
-  await flip(page);
-  await note(page, "bread", "in one piece, and without the paper around it");
-  await note(other, "bread", "in slices for toast");
-  for (const tab of [page, other]) await visit(tab, "offline");
-  await setPrice(page, "bread", "9.20");
-  await setPrice(other, "bread", "9.60");
-  await flip(page);
-  await card(page, "bread").getByText("Written at the same time").waitFor();
-  await page.locator("#cart .conflict").getByText("Written at the same time").waitFor({ state: "attached" });
-  await other.bringToFront();
-  await card(other, "bread").hover();
-  await card(page, "bread").locator(".lookers li").waitFor();
-  await page.bringToFront();
-  return page;
-}
 
 /** What axe finds that hinders people. */
 async function findings(page) {
@@ -58,7 +35,7 @@ async function assertFits(page, where) {
 }
 
 test("each scene fits every screen, and axe finds nothing serious on a desk by day and on a phone by night", async () => {
-  const page = await busy();
+  const page = await stall.tab();
   await page.evaluate(AXE);
   const scenes = await page.locator("#menu a").evaluateAll((all) => all.map(({ hash }) => hash.slice(2)));
   for (const [width, colorScheme] of [[320], [768], [1920], [360, "dark"], [1280, "light"]]) {
@@ -74,9 +51,6 @@ test("each scene fits every screen, and axe finds nothing serious on a desk by d
       await visit(page, scene);
       await inspect(scene);
     }
-    await page.getByRole("button", { name: "Guided minute" }).click();
-    await inspect("guided");
-    await page.keyboard.press("Escape");
   }
   // A check that finds nothing has to be able to find something.
   await page.evaluate(() => {
@@ -88,38 +62,10 @@ test("each scene fits every screen, and axe finds nothing serious on a desk by d
   assert.match(found, /label/);
 });
 
-test("it is used by keyboard, says politely what came from others, and holds still for who wants that", async () => {
+test("it is used by keyboard, and says politely what happened", async () => {
   const page = await stall.tab();
-  await stall.native.say("online");
-  const { likes } = await shown(page, "bread");
-  await card(page, "bread").getByRole("button", { name: "Like bread" }).focus();
+  await page.getByRole("button", { name: "Add a seat" }).focus();
   await page.keyboard.press("Space");
-  await until(() => shown(page, "bread"), (bread) => bread.likes === likes + 1);
-  // An animation lasts for a second, so a test that looks for it may come too late.
-  await page.evaluate(() => addEventListener("animationstart", () => (globalThis.hasMoved = true)));
-  await stall.native.say("stock bread 1");
-  await until(() => page.locator("#said[aria-live=polite]").innerText(), (text) => text.includes("1 more in stock"));
-
-  const moving = () => page.evaluate(() => [...document.querySelectorAll("*")].filter((element) => getComputedStyle(element).animationName !== "none").length);
-  await page.waitForFunction(() => globalThis.hasMoved);
-  await page.emulateMedia({ reducedMotion: "reduce" });
-  await stall.native.say("stock bread 1");
-  await until(() => page.locator("#news").innerText(), (text) => text.match(/1 more in stock/g)?.length > 1);
-  assert.equal(await moving(), 0);
-});
-
-test("it says what an edit cost, and what the whole state would have", async () => {
-  const page = await stall.tab();
-  await visit(page, "sync");
-  await until(() => page.locator("#facts").textContent(), (text) => /State[0-9a-f]{16}/.test(text));
-  await card(page, "bread").getByRole("button", { name: "Like bread" }).click();
-  const inBytes = (text) => (text.endsWith("kB") ? 1_000 * Number.parseFloat(text) : Number.parseInt(text, 10));
-  const cost = inBytes(await until(() => figure(page, "Last edit online"), (text) => /B$/.test(text)));
-  const whole = await until(async () => inBytes(await figure(page, "Whole state")), (size) => size > 0);
-  assert.ok(cost > 20 && cost < 1_000, `${cost} bytes for one like`);
-  assert.ok(Math.abs(whole - (await bytes(page)).length / 2) <= 100, `${whole} bytes for all`);
-  const sent = inBytes(await figure(page, "Sent"));
-  await card(page, "bread").getByRole("button", { name: "Like bread" }).click();
-  await until(async () => inBytes(await figure(page, "Sent")), (now) => now > sent);
-  await drawn(async () => assert.ok(inBytes(await figure(page, "Received")) > 0));
+  await until(() => figure(page, "Seats left"), (count) => count === "1");
+  await page.getByRole("status").getByText("Seat added").waitFor();
 });

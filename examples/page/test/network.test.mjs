@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { networkInterfaces } from "node:os";
 import { after, afterEach, before, test } from "node:test";
 
-import { card, open, openAt, synced, tidy, until, visit } from "./stall.mjs";
+import { figure, open, openAt, press, synced, tidy, until, visit } from "./stall.mjs";
 
 const address = Object.values(networkInterfaces()).flat().find(({ family, internal }) => family === "IPv4" && !internal)?.address;
 
@@ -31,10 +31,8 @@ test("under an address of the network tabs get an id lent, and two browsers are 
   assert.equal(await one.evaluate(() => isSecureContext), false);
   await one.locator("#note").getByText("not a secure one").waitFor();
   await until(() => one.evaluate(() => globalThis.stall.status.snapshot().identity), (identity) => identity === "home");
-  const stock = (page) => page.evaluate(() => globalThis.stall.root.bread.stock.value);
-  const before = await stock(one);
-  await card(one, "bread").getByRole("button", { name: "One bread more" }).click();
-  await until(() => stock(apart), (count) => count === before + 1);
+  await press(one, "Add a seat");
+  await until(() => figure(apart, "Seats left"), (count) => count === "1");
 
   // The two relays of "What do you see?" are there, too.
   await visit(one, "reads");

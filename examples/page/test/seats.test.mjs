@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 
-import { bytes, drawn, equal, figure, flip, open, picture, tidy, until } from "./stall.mjs";
+import { bytes, drawn, equal, figure, flip, open, picture, press, tidy, until } from "./stall.mjs";
 
 let stall;
 before(async () => {
@@ -11,7 +11,6 @@ before(async () => {
 after(() => stall?.stop());
 afterEach(() => tidy(stall));
 
-const press = (page, name) => page.getByRole("button", { name, exact: true }).click();
 const said = (page) => page.locator("#seats-said").innerText();
 const left = (page) => figure(page, "Seats left");
 
@@ -42,9 +41,10 @@ test("the last seat is sold once, though two tabs try while they are apart", asy
 
 test("a right is handed over, and with it the seat", async () => {
   const [one, two] = [await stall.tab(), await stall.tab(await stall.launch())];
-  const name = await two.getByLabel("Name").inputValue();
+  await two.getByLabel("Name").fill("Dora");
+  await two.getByLabel("Name").press("Tab");
   await press(one, "Add a seat");
-  await one.getByLabel("Who gets the right").selectOption({ label: name });
+  await one.getByLabel("Who gets the right").selectOption({ label: "Dora" });
   await press(one, "Hand one over");
   await drawn(async () => assert.match(await said(one), /may sell one seat more/));
   await until(() => figure(two, "Rights here"), (count) => count === "1");
@@ -55,4 +55,14 @@ test("a right is handed over, and with it the seat", async () => {
   await press(two, "Sell a seat");
   await drawn(async () => assert.equal(await said(two), "Sold. 0 seats left."));
   await until(() => left(one), (count) => count === "0");
+});
+
+test("a name that is markup is shown as the text it is, and a presence without a name is left out", async () => {
+  const [one, two] = [await stall.tab(), await stall.tab()];
+  const options = () => one.locator("#seats-to option").allTextContents();
+  await two.evaluate(() => {
+    for (const odd of [7, { name: 3 }, { name: "<img src=x onerror=1>" }]) globalThis.openPresence(globalThis.stall).set(odd);
+  });
+  const names = await until(options, (all) => all.includes("<img src=x onerror=1>"));
+  assert.ok(!names.includes("3") && !names.includes(""), names.join());
 });

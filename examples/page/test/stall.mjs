@@ -4,10 +4,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+
+import { freePort } from "../../../crdt-wasm/npm/test/ports.mjs";
 
 // The package's own tools.
 const { chromium } = createRequire(new URL("../../../crdt-wasm/npm/package.json", import.meta.url))("playwright-core");
@@ -41,19 +42,11 @@ function start(program, ...args) {
   };
 }
 
-async function freePort() {
-  const server = createServer();
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
-
 /** A relay that can be killed and started again, on one address. */
 async function startRelay(folder) {
   const address = `127.0.0.1:${await freePort()}`;
   const config = join(folder, "relay.toml");
-  writeFileSync(config, `address = "${address}"\ndata = "relay"\nothers = true\n`);
+  writeFileSync(config, `address = "${address}"\ndata = "relay"\nothers = true\n[log]\nlevel = "warn"\n`);
   let program;
   const relay = {
     address,
@@ -101,7 +94,7 @@ export async function openAt(address) {
 }
 
 /** All of it. New tabs show this scene. `stop` ends what was started, in any case. */
-export async function open(scene = "offline") {
+export async function open(scene = "seats") {
   const folder = mkdtempSync(join(tmpdir(), "crdt-page-"));
   const relay = await startRelay(folder);
   const server = start(MARKET, "serve", PAGE, join(folder, "data"), "--relay", relay.address, "--quiet");
@@ -131,8 +124,6 @@ export async function open(scene = "offline") {
     browsers: profiles,
     errors,
     launch,
-    /** One more replica in Rust. */
-    another: () => startNative(relay.address, document),
     /** A new tab that has caught up. */
     async tab(of = browser, site = url) {
       const page = await of.newPage();
@@ -165,18 +156,7 @@ export async function visit(page, scene) {
 /** Cuts the links of a tab, or makes them again. */
 export const flip = (page) => page.getByRole("switch", { name: "Online" }).click();
 
-export const setPrice = async (page, product, text) => {
-  const field = card(page, product).getByLabel("Price", { exact: true });
-  await field.fill(text);
-  await field.press("Enter");
-};
-
-/** Writes a note on a line of the cart. */
-export const note = async (page, product, text) => {
-  const field = page.getByLabel(`Note on ${product}`, { exact: true });
-  await field.fill(text);
-  await field.press("Enter");
-};
+export const press = (page, name) => page.getByRole("button", { name }).click();
 
 /** After each test: no tab is left, and none had an error. */
 export async function tidy(stall) {
@@ -192,19 +172,9 @@ export const equal = (...asked) =>
   );
 
 /** A number on the page, by what stands above it. */
-export const figure = (page, term) => page.locator(".figures > div, .counts > div").filter({ has: page.getByText(term, { exact: true }) }).locator("dd").first().innerText();
+export const figure = (page, term) => page.locator(".figures > div").filter({ has: page.getByText(term, { exact: true }) }).locator("dd").first().innerText();
 
 export const synced = (page) => page.locator('#state[data-state="synced"]').waitFor();
-
-/** The card of a product. */
-export const card = (page, product) => page.locator(`[data-product="${product}"]`);
-
-/** What stands in a card: stock, likes, tags, prices. */
-export const shown = (page, product) =>
-  page.evaluate((name) => {
-    const { stock, likes, tags, price, open, title } = globalThis.stall.root[name];
-    return { stock: stock.value, likes: likes.value, tags: [...tags], prices: price.values.map(({ value }) => value), open: open.value, title: title.value };
-  }, product);
 
 /** The canonical bytes of a tab's state, as hexadecimal digits: what any program in Rust writes for the same state. */
 export const bytes = (page) =>

@@ -5,8 +5,8 @@ import { test } from "node:test";
 
 const PAGE = new URL("../", import.meta.url);
 
-/** Names that only programs read: keys, what the guide waits for, places in the store of the browser, a channel, classes. */
-const NAMES = ["Escape", "ArrowLeft", "ArrowRight", "bread ", "seats sell", "hue of ", "only here: ", "guide of ", "strip grew"];
+/** Names that only programs read: those of keys. */
+const NAMES = ["ArrowLeft", "ArrowRight"];
 
 /** What a source is made of, as far as it matters here: what is skipped (comments, imports, classes of elements), and texts. */
 const PARTS = /\/\/.*|\/\*[^]*?\*\/|^import [^;]*;|class: [^,}]*|"(?<plain>(?:[^"\\\n]|\\.)*)"|`(?<template>(?:[^`\\]|\\.)*)`/gm;

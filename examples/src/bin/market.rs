@@ -1,6 +1,6 @@
-//! A market stall in browser tabs and native replicas: what `cargo xtask demo` starts.
+//! A market stall in browser tabs and native replicas: what `cargo xtask demo` shows under `/scenes/`.
 //!
-//! `market serve PAGE DATA` serves the page, with a relay and two replicas that edit now and then, until Ctrl-C. Two more
+//! `market serve PAGE DATA` serves the page, with a relay and two replicas that vote, until Ctrl-C. Two more
 //! relays serve the panel "What do you see?". For "Who comes first?" it starts itself three times as `market voter`.
 //! `market terminal RELAY DOCUMENT` is one more replica, which does what it is told.
 //! `market nats` plays a scene in which the stall rides on NATS and loses it.
@@ -12,13 +12,12 @@ use std::io::{stdin, stdout};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crdt_examples::market::bank::Bank;
-use crdt_examples::market::goods::{Stall, first_morning};
-use crdt_examples::market::hand::{Work, id_text, introduce, work};
+use crdt_examples::market::goods::Stall;
 use crdt_examples::market::pair::Pair;
-use crdt_examples::market::{site, terminal, voter, workspace};
+use crdt_examples::market::{site, terminal, voter};
 use crdt_examples::random::Random;
 use crdt_sync::drive::{Node, websocket};
 use crdt_sync::relay::{DocumentAccess, Relay, RelayConfig};
@@ -26,14 +25,15 @@ use crdt_sync::{Config, MemoryStorage, RedbStorage, ScopeId, Voters};
 use tokio::net::TcpListener;
 
 const USAGE: &str = "\
-usage: market serve PAGE DATA [--port N] [--listen IP] [--relay ADDRESS] [--quiet] [--workspace FOLDER]
+usage: market serve PAGE DATA [--port N] [--listen IP] [--relay ADDRESS] [--quiet]
        market terminal RELAY DOCUMENT
        market nats                       (needs the feature `nats`, and nats-server)
 
 serve: PAGE is the folder of the built page, DATA that of what is kept; with --relay it uses the one that listens there
 instead of starting its own, and with --quiet nobody edits by themselves. Without --listen only this machine gets in;
-with the address that it has on a network, whoever is there. With --workspace it serves the built team workspace, and
-the page under /scenes/.";
+with the address that it has on a network, whoever is there.";
+
+const LIKE_EVERY: Duration = Duration::from_secs(10);
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -66,14 +66,12 @@ struct Options {
     host: IpAddr,
     relay: Option<String>,
     quiet: bool,
-    workspace: Option<PathBuf>,
 }
 
 impl Options {
     fn read(page: &str, data: &str, options: &[&str]) -> Option<Self> {
         let host = IpAddr::from([127, 0, 0, 1]);
-        let mut read =
-            Self { page: page.into(), data: data.into(), port: 0, host, relay: None, quiet: false, workspace: None };
+        let mut read = Self { page: page.into(), data: data.into(), port: 0, host, relay: None, quiet: false };
         let mut options = options.iter();
         while let Some(option) = options.next() {
             match *option {
@@ -83,7 +81,6 @@ impl Options {
                     read.host = options.next()?.parse().ok().filter(|host: &IpAddr| !host.is_unspecified())?
                 }
                 "--relay" => read.relay = Some((*options.next()?).to_owned()),
-                "--workspace" => read.workspace = Some(options.next()?.into()),
                 "--quiet" => read.quiet = true,
                 _ => return None,
             }
@@ -107,9 +104,6 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
             config.data = options.data.join("relay");
             // Also on an address where others than this machine get in: these documents, for whoever knows their names.
             config.documents.insert(document.clone(), DocumentAccess::default());
-            if options.workspace.is_some() {
-                workspace::admit(&mut config, &document);
-            }
             config.servers.push(token.clone());
             config.others = Some(false);
             let relay = Relay::new(config)?;
@@ -120,35 +114,29 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
     };
 
     // Two replicas in Rust, linked with it like any tab. They vote: each is opened once before, to learn its id.
-    let open = |kind: Work, voters: Option<Voters>| -> Result<Node<Stall>, Box<dyn Error>> {
-        let store = RedbStorage::open(options.data.join(format!("{}.redb", kind.name())))?;
+    let open = |name: &str, voters: Option<Voters>| -> Result<Node<Stall>, Box<dyn Error>> {
+        let store = RedbStorage::open(options.data.join(format!("{name}.redb")))?;
         Ok(Node::open(store, Config { voters, ..Config::new(ScopeId::named(&document)) })?)
     };
-    let (mut hands, mut natives, mut ids) = (Vec::new(), Vec::new(), Vec::new());
-    for kind in [Work::Warehouse, Work::Kiosk] {
-        let node = open(kind, None)?;
+    let (mut natives, mut ids) = (Vec::new(), Vec::new());
+    for name in ["Warehouse", "Kiosk"] {
+        let node = open(name, None)?;
         // Nobody puts an older copy of a stall into this folder.
         node.take_former_id();
-        ids.push((node.id(), id_text(node.id())));
+        ids.push(node.id());
         node.close().await?;
     }
-    let (voters, names): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
-    let voters = Voters::new(voters)?;
-    for kind in [Work::Warehouse, Work::Kiosk] {
-        let node = open(kind, Some(voters.clone()))?;
-        if kind == Work::Warehouse && node.received().is_empty() {
-            node.try_edit(first_morning)?.await?;
-        }
+    let voters = Voters::new(ids)?;
+    for name in ["Warehouse", "Kiosk"] {
+        let node = open(name, Some(voters.clone()))?;
         let link = match relay {
             Some(_) => websocket::connect_with_token(&node, address.as_str(), &token),
             None => websocket::connect(&node, address.as_str()),
         };
-        introduce(&node, kind.name()).await?;
         if !options.quiet {
-            tokio::spawn(work(node.clone(), kind, Random::new(seed(kind))));
+            tokio::spawn(like_now_and_then(node.clone()));
         }
-        natives.push((kind.name(), node.clone()));
-        hands.push((node, link));
+        natives.push((node, link));
     }
 
     let pair = Pair::start(&options.data, options.host, format!("{document}-board")).await?;
@@ -161,16 +149,13 @@ async fn serve(options: Options) -> Result<(), Box<dyn Error>> {
 
     // The page. What is shown last is the one address that people need.
     let listener = listen(options.host, options.port).await?;
-    let mut site = site::site(&options.page, &address, &document, &names, natives, &pair, bank.into())?;
-    if let Some(folder) = &options.workspace {
-        site = workspace::site(folder, &address, &document, site)?;
-    }
+    let site = site::site(&options.page, &address, &document, voters.ids(), &pair, bank.into())?;
     println!("relay     ws://{address}  document {document}");
     println!("page      http://{}/", listener.local_addr()?);
     axum::serve(listener, site).with_graceful_shutdown(interrupted()).await?;
 
     pair.close().await?;
-    for (node, link) in hands {
+    for (node, link) in natives {
         drop(link);
         node.close().await?;
     }
@@ -208,14 +193,14 @@ fn document(data: &Path) -> std::io::Result<String> {
     Ok(name)
 }
 
-/// Another day, another order of things.
-fn seed(kind: Work) -> u64 {
-    let nanos = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
-    nanos as u64 ^ kind as u64
+/// Gives the reads at each level something to miss.
+async fn like_now_and_then(node: Node<Stall>) {
+    while node.try_edit(|stall| stall.likes().increment(1)).is_ok() {
+        tokio::time::sleep(LIKE_EVERY).await;
+    }
 }
 
 async fn follow(relay: &str, document: &str) -> Result<(), Box<dyn Error>> {
     let node = Node::<Stall>::open(MemoryStorage::new(), Config::new(ScopeId::named(document)))?;
-    introduce(&node, "Terminal").await?;
     Ok(terminal::obey(&node, relay, stdin().lock(), stdout().lock())?)
 }

@@ -15,8 +15,7 @@ use crdt_sync::drive::engine::{self, Nats, Ride};
 use crdt_sync::drive::{Node, blocking};
 use crdt_sync::{Config, MemoryStorage, ScopeId};
 
-use super::goods::{Stall, first_morning};
-use super::sum::sum_of;
+use super::goods::Stall;
 use crate::scratch::Scratch;
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
@@ -34,7 +33,7 @@ pub async fn play(mut out: impl Write) -> Outcome {
     let all @ [warehouse, kiosk, van] = riders.each_ref().map(|(node, _)| node);
 
     writeln!(out, "1. Three replicas know only NATS. The warehouse brings 24 loaves, and the kiosk sells 4.")?;
-    warehouse.try_edit(first_morning)?.await?;
+    warehouse.try_edit(|stall| stall.loaves().increment(24))?.await?;
     sell(kiosk, 4).await?;
     show(all, [20, 20, 20], &mut out).await?;
 
@@ -51,29 +50,24 @@ pub async fn play(mut out: impl Write) -> Outcome {
     writeln!(out, "3. An empty NATS starts. The replicas fill it again.")?;
     let _server = Server::start(port)?;
     show(all, [12, 12, 12], &mut out).await?;
-    if all.iter().any(|node| sum_of(node) != sum_of(van)) {
+    let bytes = |node: &Node<Stall>| node.read_causal(crdt_core::Causal::encode);
+    if all.iter().any(|node| bytes(node) != bytes(van)) {
         return Err("the replicas have different bytes".into());
     }
     Ok(writeln!(out, "No sale is lost, and all three have the same bytes.")?)
 }
 
 async fn sell(node: &Node<Stall>, loaves: u64) -> Outcome {
-    Ok(node.try_edit(|stall| stall.bread().stock().decrement(loaves))?.await?)
+    Ok(node.try_edit(|stall| stall.loaves().decrement(loaves))?.await?)
 }
 
 /// Waits until each replica has its number of loaves in stock.
 async fn show(nodes: [&Node<Stall>; 3], loaves: [i128; 3], out: &mut impl Write) -> Outcome {
     let start = Instant::now();
     for ((name, node), loaves) in ["Warehouse", "Kiosk", "Van"].into_iter().zip(nodes).zip(loaves) {
-        let right =
-            node.until(Duration::from_secs(60), |stall| (stall.bread().stock().value() == loaves).then_some(()));
+        let right = node.until(Duration::from_secs(60), |stall| (stall.loaves().value() == loaves).then_some(()));
         right.await?.ok_or(format!("{name} does not get to {loaves} loaves"))?;
-        writeln!(
-            out,
-            "     {name:<9}  {loaves} loaves  bytes {}  after {} ms",
-            sum_of(node),
-            start.elapsed().as_millis()
-        )?;
+        writeln!(out, "     {name:<9}  {loaves} loaves  after {} ms", start.elapsed().as_millis())?;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The page over HTTP: a handful of files, where the relays are, switches, and how the replicas in this process stand.
+//! The page over HTTP: a handful of files, where the relays are, and switches.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -6,17 +6,12 @@ use std::{fs, io};
 
 use axum::Router;
 use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
-use axum::response::IntoResponse;
 use axum::routing::get;
 use crdt_core::ReplicaId;
-use crdt_sync::drive::Node;
 
 use super::bank::Bank;
-use super::goods::Stall;
-use super::hand::id_text;
 use super::pair::Pair;
 use super::policies::policies;
-use super::sum::sum_of;
 use super::switches::switches;
 
 /// What the page consists of, and what each part is.
@@ -27,7 +22,7 @@ const FILES: [(&str, &str, &str); 4] = [
     ("/icon.svg", "icon.svg", "image/svg+xml"),
 ];
 
-pub(super) const JSON: &str = "application/json";
+const JSON: &str = "application/json";
 
 /// The files of a folder, read once.
 ///
@@ -37,8 +32,7 @@ pub fn site(
     folder: &Path,
     relay: &str,
     document: &str,
-    voters: &[String],
-    natives: Vec<(&'static str, Node<Stall>)>,
+    voters: &[ReplicaId],
     pair: &Pair,
     bank: Arc<Bank>,
 ) -> io::Result<Router> {
@@ -52,7 +46,7 @@ pub fn site(
     let settings = serde_json::json!({
         "relay": format!("ws://{relay}"),
         "document": document,
-        "voters": voters,
+        "voters": ids(voters),
         "pair": { "relays": [a, b], "document": pair.document, "voters": ids(pair.voters.ids()) },
         "bank": { "relay": voter, "document": bank.document, "voters": ids(&bank.voters) },
     });
@@ -62,23 +56,17 @@ pub fn site(
         let file = folder.join(file);
         let text = fs::read_to_string(&file)
             .map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", file.display())))?;
-        site = route(site, path, kind, &policy, move || text.clone());
+        site = route(site, path, kind, &policy, text);
     }
-    site = route(site, "/settings.json", JSON, &policy, move || settings.clone());
-    // Whether they have the same as a tab is only to be known from them.
-    Ok(route(site, "/replicas.json", JSON, &policy, move || {
-        let told = natives.iter().map(|(name, node)| serde_json::json!({ "name": name, "sum": sum_of(node) }));
-        serde_json::Value::from_iter(told).to_string()
-    }))
+    Ok(route(site, "/settings.json", JSON, &policy, settings))
 }
 
-pub(super) fn route<B: IntoResponse + Send + 'static>(
-    site: Router,
-    path: &str,
-    kind: &'static str,
-    policy: &str,
-    body: impl Fn() -> B + Clone + Send + Sync + 'static,
-) -> Router {
+/// The id as pages spell it.
+fn id_text(id: ReplicaId) -> String {
+    format!("{:032x}", u128::from_be_bytes(id.to_bytes()))
+}
+
+fn route(site: Router, path: &str, kind: &'static str, policy: &str, body: String) -> Router {
     let headers = [
         (CONTENT_TYPE, kind.to_owned()),
         (CONTENT_SECURITY_POLICY, policy.to_owned()),
@@ -86,5 +74,5 @@ pub(super) fn route<B: IntoResponse + Send + 'static>(
         // The next start may have built another page.
         (CACHE_CONTROL, "no-cache".to_owned()),
     ];
-    site.route(path, get(move || std::future::ready((headers.clone(), body()))))
+    site.route(path, get(move || std::future::ready((headers.clone(), body.clone()))))
 }

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer as createProxy, request } from "node:http";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream";
 
@@ -13,11 +13,10 @@ import { createServer, preview } from "vite";
 
 const root = join(import.meta.dirname, "..");
 
-/** As `cargo xtask demo` does. Returns the address. */
-export async function startDemo(context) {
+/** Starts a server with a data folder of its own. Returns it and the address that it prints. */
+async function start(context, program, argumentsFor) {
   const data = mkdtempSync(join(tmpdir(), "crdt-workspace-"));
-  const { MARKET, PAGE } = process.env;
-  const server = spawn(MARKET, ["serve", PAGE, data, "--quiet", "--workspace", join(root, "dist")]);
+  const server = spawn(program, argumentsFor(data));
   server.stderr.pipe(process.stderr);
   const closed = once(server, "close");
   context.after(async () => {
@@ -25,8 +24,19 @@ export async function startDemo(context) {
     await closed;
     rmSync(data, { recursive: true, force: true });
   });
-  for await (const line of createInterface({ input: server.stdout })) if (line.startsWith("page")) return line.split(" ").at(-1);
-  throw new Error("the demo has ended");
+  for await (const line of createInterface({ input: server.stdout })) if (line.startsWith("page")) return [server, line.split(" ").at(-1)];
+  throw new Error(`${program} has ended`);
+}
+
+/** As `cargo xtask demo` does. Returns the address. */
+export async function startDemo(context, { withScenes = false } = {}) {
+  const { MARKET, PAGE } = process.env;
+  const [server, url] = await start(context, join(dirname(MARKET), "workspace-server"), (data) => [join(root, "dist"), data, "127.0.0.1", "0"]);
+  if (withScenes) {
+    const [, stall] = await start(context, MARKET, (data) => ["serve", PAGE, data, "--quiet"]);
+    server.stdin.write(`${stall}\n`);
+  }
+  return url;
 }
 
 /** As `npm run dev` or `npm run preview` does, with other settings. Returns the address. */

@@ -18,7 +18,7 @@ test("Chromium and Firefox share a workspace", async (context) => {
     context.after(() => browser.close());
     return browser;
   };
-  const [chromium, firefox, demo] = await Promise.all([launch(startChromium), launch(startFirefox), startDemo(context)]);
+  const [chromium, firefox, demo] = await Promise.all([launch(startChromium), launch(startFirefox), startDemo(context, { withScenes: true })]);
   const dev = await startVite(context, "dev", await (await fetch(`${demo}settings.json`)).json());
   const [ada, bob] = await Promise.all([User.at(chromium, dev), User.at(firefox, demo)]);
   const both = (act) => Promise.all([ada, bob].map(act));

@@ -1,33 +1,18 @@
-//! The team workspace of `examples/web/workspace` over HTTP.
+//! The files of the workspace over HTTP.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::{fs, io};
 
 use axum::Router;
 use axum::body::Bytes;
-use axum::response::Redirect;
+use axum::http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
 use axum::routing::get;
-use crdt_sync::relay::{Audience, RelayApi, RelayConfig, RelayVersions};
 
-use super::site::{JSON, route};
+use crate::{PREFIX, scenes};
 
-/// How the names of its documents begin. A browser may still have to send those of an earlier data folder.
-const PREFIX: &str = "workspace/";
-
-const SCENES: &str = "/scenes/";
-
-/// Opens these documents to whoever knows the name of the workspace, which is the token, and keeps their history.
-pub fn admit(relay: &mut RelayConfig, name: &str) {
-    relay.wildcards = true;
-    relay.documents.entry(format!("{PREFIX}*")).or_default().tokens.push(name.to_owned());
-    // As in the workspace's `relay.toml`.
-    let mut versions = RelayVersions::default();
-    (versions.pause_seconds, versions.days_max, versions.erase) = (10, Some(30.0), Audience::Writers);
-    (relay.api, relay.versions) = (Some(RelayApi::default()), Some(versions));
-}
-
-/// What Vite has built into a folder, read once, and the scenes below it.
-pub fn site(folder: &Path, relay: &str, name: &str, scenes: Router) -> io::Result<Router> {
+/// Reads what Vite has built into a folder, once.
+pub(crate) fn site(folder: &Path, relay: SocketAddr, name: &str) -> io::Result<Router> {
     // The editor sets styles on its elements.
     let policy = format!(
         "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self' 'unsafe-inline'; \
@@ -40,18 +25,27 @@ pub fn site(folder: &Path, relay: &str, name: &str, scenes: Router) -> io::Resul
         let entry = entry.map_err(failed)?;
         files.push((format!("/assets/{}", entry.file_name().display()), entry.path()));
     }
-    let mut site = Router::new().nest(SCENES, scenes).route("/scenes", get(async || Redirect::to(SCENES)));
+    let route = |site: Router, path: &str, kind: &str, body: Bytes| {
+        let headers = [
+            (CONTENT_TYPE, kind.to_owned()),
+            (CONTENT_SECURITY_POLICY, policy.clone()),
+            (X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
+            // The next start may have built another page.
+            (CACHE_CONTROL, "no-cache".to_owned()),
+        ];
+        site.route(path, get(move || std::future::ready((headers.clone(), body.clone()))))
+    };
+    let mut site = Router::new();
     for (path, file) in files {
-        let bytes = Bytes::from(fs::read(&file).map_err(failed)?);
-        site = route(site, &path, kind_of(&file), &policy, move || bytes.clone());
+        site = route(site, &path, kind_of(&file), fs::read(&file).map_err(failed)?.into());
     }
     let settings = serde_json::json!({
         "relay": format!("ws://{relay}"),
         "workspace": format!("{PREFIX}{name}"),
         "token": name,
-        "scenes": SCENES,
+        "scenes": scenes::PATH,
     });
-    Ok(route(site, "/settings.json", JSON, &policy, move || settings.to_string()))
+    Ok(route(site, "/settings.json", "application/json", settings.to_string().into()))
 }
 
 fn kind_of(file: &Path) -> &'static str {
