@@ -76,7 +76,10 @@ pub(crate) fn misuse() -> Checked {
     let (libraries, folder, mut wrong) = (libraries()?, scratch("misuse")?, Vec::new());
     let files = rust_files(&run::root().join(MISUSE))?;
     for file in &files {
-        let said = run::complaint(rustc(&libraries).arg(file).args(["--emit=metadata", "--out-dir"]).arg(&folder))?;
+        // A misuse may ask for a place, such as `derives.rs:11:21`.
+        let mut command = rustc(&libraries);
+        command.current_dir(run::root().join(MISUSE)).args(file.file_name());
+        let said = run::complaint(command.args(["--emit=metadata", "--out-dir"]).arg(&folder))?;
         if let Err(why) = misuse::judge(&run::read(file)?, said.as_deref()) {
             println!("{}", said.unwrap_or_default());
             wrong.push(format!("{} {why}", file.display()));

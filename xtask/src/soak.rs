@@ -77,7 +77,7 @@ fn fixed() -> Vec<Task> {
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
         Task::fixed("wasm: seam of the wasm for pages", 20, BUILDS, web::seam),
         Task::fixed("large documents: Node and a page", 90, BUILDS, large_in_javascript),
-        Task::fixed("wasm: a slow line", 160, BUILDS, slow_line),
+        Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::fixed("the whole demo page", 60, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 120, BUILDS, || workspace::long(Programs::Tested)),
         Task::fixed("each feature alone", 300, &[], builds::each_feature),
@@ -168,13 +168,13 @@ fn large_in_javascript() -> Checked {
     passed(run::run(web::runner(&["test/browser/size.test.mjs"])?.env("VALUES", "1100").env("TEST_SECONDS_MAX", "900")))
 }
 
-/// Sends two megabytes over a line of 15 kB a second.
+/// Sends two megabytes over a line of 15 kB a second, twice.
 fn slow_line() -> Checked {
     let mut command = crate::wasm::node(&["--test", "--test-reporter=tap", "--test-name-pattern=a slow line"]);
     command.arg("test/browser/relay.test.mjs").env("SLOW_LINE", "1");
     let said = run::printed(command.env("CHROME", web::chromium()?).env("RELAY", Programs::Tested.relay()?))?;
     let is_its_verdict =
-        |line: &str| line.starts_with("ok ") && line.contains("a slow line") && !line.contains("# SKIP");
+        |line: &str| line.trim_start().starts_with("ok ") && line.contains("a slow line") && !line.contains("# SKIP");
     if said.lines().any(is_its_verdict) { Ok(Verdict::Passed) } else { Err(Failure::new("no test ran")) }
 }
 

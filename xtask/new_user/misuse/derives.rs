@@ -1,8 +1,8 @@
-// says: another field is stored as "on" --> src/bin/derives.rs:11:21
-// says: a field takes either `rename = "name"` or `unknown` --> src/bin/derives.rs:17:12
-// says: which keeps the fields that newer programs write --> src/bin/derives.rs:22:8
+// says: another field is stored as "on" --> derives.rs:11:21
+// says: a field takes either `rename = "name"` or `unknown` --> derives.rs:17:12
+// says: which keeps the fields that newer programs write --> derives.rs:22:8
 // says: `Crdt` needs a struct with named fields
-// says: `u64` is not a store, so it cannot be edited and merged inside `Causal` --> src/bin/derives.rs:31:17
+// says: `u64` is not a store, so it cannot be edited and merged inside `Causal` --> derives.rs:31:17
 use crdt_core::{Crdt, Document, EwFlag};
 
 #[derive(Clone, Default, Crdt)]
