@@ -1,5 +1,5 @@
-//! `cargo xtask demo`: a team workspace, and under `/scenes/` a market stall that tabs and native replicas edit at once. It
-//! builds the browser package and both pages, starts a relay, and prints the address to open. `--check` drives the same
+//! `cargo xtask demo`: a team workspace, and under `/scenes/` a market stall with five scenes on consistency. It builds
+//! the workspace and its server, and prints the address to open. The stall is built afterwards. `--check` drives both
 //! pages in browsers without a window, and succeeds only if all end with the same data. With
 //! `--listen ADDRESS`, one that this machine has on a network, a phone there can open the page, too.
 //!
@@ -9,7 +9,13 @@
 //!
 //! `--nats` plays the stall over a `nats-server`, which is killed and loses its store.
 
-use crate::run::{self, Outcome};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+
+use crate::programs::Programs;
+use crate::run::{self, Failure, Outcome};
+use crate::steps::Verdict;
 use crate::{page, setup, wasm, workspace};
 
 /// Always the same, if it is free: a browser keeps data by address.
@@ -26,40 +32,110 @@ pub(crate) fn demo(arguments: &[String]) -> Outcome {
     })?;
     match arguments.as_slice() {
         [] => match wasm::missing() {
-            None => serve(&[]),
+            None => serve("127.0.0.1"),
             Some(missing) => {
                 println!("The page can't be built: {missing}. This is the part without a browser:");
                 replicas(&["--headless"])
             }
         },
-        ["--check"] => workspace::check().and_then(|()| page::check()),
+        ["--check"] => check(),
         ["--nats"] => nats(),
-        listen @ ["--listen", _address] => serve(listen),
+        ["--listen", address] => serve(address),
         ["--endless", options @ ..] => replicas(options),
         options => replicas(options),
     }
 }
 
-fn serve(options: &[&str]) -> Outcome {
-    // The server is not optimised, as it mostly waits. It compiles while the pages wait for npm, or use one core.
-    let market = |verb| run::cargo([verb, "--locked", "--package", "crdt-examples", "--bin", "market"]);
+fn serve(host: &str) -> Outcome {
+    println!("Building the workspace and its server. The first time, this takes about 7 minutes on two slow cores.");
     std::thread::scope(|scope| {
-        let server = scope.spawn(|| run::run(&mut market("build")));
-        page::build(true)?;
-        workspace::build()?;
+        let server = scope.spawn(|| run::run(&mut cargo_build("workspace-server", "workspace-server")));
+        wasm::build_default_entry(true)?;
+        workspace::bundle()?;
         server.join().expect("building does not panic")
     })?;
-    let mut command = market("run");
-    command.args(["--", "serve"]).arg(page::folder()).arg(run::target_dir().join("market"));
-    run::run(command.arg("--workspace").arg(workspace::folder()).args(["--port", PORT]).args(options))
+    let mut command = Command::new(program("workspace-server"));
+    let (mut server, address) = Server::start(command.arg(workspace::folder()).arg(data()).args([host, PORT]))?;
+    println!(
+        "\nOpen the workspace: {address}\nIts scenes are built meanwhile, which takes a few minutes the first time."
+    );
+
+    let stall = start_stall(host);
+    match (&stall, &mut server.0.stdin) {
+        (Ok((_, stall)), Some(input)) if writeln!(&*input, "{stall}").is_ok() => {
+            println!("\nThe scenes are ready. Open the workspace: {address}");
+        }
+        (Err(failure), _) => println!("\nThe scenes do not run: {failure}\nThe workspace still does: {address}"),
+        _ => {}
+    }
+    match server.0.wait() {
+        Ok(status) if status.success() => Ok(()),
+        status => Err(Failure::new(format!("the server of the workspace has ended: {status:?}"))),
+    }
+}
+
+fn start_stall(host: &str) -> Result<(Server, String), Failure> {
+    wasm::build_other_files()?;
+    page::build()?;
+    // Quiet, so that the address of the workspace stays in view.
+    run::output(&mut cargo_build("crdt-examples", "market"))?;
+    let mut command = Command::new(program("market"));
+    Server::start(command.arg("serve").arg(page::folder()).arg(data().join("scenes")).args(["--listen", host]))
+}
+
+/// The servers are not optimised, as they mostly wait.
+fn cargo_build(package: &str, program: &str) -> Command {
+    run::cargo(["build", "--locked", "--package", package, "--bin", program])
+}
+
+fn program(name: &str) -> PathBuf {
+    run::target_dir().join("debug").join(name)
+}
+
+fn data() -> PathBuf {
+    run::target_dir().join("market")
+}
+
+/// A child process that serves a page. Dropping it kills the process.
+struct Server(Child);
+
+impl Server {
+    /// Waits until it prints the address of its page, and returns that, too.
+    fn start(command: &mut Command) -> Result<(Self, String), Failure> {
+        let child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+        let mut server = Self(child.map_err(|error| run::could_not_start(command, &error))?);
+        let mut lines = BufReader::new(server.0.stdout.as_mut().expect("it is piped")).lines().map_while(Result::ok);
+        let address = lines.find_map(|line| Some(line.strip_prefix("page")?.trim().to_owned()));
+        let address = address.ok_or_else(|| Failure::new(format!("`{}` has ended", run::spelled(command))))?;
+        Ok((server, address))
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        let _ = (self.0.kill(), self.0.wait());
+    }
+}
+
+/// All tests of both pages. They leave pictures in `target/screenshots`.
+fn check() -> Outcome {
+    wasm::build(true)?;
+    for tests in [workspace::browsers, workspace::long, page::browser, page::long] {
+        if let Verdict::Skipped(missing) = tests(Programs::Build)? {
+            return Err(Failure::new(missing));
+        }
+    }
+    Ok(())
 }
 
 fn nats() -> Outcome {
+    println!("Building the scene. The first time, this takes about 6 minutes on two slow cores.");
     let mut command = run::cargo(["run", "--locked", "--package", "crdt-examples", "--features", "nats"]);
     run::run(command.args(["--bin", "market", "--", "nats"]))
 }
 
 fn replicas(options: &[&str]) -> Outcome {
+    println!("Building the replicas. The first time, this takes about 6 minutes on two slow cores.");
     let example = ["--package", "crdt-examples", "--bin", "demo", "--"];
     // Optimised it takes two minutes to build, for two seconds of work.
     let mut command = run::cargo(["run", "--locked"]);

@@ -1,5 +1,5 @@
-//! `cargo xtask dist`: builds what a user installs into `target/dist`. That is the `.crate` files, the npm tarball, and the
-//! relay for this system.
+//! `cargo xtask dist [npm]`: builds what a user installs into `target/dist`. That is the npm tarball, and then, unless
+//! `npm` is given, the `.crate` files and the relay for this system.
 //!
 //! npm installs a git repository from its root. So the root has a `package.json`, too, which calls `dist --from-git`.
 
@@ -20,8 +20,9 @@ const OWN_FIELDS: [&str; 5] = ["devDependencies", "files", "private", "publishCo
 pub(crate) fn dist(arguments: &[String]) -> Outcome {
     match arguments {
         [] => crate::setup::ensure(&[crate::setup::NODE]).and_then(|()| build()),
+        [part] if part == "npm" => crate::setup::ensure(&[crate::setup::NODE]).and_then(|()| pack_npm()),
         [flag] if flag == "--from-git" => from_git(),
-        _ => Err(Failure::new("dist takes no arguments")),
+        _ => Err(Failure::new("usage: cargo xtask dist [npm]")),
     }
 }
 
@@ -29,16 +30,25 @@ fn folder() -> PathBuf {
     run::target_dir().join("dist")
 }
 
-fn build() -> Outcome {
+fn pack_npm() -> Outcome {
     if let Some(missing) = wasm::missing() {
         return Err(Failure::new(missing));
     }
+    std::fs::create_dir_all(folder()).map_err(|error| Failure::file(&folder(), &error))?;
+    wasm::build(false)?;
+    let name = run::output(wasm::npm(&wasm::package()).args(["pack", "--silent", "--pack-destination"]).arg(folder()))?;
+    println!("\nThe npm package is ready: npm install {}\n", folder().join(name.trim()).display());
+    Ok(())
+}
+
+fn build() -> Outcome {
     empty(&folder())?;
+    pack_npm()?;
     for file in crates()? {
         copy_into(&file, &folder())?;
     }
-    wasm::build(false)?;
-    run::run(wasm::npm(&wasm::package()).args(["pack", "--silent", "--pack-destination"]).arg(folder()))?;
+    println!("The crates are packed. Building the optimised relay takes about 13 minutes on two slow cores.");
+    println!("If you need only the npm package, press Ctrl-C. `cargo xtask dist npm` builds nothing else.");
     let mut relay = run::cargo(["build", "--locked", "--profile=relay", "-p", "crdt-sync", "--bin=crdt-relay"]);
     run::run(relay.args(["--features=relay,engine-nats", "--target-dir"]).arg(run::target_dir()))?;
     let relay = format!("relay/crdt-relay{}", std::env::consts::EXE_SUFFIX);
@@ -73,11 +83,11 @@ pub(crate) fn packages() -> Result<Verdict, Failure> {
     Ok(Verdict::Passed)
 }
 
-/// The step of `soak`: installs everything outside the checkout, from `dist` and from the last commit, and uses it.
+/// Installs everything outside the checkout, from `dist` and from the last commit, and uses it.
 pub(crate) fn install() -> Result<Verdict, Failure> {
     build()?;
     let mut tests = wasm::node(&["test/run.mjs", "install"]);
-    run::run_tests(run::forget_xtask(tests.env("DIST", folder()).env("TEST_SECONDS_MAX", "3600")))?;
+    run::run(run::forget_xtask(tests.env("DIST", folder()).env("TEST_SECONDS_MAX", "3600")))?;
     Ok(Verdict::Passed)
 }
 

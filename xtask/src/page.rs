@@ -6,16 +6,13 @@ use std::process::Command;
 use crate::programs::Programs;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
-use crate::{tools, wasm};
+use crate::{wasm, web};
 
 /// Parts that are as they are in the sources.
 const PLAIN: [&str; 3] = ["index.html", "style.css", "icon.svg"];
 
 /// What the page may weigh without the package, in bytes of brotli: a page that shows a library should not hide it.
 const BYTES_MAX: u64 = 25_000;
-
-/// The test files that `cargo xtask test` runs. `demo --check` and `soak` run all of them.
-const QUICK_TESTS: [&str; 3] = ["page", "listen", "levels"];
 
 /// Prints how many bytes of brotli files are together.
 const WEIGH: &str = "const { readFileSync } = require('fs'), { brotliCompressSync } = require('zlib');
@@ -30,13 +27,8 @@ fn sources() -> PathBuf {
     run::root().join("examples").join("page")
 }
 
-/// The package, and the page on it: checked by the compiler, bundled into one script.
-pub(crate) fn build(fast: bool) -> Outcome {
-    wasm::build(fast)?;
-    build_page()
-}
-
-fn build_page() -> Outcome {
+/// Checks its types, and bundles it with the package as that was built last.
+pub(crate) fn build() -> Outcome {
     run::run(&mut wasm::node(&["node_modules/typescript/bin/tsc", "-p", "../../examples/page"]))?;
     for file in PLAIN {
         run::write(&folder().join(file), &run::read(&sources().join(file))?)?;
@@ -64,44 +56,31 @@ fn weigh() -> Outcome {
     if bytes <= BYTES_MAX { Ok(()) } else { Err(Failure::new("the page has grown too large")) }
 }
 
-/// The step of `cargo xtask test`. A browser that is not there makes it fail: what was skipped is not known to work.
+/// The step of `cargo xtask test`, in Chromium. An earlier step has built the package.
 pub(crate) fn browser(programs: Programs) -> Result<Verdict, Failure> {
-    run_tests(programs, |name| QUICK_TESTS.contains(&name))?;
-    Ok(Verdict::Passed)
+    run_tests(programs, &["levels", "page", "seats", "texts"])
 }
 
-/// Tabs of one browser and of two, a relay that dies, replicas in Rust, and what helps or hinders people, in Chromium;
-/// leaves pictures of the page in `target/screenshots`.
-pub(crate) fn check() -> Outcome {
-    run_tests(Programs::Build, |_| true)
+/// The scenes that wait for timeouts, an address on the network, and the looks.
+pub(crate) fn long(programs: Programs) -> Result<Verdict, Failure> {
+    run_tests(programs, &["order", "reads", "looks", "network"])
 }
 
-fn run_tests(programs: Programs, is_wanted: fn(&str) -> bool) -> Outcome {
+fn run_tests(programs: Programs, names: &[&str]) -> Result<Verdict, Failure> {
     if let Some(missing) = wasm::missing() {
         return Err(Failure::new(missing));
     }
-    let Some(chromium) = tools::chromium() else {
-        return Err(Failure::new("no Chromium: install the package chromium, or name the program in CHROME"));
-    };
-    if programs == Programs::Build {
-        wasm::build(false)?;
-    }
-    build_page()?;
+    build()?;
     wasm::install(&sources())?;
-    // One after the other: a tab that waits for its turn is as slow as one that is broken.
-    let mut tests = wasm::node(&wasm::NODE_TESTS);
-    tests.arg("--test-concurrency=1").args(tests_in(&sources().join("test"), is_wanted)?);
-    tests.env("MARKET", programs.market()?).env("RELAY", programs.relay()?).env("CHROME", chromium);
-    tests.env("PAGE", folder()).env("SCREENSHOTS", run::target_dir().join("screenshots"));
-    run::run_tests(&mut tests)
+    run::run(&mut tests(programs, &sources(), names)?)?;
+    Ok(Verdict::Passed)
 }
 
-fn tests_in(folder: &Path, is_wanted: fn(&str) -> bool) -> Result<Vec<PathBuf>, Failure> {
-    let listed = std::fs::read_dir(folder).map_err(|error| Failure::file(folder, &error))?;
-    let mut tests: Vec<PathBuf> = listed.filter_map(|entry| Some(entry.ok()?.path())).collect();
-    tests.retain(|path| {
-        path.file_name().and_then(|name| name.to_str()?.strip_suffix(".test.mjs")).is_some_and(is_wanted)
-    });
-    tests.sort();
+/// The command that runs these test files of one of the demo's pages. They leave pictures in `target/screenshots`.
+pub(crate) fn tests(programs: Programs, sources: &Path, names: &[&str]) -> Result<Command, Failure> {
+    let mut tests = wasm::node(&["test/run.mjs"]);
+    tests.args(names.iter().map(|name| sources.join(format!("test/{name}.test.mjs"))));
+    tests.env("MARKET", programs.market()?).env("RELAY", programs.relay()?).env("CHROME", web::chromium()?);
+    tests.env("PAGE", folder()).env("SCREENSHOTS", run::target_dir().join("screenshots"));
     Ok(tests)
 }

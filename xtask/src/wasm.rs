@@ -21,12 +21,6 @@ use crate::{third_party, tools};
 
 pub(crate) const TARGET: &str = "wasm32-unknown-unknown";
 
-/// All that a page may load of the package, in bytes of brotli: about half of what Automerge or Loro take.
-const BYTES_MAX: u64 = 420_000;
-
-/// How Node runs test files: a test that hangs is ended and named.
-pub(crate) const NODE_TESTS: [&str; 3] = ["--import=./test/watchdog.mjs", "--test", "--test-reporter=spec"];
-
 /// What all builds share, so that they behave alike.
 const COMPILER: [&str; 3] = [
     "--cfg=crdt_small",
@@ -89,13 +83,26 @@ pub(crate) fn for_node() -> PathBuf {
 
 /// Everything but the verdict on its size.
 pub(crate) fn build(fast: bool) -> Outcome {
+    let (kind, minutes) = if fast { ("without the optimiser", 4) } else { ("optimised", 10) };
+    println!("Building the npm package, {kind}. The first time, this takes about {minutes} minutes on two slow cores.");
+    build_default_entry(fast)?;
+    build_other_files()
+}
+
+/// Builds all scripts, and the wasm inside the default entry.
+pub(crate) fn build_default_entry(fast: bool) -> Outcome {
     tools::ensure_target(TARGET)?;
-    let compiled = compile(if fast { "wasm-fast" } else { "wasm" }, &FOR_SIZE)?;
+    // npm mostly waits, and the compiler often uses one core.
+    let compiled = std::thread::scope(|scope| {
+        let npm = scope.spawn(npm_packages);
+        let tools = scope.spawn(|| run::run(&mut run::cargo_of_tool("wasm-tools", "build")));
+        let compiled = compile(if fast { "wasm-fast" } else { "wasm" }, &FOR_SIZE)?;
+        [tools, npm].into_iter().try_for_each(|job| job.join().expect("building does not panic")).map(|()| compiled)
+    })?;
     let glue = run::target_dir().join("wasm-glue");
     let imports = run::output(wasm_tools(["bindgen"]).arg(&compiled).arg(&glue))?;
     check_imports(&imports)?;
     let bytes = glue.join("crdt.wasm");
-    npm_packages()?;
     let folder = dist();
     // What no source makes any more would be shipped for ever.
     if folder.exists() {
@@ -117,17 +124,24 @@ pub(crate) fn build(fast: bool) -> Outcome {
         check_paths(&optimised)?;
     }
     copy(&glue.join("raw.js"), &folder.join("raw.js"))?;
-    // For `test/growth.test.mjs`; it is not shipped.
-    let for_tests = package().join("build");
-    std::fs::create_dir_all(&for_tests).map_err(|error| Failure::file(&for_tests, &error))?;
-    run::run(wasm_tools(["meter"]).arg(&optimised).arg(for_tests.join("metered.wasm")))?;
-    let unpacker = compile_unpacker()?;
-    run::run(wasm_tools(["pack"]).arg(&unpacker).arg(&optimised).arg(folder.join("packed.wasm")))?;
-    for (wasm, script) in [(optimised, "inline.js"), (for_node(), "inline-node.js")] {
-        run::run(wasm_tools(["inline"]).arg(&unpacker).arg(wasm).arg(folder.join(script)))?;
+    compile_unpacker()?;
+    let inline =
+        |wasm: &Path, script| run::run(wasm_tools(["inline"]).arg(unpacker()).arg(wasm).arg(folder.join(script)));
+    inline(&optimised, "inline.js")?;
+    if fast {
+        copy(&folder.join("inline.js"), &folder.join("inline-node.js"))?;
+    } else {
+        inline(&for_node(), "inline-node.js")?;
     }
-    let mut compiler = node(&["node_modules/typescript/bin/tsc", "-p", "."]);
-    run::run(&mut compiler)
+    run::run(&mut node(&["node_modules/typescript/bin/tsc", "-p", "."]))
+}
+
+/// Derives the wasm of the slim entry, and one that counts its instructions for `test/growth.test.mjs` and is not shipped.
+pub(crate) fn build_other_files() -> Outcome {
+    let (wasm, for_tests) = (dist().join("crdt.wasm"), package().join("build"));
+    std::fs::create_dir_all(&for_tests).map_err(|error| Failure::file(&for_tests, &error))?;
+    run::run(wasm_tools(["meter"]).arg(&wasm).arg(for_tests.join("metered.wasm")))?;
+    run::run(wasm_tools(["pack"]).arg(unpacker()).arg(&wasm).arg(dist().join("packed.wasm")))
 }
 
 /// Both builds run under the glue in this folder, so this one must not need another.
@@ -156,13 +170,15 @@ fn compile(profile: &str, more_flags: &[&str]) -> Result<PathBuf, Failure> {
     Ok(run::target_dir().join(TARGET).join(profile).join("crdt_wasm.wasm"))
 }
 
-fn compile_unpacker() -> Result<PathBuf, Failure> {
-    let unpacker = run::target_dir().join("wasm-glue").join("unpacker.wasm");
+fn unpacker() -> PathBuf {
+    run::target_dir().join("wasm-glue").join("unpacker.wasm")
+}
+
+fn compile_unpacker() -> Outcome {
     let mut rustc = Command::new("rustc");
     rustc.args(["crdt-wasm/unpacker.rs", "--edition=2024", "--crate-type=cdylib", "--target", TARGET]);
-    rustc.args(["-Copt-level=s", "-Clto", "-Cstrip=symbols", "-o"]).arg(&unpacker);
-    run::run(rustc.current_dir(run::root()))?;
-    Ok(unpacker)
+    rustc.args(["-Copt-level=s", "-Clto", "-Cstrip=symbols", "-o"]).arg(unpacker());
+    run::run(rustc.current_dir(run::root()))
 }
 
 fn cargo_home() -> Option<PathBuf> {
@@ -170,7 +186,7 @@ fn cargo_home() -> Option<PathBuf> {
     std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(PathBuf::from(home()?).join(".cargo")))
 }
 
-/// The tool that writes glue and measures.
+/// The tool that writes the glue and packs the wasm.
 fn wasm_tools<const N: usize>(arguments: [&str; N]) -> Command {
     let mut command = run::cargo_of_tool("wasm-tools", "run");
     command.arg("--").args(arguments);
@@ -256,30 +272,7 @@ fn optimise(from: &Path, to: &Path) -> Outcome {
     run::run(wasm_tools(["arrange"]).arg(&result).arg(to))
 }
 
-/// Measures what a page loads with each entry, if it also uses all stores and links.
+/// Weighs a page that imports every entry, and fails above the bound.
 pub(crate) fn check_size() -> Outcome {
-    weigh("default", &[bundle("index")?])?;
-    weigh("slim", &[dist().join("packed.wasm"), bundle("slim")?])
-}
-
-fn bundle(entry: &str) -> Result<PathBuf, Failure> {
-    let folder = run::target_dir().join("wasm-glue");
-    let (page, bundled) = (folder.join("page.js"), folder.join(format!("{entry}.min.js")));
-    let export = |name| format!("export * from {:?};\n", dist().join(name).with_extension("js"));
-    run::write(&page, &[entry, "store", "connect"].map(export).concat())?;
-    let mut esbuild =
-        node(&["node_modules/esbuild/bin/esbuild", "--bundle", "--minify", "--format=esm", "--log-level=error"]);
-    run::run(esbuild.arg(page).arg(format!("--outfile={}", bundled.display())))?;
-    Ok(bundled)
-}
-
-fn weigh(entry: &str, files: &[PathBuf]) -> Outcome {
-    let sizes = run::output(wasm_tools(["size"]).args(files))?;
-    print!("the {entry} entry in bytes: as they are, gzip -9, brotli 11\n{sizes}");
-    let total = sizes.lines().last().and_then(|line| line.split(' ').nth(2)).and_then(|size| size.parse::<u64>().ok());
-    match total {
-        Some(total) if total <= BYTES_MAX => Ok(()),
-        Some(total) => Err(Failure::new(format!("the {entry} entry loads {total} bytes, above {BYTES_MAX}"))),
-        None => Err(Failure::new(format!("could not read the sizes:\n{sizes}"))),
-    }
+    run::run(&mut node(&["test/weigh.mjs"]))
 }

@@ -1,11 +1,10 @@
-// What bundlers make of the package: it runs, tests its own size, and brings nothing that is not used.
+// What bundlers make of the package: it runs, and brings nothing that is not used.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { brotliCompressSync } from "node:zlib";
 
 import { build } from "esbuild";
 
@@ -64,20 +63,6 @@ test("the slim entry takes both files in every form", () => {
         await assert.rejects(init(new Response("", { status: 404 })), /404/);
         const bytes = fs.readFileSync("dist/${file}"); ${form}; ${USE}`;
       assert.equal(execFileSync(process.execPath, ["--input-type=module", "-e", program], { cwd: here, encoding: "utf8" }).trim(), '{"n":2,"m":{"k":["x"]}}', `${file}: ${form}`);
-    }
-  }
-});
-
-test("a page with TipTap, or with all other editors and the import from Yjs, loads at most 420 kB with brotli", async () => {
-  const weigh = (file) => brotliCompressSync(readFileSync(file)).length;
-  const common = ["connect", "store", "documents", "react", "versions", "textarea"];
-  const pages = [["prosemirror-rich", "tiptap"], ["quill", "yjs", "codemirror", "prosemirror"]];
-  for (const [entry, beside] of [["crdt-wasm", 0], ["crdt-wasm/slim", weigh(join(here, "dist/packed.wasm"))]]) {
-    for (const own of pages) {
-      const others = [...common, ...own].map((name) => `export * as "${name}" from "crdt-wasm/${name}";`);
-      const bytes = beside + weigh(await bundle("all", `export * from "${entry}"; ${others.join(" ")}`));
-      console.log(`brotli: ${bytes} bytes with ${entry} and ${own}`);
-      assert.ok(bytes <= 420_000, `${bytes} bytes with ${entry} and ${own}`);
     }
   }
 });

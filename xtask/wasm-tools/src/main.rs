@@ -6,7 +6,6 @@
 //! wasm-tools inline UNPACKER IN OUT.js  writes the wasm as a script, with the wasm that unpacks it
 //! wasm-tools pack UNPACKER IN OUT.wasm  writes the same as one wasm
 //! wasm-tools meter IN.wasm OUT.wasm     writes the same code so that it counts its instructions
-//! wasm-tools size FILE…                 how long the files are together: as they are, with gzip -9, with brotli 11
 //! ```
 #![forbid(unsafe_code)]
 
@@ -21,13 +20,10 @@ mod order;
 mod traps;
 
 use std::error::Error;
-use std::io::Write;
 use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
 use wasm_bindgen_cli_support::Bindgen;
 
 fn main() -> ExitCode {
@@ -39,11 +35,10 @@ fn main() -> ExitCode {
         ["inline", unpacker, input, output] => inline(Path::new(unpacker), Path::new(input), Path::new(output)),
         ["pack", unpacker, input, output] => pack(Path::new(unpacker), Path::new(input), Path::new(output)),
         ["meter", input, output] => meter(Path::new(input), Path::new(output)),
-        ["size", files @ ..] if !files.is_empty() => size(files),
-        _ => Err(
-            "usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | (inline | pack) UNPACKER IN OUT | meter IN OUT | size FILE…"
-                .into(),
-        ),
+        _ => {
+            Err("usage: wasm-tools bindgen IN FOLDER | arrange IN OUT | (inline | pack) UNPACKER IN OUT | meter IN OUT"
+                .into())
+        }
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -103,38 +98,4 @@ fn pack(unpacker: &Path, input: &Path, output: &Path) -> Result<(), Box<dyn Erro
 
 fn meter(input: &Path, output: &Path) -> Result<(), Box<dyn Error>> {
     Ok(fs::write(output, meter::meter(&fs::read(input)?)?)?)
-}
-
-fn size(files: &[&str]) -> Result<(), Box<dyn Error>> {
-    let mut all = Vec::new();
-    let mut together = [0, 0, 0];
-    for file in files {
-        let bytes = fs::read(file)?;
-        let sizes = [bytes.len(), gzip(&bytes)?, brotli(&bytes)?];
-        for (sum, size) in together.iter_mut().zip(sizes) {
-            *sum += size;
-        }
-        all.push((*file, sizes));
-    }
-    for (file, [raw, gzip, brotli]) in all {
-        println!("{raw} {gzip} {brotli} {file}");
-    }
-    let [raw, gzip, brotli] = together;
-    println!("{raw} {gzip} {brotli} together");
-    Ok(())
-}
-
-fn gzip(bytes: &[u8]) -> Result<usize, Box<dyn Error>> {
-    let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-    encoder.write_all(bytes)?;
-    Ok(encoder.finish()?.len())
-}
-
-fn brotli(bytes: &[u8]) -> Result<usize, Box<dyn Error>> {
-    let mut compressed = Vec::new();
-    // Quality 11, a window of 4 MiB, as servers that compress once do.
-    let mut writer = brotli::CompressorWriter::new(&mut compressed, 1 << 16, 11, 22);
-    writer.write_all(bytes)?;
-    drop(writer);
-    Ok(compressed.len())
 }
