@@ -5,7 +5,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 
 import { createDoc, t } from "crdt-wasm";
-import { chance } from "./chance.mjs";
+import { chance, SEED } from "./chance.mjs";
 import { meet } from "./help.mjs";
 
 const card = t.struct({ title: t.lwwRegister(), done: t.ewFlag() });
@@ -21,7 +21,7 @@ const schema = {
   notes: t.wholeMap(t.text(), { keys: "number" }),
   json: t.json({ idKey: "id" }),
 };
-const runs = { numRuns: process.env.SHORT ? 20 : 500, seed: 1 };
+const runs = { numRuns: process.env.SHORT ? 20 : 500, seed: 1 + SEED };
 
 function pair(data, fields = schema) {
   const [a, b] = [0, 1].map(() => createDoc({ schema: fields, documentId: "d" }));

@@ -4,6 +4,7 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 
+import { SEED } from "./chance.mjs";
 import { seam } from "../dist/seam/wasm.js";
 
 /** The calls that a function makes, and the bytes in which changes are reported. */
@@ -159,8 +160,8 @@ test("a text that was read before its item arrived is not patched from that", ()
 test("in random histories, a listener of the whole field always shows what a new replica reads", () => {
   const type = t.wholeMap(t.struct({ title: t.text(), tree: t.tree(t.wholeMap(t.text())) }));
   const plain = (field) => JSON.stringify(field.snapshot());
-  for (let seed = 1; seed <= 30; seed++) {
-    let state = seed;
+  for (let seed = 1; seed <= (process.env.SHORT ? 6 : 30); seed++) {
+    let state = seed + SEED;
     const random = (below) => (state = (state * 48_271) % 0x7fff_ffff) % below;
     const replicas = times(2, () => {
       const doc = open(type);

@@ -5,6 +5,7 @@ import { test } from "node:test";
 import { createDoc, t } from "crdt-wasm";
 import fc from "fast-check";
 
+import { SEED } from "./chance.mjs";
 import { dataOf, editAll, schemaOf } from "./releases/sample.mjs";
 
 const inner = { n: t.counter(), flag: t.ewFlag(), one: t.lwwRegister(), many: t.mvRegister(), set: t.orSet(), names: t.lwwMap(), text: t.text(), map: t.map(t.ewFlag()), list: t.list(t.lwwRegister()) };
@@ -61,7 +62,7 @@ test("an error leads to the part of a value that was refused", () => {
     const around = (value, key) => (typeof key === "number" ? [...Array(key).fill([{ a: 1 }]), value, 2] : { a: [1], [key]: value, z: 2 });
     const path = way.map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`)).join("");
     refuses(() => one.set(way.reduceRight(around, bad)), "BAD_VALUE", `one: value${path}`, "");
-  }), { seed: 1 });
+  }), { seed: 1 + SEED });
 });
 
 test("each edit in a removed item says that it was removed", () => {

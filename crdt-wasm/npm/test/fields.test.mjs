@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
+import { SEED } from "./chance.mjs";
 import { seam } from "../dist/seam/wasm.js";
 import { hex, make, meet, sleep } from "./help.mjs";
 
@@ -415,7 +416,7 @@ test("what is held of a place, read or only edited, is one place", () => {
 });
 
 test("what was read before and is brought up to date is the same as what is read anew, whoever changed it", () => {
-  let seed = 7;
+  let seed = 7 + SEED;
   const random = (below) => ((seed = (seed * 48271) % 2147483647), seed % below);
   const types = { tags: t.orSet(), names: t.lwwMap(), cart: t.map(t.mvRegister()), rooms: t.map(t.struct({ tags: t.orSet(), names: t.lwwMap() })), numbers: t.map(t.counter(), { keys: "number" }) };
   const options = { schema: types, documentId: "d" };
@@ -436,10 +437,11 @@ test("what was read before and is brought up to date is the same as what is read
     ({ numbers }) => numbers.get(random(12)).increment(),
     ({ numbers }) => numbers.delete(random(12)),
   ];
-  for (let round = 0; round < 1_500; round++) {
+  const rounds = process.env.SHORT ? 600 : 1_500;
+  for (let round = 0; round < rounds; round++) {
     const doc = docs[random(2)];
     // At first nobody listens, so it is told only where something changed.
-    if (round === 500) docs.forEach((doc) => doc.subscribe(() => doc.snapshot()));
+    if (round === rounds / 3) docs.forEach((doc) => doc.subscribe(() => doc.snapshot()));
     if (random(4)) doc.edit(() => {
       for (let more = random(3); more >= 0; more--) edits[random(edits.length)](doc.root);
       if (random(2)) doc.snapshot();

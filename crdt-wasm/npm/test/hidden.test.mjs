@@ -176,7 +176,7 @@ test("erase names the fields that it cannot judge", async () => {
 
 test("each value that a form saves is shown or reported, and can be written again", async () => {
   let reports = 0;
-  await forSeeds(400, async (make) => {
+  await forSeeds(800, async (make) => {
     const { shape, schema } = make.root();
     const doc = open(schema);
     doc.assign(make.data(shape));

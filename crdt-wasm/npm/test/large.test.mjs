@@ -4,7 +4,9 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 
-const randomOf = (seed) => (below) => (seed = (seed * 48271) % 2147483647) % below;
+import { SEED } from "./chance.mjs";
+
+const randomOf = (first, seed = first + SEED) => (below) => (seed = (seed * 48271) % 2147483647) % below;
 const make = (schema, initial) => createDoc({ schema, documentId: "d", initial });
 
 test("a large map follows a Map while it grows and shrinks, and old snapshots stay as they were", () => {
@@ -72,7 +74,7 @@ for (const isWatched of [false, true]) {
       (place) => random(4) || place[["list", "map", "names", "set", "rooms"][random(5)]]?.clear(),
     ];
     const outline = (doc) => places(doc).map(({ list, map, names }) => [list.ids(), map.keys(), map.size, [...names]]);
-    for (let round = 0; round < 1_000; round++) {
+    for (let round = 0; round < (process.env.SHORT ? 300 : 1_000); round++) {
       const at = random(2);
       const doc = docs[at];
       if (random(6) === 0) doc.merge(docs[1 - at].encode());

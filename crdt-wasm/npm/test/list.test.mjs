@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
+import { SEED } from "./chance.mjs";
 import { seam } from "../dist/seam/wasm.js";
 import { hex, meet } from "./help.mjs";
 
@@ -109,7 +110,7 @@ test("an operation on one item never reads the whole list, whoever edited it las
 });
 
 test("the steps of changes keep a copy of each list right: after edits, undos and merges of many records", async () => {
-  let seed = 1;
+  let seed = 1 + SEED;
   const below = (bound) => (seed = (seed * 48_271) % 0x7f_ff_ff_ff) % bound;
   const sides = [0, 1].map(() => {
     const doc = createDoc({ schema: { rows: t.map(t.list(t.list(t.counter()))) }, documentId: "steps" });
@@ -156,7 +157,7 @@ const CARD = t.struct({ title: t.lwwRegister({ key: "t" }), inner: t.struct({ do
 
 for (const isHeard of [false, true]) {
   test(`snapshots and ids follow every change, and keep the objects of other items, ${isHeard ? "with" : "without"} a listener`, () => {
-    let seed = 7;
+    let seed = 7 + SEED;
     const below = (bound) => (seed = (seed * 48_271) % 0x7f_ff_ff_ff) % bound;
     const open = (initial) => createDoc({ schema: { cards: t.list(CARD) }, documentId: "cards", initial });
     const any = (cards) => below(cards.length);

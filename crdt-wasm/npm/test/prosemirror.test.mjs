@@ -8,7 +8,7 @@ import { closeHistory, history, redo, undo } from "prosemirror-history";
 import { Schema } from "prosemirror-model";
 import { EditorState, Plugin } from "prosemirror-state";
 
-import { chance } from "./chance.mjs";
+import { chance, SEED } from "./chance.mjs";
 import { meet } from "./help.mjs";
 
 const nodes = { doc: { content: "paragraph+" }, paragraph: { content: "text*" }, text: {} };
@@ -33,7 +33,7 @@ function editor(doc = make(), others = []) {
 }
 
 test("after any steps and merges, the paragraphs are the lines of the text", () => {
-  let seed = 1;
+  let seed = 1 + SEED;
   const below = (end) => (seed = (seed * 48_271) % 0x7fffffff) % end;
   const range = ({ doc }) => [0, 0].map(() => below(doc.content.size + 1)).sort((a, b) => a - b);
   const moves = [

@@ -1,60 +1,59 @@
-// All tests of the package, over what was built: `npm test`. With an argument only those in Node (`node`), or only those in
-// Chromium (`browser`), which build the relay, too. The folders in APART need more, and run only by their names.
-// Any other word runs the files, for Node or a browser, whose names contain it. With SHORT=1, repetitions are left out.
-import { spawnSync } from "node:child_process";
-import { readdirSync } from "node:fs";
+// Runs tests of the package, over what was built: `node test/run.mjs [SUITE | FILE | WORD]…`. `suites.mjs` has the suites, and
+// without an argument it runs `browser` and `node`. Tests in Chromium build the relay, unless RELAY names the program.
+//
+// SHORT=1 leaves out repetitions. SEED=N gives the random tests other cases. TEST_TIMES names a file that gets a line for each test.
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism, tmpdir } from "node:os";
+import { join, relative, resolve } from "node:path";
 
-const APART = ["firefox", "hosts", "install", "mixed", "stores", "webkit"];
-/** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
-const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
-/** In a short run, only these run on both builds. */
-const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
-/** A short run leaves these out. It has a bundler in `readme`. `controls` tests other tests. */
-const LONG = /^(bundlers|controls|examples)\./;
-/** These measure time, so nothing runs beside them. */
-const TIMED = /^(cost|leaf|shapes|store|text)\./;
+import { jobOf, jobsOf } from "./suites.mjs";
 
-const short = Boolean(process.env.SHORT);
-const here = new URL(".", import.meta.url);
-const run = (...args) => {
-  const { status } = spawnSync(process.execPath, args, { cwd: new URL("..", here), stdio: "inherit" });
-  if (status !== 0) process.exitCode = status ?? 1;
-};
-const which = process.argv[2];
-const word = [undefined, "node", "browser", ...APART].includes(which) ? "" : which;
-const testsIn = (folder) => readdirSync(new URL(folder, here)).filter((name) => name.endsWith(".test.mjs") && name.includes(word));
-const runTests = (folder, tests, atOnce = 1, flags = []) => {
-  if (tests.length === 0) return;
-  const options = ["--import=./test/watchdog.mjs", "--expose-gc", "--test", `--test-concurrency=${atOnce}`, "--test-reporter=spec"];
-  run(...flags, ...options, ...tests.map((name) => `test/${folder}${name}`));
-};
-const withoutLong = (tests) => {
-  const long = tests.filter((name) => short && LONG.test(name));
-  for (const name of long) console.log(`skipped, as \`soak\` runs it: ${name}`);
-  return tests.filter((name) => !long.includes(name));
-};
-const runInNode = (tests, flags) => {
-  runTests("", tests.filter((name) => !TIMED.test(name)), 2, flags);
-  runTests("", tests.filter((name) => TIMED.test(name)), 1, flags);
-};
-if (["", "browser/"].flatMap(testsIn).length === 0) {
+/** One more than there are cores, as tests often wait. Each may start a browser, so there is a limit. */
+const AT_ONCE = Math.min(availableParallelism() + 1, 6);
+
+const folder = join(import.meta.dirname, "..");
+const words = process.argv.length > 2 ? process.argv.slice(2) : ["browser", "node"];
+const jobs = words.flatMap((word) => {
+  const found = word.endsWith(".test.mjs") ? [jobOf(resolve(word), relative(join(folder, "../.."), word))] : jobsOf(word);
+  if (found.length > 0) return found;
   console.error(`no test file has "${word}" in its name`);
   process.exit(1);
-}
-if (which === "hosts") {
-  const { status } = spawnSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: new URL("hosts/", here), stdio: "inherit" });
+});
+if (words.includes("hosts")) {
+  const { status } = spawnSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: join(folder, "test/hosts"), stdio: "inherit" });
   if (status !== 0) process.exit(status ?? 1);
 }
-if (APART.includes(which)) {
-  runTests(`${which}/`, testsIn(`${which}/`), which === "stores" ? 2 : 1);
-  process.exit();
-}
-if (which !== "browser") {
-  if (!word) for (const types of ["test/types", "test/types/dom", "test/types/editors", "test/types/status-page"]) run("node_modules/typescript/bin/tsc", "-p", types);
-  runInNode(withoutLong(testsIn("")));
-  // That was the wasm for Node. Now the one for pages: the build that starts first is the one that runs.
-  runInNode(testsIn("").filter((name) => (short ? TWICE.test(name) : !ONCE.test(name))), ["--import=./dist/index.js"]);
-}
+
+const scratch = mkdtempSync(join(tmpdir(), "crdt-times-"));
 // Node 20 has a WebSocket only with this flag.
 const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
-if (which !== "node") runTests("browser/", withoutLong(testsIn("browser/")), 1, sockets);
+
+/** Runs a job, and prints its output in one piece. Returns whether it has passed. */
+async function run({ name, file, flags, program }, nth) {
+  const [start, times, output] = [performance.now(), join(scratch, `${nth}`), []];
+  const reporters = ["--test-reporter=spec", "--test-reporter-destination=stdout", "--test-reporter=./test/times.mjs", `--test-reporter-destination=${times}`];
+  const args = program ?? [...flags, ...sockets, "--import=./test/watchdog.mjs", "--expose-gc", ...reporters, file];
+  appendFileSync(times, "");
+  const child = spawn(process.execPath, args, { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
+  for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => output.push(bytes));
+  // A server that a killed test has left behind would keep the pipes open for ever.
+  child.on("exit", () => setTimeout(() => [child.stdout, child.stderr].forEach((stream) => stream.destroy()), 2_000).unref());
+  const [status] = await once(child, "close");
+  const seconds = ((performance.now() - start) / 1_000).toFixed(1);
+  console.log(`# ${name} has ${status === 0 ? "passed" : "FAILED"} in ${seconds} s\n${Buffer.concat(output)}`);
+  if (process.env.TEST_TIMES) appendFileSync(process.env.TEST_TIMES, readFileSync(times, "utf8").replaceAll("\t", () => `\t${name}: `));
+  return status === 0;
+}
+
+const [queue, failed] = [jobs.entries(), []];
+async function work() {
+  for (const [nth, job] of queue) if (!(await run(job, nth))) failed.push(job.name);
+}
+await Promise.all(Array.from({ length: AT_ONCE }, work));
+rmSync(scratch, { recursive: true });
+
+console.log(`${jobs.length - failed.length} of ${jobs.length} files have passed${process.env.SEED ? `, with SEED=${process.env.SEED}` : ""}`);
+for (const name of failed) console.log(`FAILED: ${name}`);
+process.exitCode = failed.length > 0 ? 1 : 0;

@@ -14,11 +14,11 @@ import { play } from "./simulator/world.mjs";
 const { SHORT, SIM_SECONDS, SIM_SEED } = process.env;
 const holds = async (story, reached) => assert.deepEqual(await play(story, reached), new Map());
 /** For the stories that are written out. */
-const SEED = 766_210_931;
+const FIXED_SEED = 766_210_931;
 
 test("random stories keep every promise", async (context) => {
   const [reached, numRuns, end] = [new Set(), SHORT ? 25 : 200, performance.now() + 1_000 * Number(SIM_SECONDS ?? 0)];
-  const first = Number(SIM_SEED ?? (SIM_SECONDS ? Date.now() % 2 ** 30 : 1));
+  const first = Number(SIM_SEED ?? process.env.SEED ?? (SIM_SECONDS ? Date.now() % 2 ** 30 : 1));
   let seed = first;
   do await fc.assert(fc.asyncProperty(stories, (story) => holds(story, reached)), { seed: seed++, numRuns, includeErrorInReport: true });
   while (performance.now() < end);
@@ -28,13 +28,13 @@ test("random stories keep every promise", async (context) => {
   assert.deepEqual(wanted.filter((situation) => !reached.has(situation)), [], "these never came up");
 });
 
-for (const [name, steps] of Object.entries(CASES)) test(name, () => holds({ seed: SEED, steps }));
+for (const [name, steps] of Object.entries(CASES)) test(name, () => holds({ seed: FIXED_SEED, steps }));
 
 for (const [check, [inject, steps]] of Object.entries(FAULTS)) {
   test(`a fault breaks the check "${check}"`, async ({ mock }) => {
-    await holds({ seed: SEED, steps });
+    await holds({ seed: FIXED_SEED, steps });
     inject(mock);
-    const failures = await play({ seed: SEED, steps });
+    const failures = await play({ seed: FIXED_SEED, steps });
     assert.ok(failures.has(check), `it broke only: ${[...failures.keys()].join("; ")}`);
   });
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 
 import { connect, createDoc, t } from "crdt-wasm";
 import { portPair } from "crdt-wasm/testing";
+import { SEED } from "./chance.mjs";
 import { compose } from "../dist/fields/splice.js";
 import { hex, meet, until } from "./help.mjs";
 
@@ -69,7 +70,7 @@ test("what two people type at the same time stays together, and removals take wh
 });
 
 test("an editor that follows the splices shows the text, whoever edits, and however many edits are one", () => {
-  let seed = 7;
+  let seed = 7 + SEED;
   const below = (bound) => (seed = (seed * 48_271) % 2_147_483_647) % bound;
   const docs = [make(), make()];
   const shown = ["", ""];
@@ -217,7 +218,7 @@ test("a text that somebody listens to is copied out of the document once, and pa
 });
 
 test("the patched text is right while listeners edit, come and go, and many changes arrive at once", async () => {
-  let seed = 11;
+  let seed = 11 + SEED;
   const below = (bound) => (seed = (seed * 48_271) % 2_147_483_647) % bound;
   const [a, b] = [make(), make()];
   const { body } = a.root;
@@ -265,7 +266,7 @@ test("all records of one frame reach an editor, in one list of splices", async (
 });
 
 test("an editor follows any number of records that take effect at once", async () => {
-  let seed = 3;
+  let seed = 3 + SEED;
   const below = (bound) => (seed = (seed * 48_271) % 2_147_483_647) % bound;
   const [a, b] = [make(), make()];
   const deltas = [];
@@ -308,7 +309,7 @@ test("a listener that merges more, and then reads or edits, gets the text that t
 });
 
 test("twenty thousand changes at scattered places become one list of splices", () => {
-  let seed = 5;
+  let seed = 5 + SEED;
   const below = (bound) => (seed = (seed * 48_271) % 2_147_483_647) % bound;
   const text = "abcdefghij".repeat(20_000);
   const changes = Array.from({ length: 20_000 }, () => [{ retain: 1 + below(text.length - 1) }, { insert: "?" }, { delete: 1 }]);

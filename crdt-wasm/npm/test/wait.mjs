@@ -2,10 +2,12 @@
 
 /** Waits until something holds, and fails if it does not within a while. */
 export async function until(holds, what = String(holds), ms = 30_000) {
-  const end = performance.now() + ms;
+  const start = performance.now();
   while (!(await holds())) {
-    if (performance.now() > end) throw new Error(`never happened: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 2));
+    const waited = performance.now() - start;
+    if (waited > ms) throw new Error(`never happened: ${what}`);
+    // Backs off: each look into a page or at a server takes the processor from what it waits for.
+    await sleep(Math.min(2 + waited / 20, 50));
   }
 }
 

@@ -3,7 +3,7 @@ import { writeSync } from "node:fs";
 import { afterEach, beforeEach } from "node:test";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
-if (isMainThread && process.env.NODE_TEST_CONTEXT && process.argv[1]?.endsWith(".test.mjs")) {
+if (isMainThread && !process.execArgv.includes("--test") && process.argv[1]?.endsWith(".test.mjs")) {
   const watchSeconds = Number(process.env.TEST_SECONDS_MAX ?? 300);
   const watchdog = new Worker(new URL(import.meta.url), { execArgv: [], workerData: { watchSeconds } });
   watchdog.unref();

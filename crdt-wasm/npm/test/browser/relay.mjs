@@ -1,11 +1,13 @@
 // The native relay, built from the workspace, that can be killed and started again at the same address.
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { freePort } from "../ports.mjs";
 import { until } from "../wait.mjs";
+
+export { freePort };
 
 /** Whether a thread of a process is not stopped. Only Linux tells. */
 function runs(pid) {
@@ -17,15 +19,6 @@ function runs(pid) {
 }
 
 const workspace = new URL("../../../../", import.meta.url).pathname;
-
-/** A port that is free, so that the relay can have the same one again. */
-export async function freePort() {
-  const server = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => server.on("listening", resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 function build() {
   const built = execFileSync("cargo", ["build", "--locked", "-q", "-p", "crdt-sync", "--features", "relay", "--bin", "crdt-relay", "--message-format=json-render-diagnostics"], { cwd: workspace, encoding: "utf8", maxBuffer: 1 << 28 });

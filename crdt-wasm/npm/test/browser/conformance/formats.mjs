@@ -1,6 +1,8 @@
 // Cases for the bindings of rich text, in the form of `cases.mjs`.
 import assert from "node:assert/strict";
 
+import { SEED } from "../../chance.mjs";
+
 const only = ["tiptap", "quill"];
 
 export const FORMATS = [
@@ -105,8 +107,8 @@ export const FORMATS = [
     only: ["quill"],
     content: "one two\nthree",
     async play({ run }) {
-      const wrong = await run(async (rounds) => {
-        const below = rich.chance(1);
+      const wrong = await run(async (rounds, seed) => {
+        const below = rich.chance(seed);
         const pick = (...all) => all[below(all.length)];
         const [other, unbind] = rich.openQuill(form, theirs.root.body);
         const differences = [];
@@ -138,7 +140,7 @@ export const FORMATS = [
         }
         unbind();
         return differences;
-      }, Number(process.env.RICH_SEEDS ?? 20) * 4);
+      }, Number(process.env.RICH_SEEDS ?? 20) * 4, 1 + SEED);
       assert.deepEqual(wrong, []);
     },
   },

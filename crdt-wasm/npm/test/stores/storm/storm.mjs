@@ -1,5 +1,5 @@
 // Clients add, commit and read at real relays, while one blow after the other hits the relays and their store.
-// `STORM_SECONDS` repeats the blows for so long, and `STORM_SEED` chooses others.
+// `STORM_SECONDS` repeats the blows for so long, and `STORM_SEED` or `SEED` chooses others.
 import assert from "node:assert/strict";
 
 import { makeRelay } from "../../browser/relay.mjs";

@@ -1,0 +1,47 @@
+// Which test files make up a suite, and how Node runs each.
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** These folders need more than Node and Chromium, and run only by their names. */
+const APART = ["firefox", "hosts", "install", "mixed", "stores", "webkit"];
+/** These files are slow, or examine the shipped files. `shipped` has them, and `quick` has the others. */
+const SHIPPED = /^(api|bundle|cost|file|growth|leak|pack|upgrade|browser\/(bundlers|readme))\./;
+/** Only `long` has these. `controls` tests other tests, and `examples` installs each example. */
+const LONG = /^(controls|browser\/examples)\./;
+/** `shipped` runs these on the wasm for pages, too. */
+const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|values|versions)\./;
+/** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
+const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
+/** The source of a file that has a long form or random cases, or that imports a helper with them. */
+const VARIES = /\bSHORT\b|\bSEED\b|\bchance\b|[sS]eeds\(|eachSeed/;
+
+const here = import.meta.dirname;
+const filesIn = (folder) => readdirSync(join(here, folder)).filter((name) => name.endsWith(".test.mjs")).map((name) => folder + name);
+const [inNode, inChromium] = [filesIn(""), filesIn("browser/")];
+// Browsers first: their files take longest, and the short ones fill the gaps at the end.
+const all = [...inChromium, ...inNode];
+
+/** A job is a name, and arguments for Node. */
+export const jobOf = (file, name = file, flags = []) => ({ name, flags, file });
+const plain = (files) => files.map((name) => jobOf(join(here, name), name));
+/** The build that starts first is the one that runs. */
+const onWasmForPages = (files) => files.map((name) => jobOf(join(here, name), `${name} on the wasm for pages`, ["--import=./dist/index.js"]));
+const TYPES = ["types", "types/dom", "types/editors", "types/status-page"].map((name) => ({ name, program: ["node_modules/typescript/bin/tsc", "-p", `test/${name}`] }));
+
+const isWanted = (name) => !(process.env.SHORT && LONG.test(name));
+const onBoth = (files) => [...plain(files), ...onWasmForPages(files.filter((name) => inNode.includes(name) && (process.env.SHORT ? TWICE.test(name) : !ONCE.test(name))))];
+
+const SUITES = {
+  quick: () => [...plain(all.filter((name) => !SHIPPED.test(name) && !LONG.test(name))), ...TYPES],
+  shipped: () => [...plain(all.filter((name) => SHIPPED.test(name))), ...onWasmForPages(inNode.filter((name) => TWICE.test(name)))],
+  long: () => [
+    ...plain(all.filter((name) => LONG.test(name) || VARIES.test(readFileSync(join(here, name), "utf8")))),
+    ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))),
+  ],
+  node: () => [...onBoth(inNode.filter(isWanted)), ...TYPES],
+  browser: () => plain(inChromium.filter(isWanted)),
+  ...Object.fromEntries(APART.map((folder) => [folder, () => plain(filesIn(`${folder}/`))])),
+};
+
+/** The jobs of a suite. Any other word stands for the files, for Node or Chromium, whose names contain it. */
+export const jobsOf = (word) => (Object.hasOwn(SUITES, word) ? SUITES[word]() : onBoth(all.filter((name) => name.split("/").at(-1).includes(word))));
