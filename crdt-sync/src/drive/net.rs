@@ -2,6 +2,8 @@
 
 pub(crate) mod backoff;
 pub mod blocking;
+#[cfg(any(feature = "tls", feature = "sequencer-etcd", feature = "sequencer-postgres-tls"))]
+pub(crate) mod crypto;
 pub mod hint;
 #[cfg(feature = "sequencer-postgres")]
 pub(crate) mod postgres;

@@ -187,6 +187,7 @@ pub(super) async fn secured(
 ) -> Result<WebSocketStream<TlsStream<tokio::net::TcpStream>>, Error> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate.clone()).unwrap();
+    #[allow(deprecated, reason = "the relay uses ring, too")]
     let provider = Arc::new(tokio_rustls::rustls::crypto::ring::default_provider());
     let client = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
     let client = client.with_root_certificates(roots).with_no_client_auth();

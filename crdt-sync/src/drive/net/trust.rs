@@ -3,15 +3,13 @@
 use std::io;
 use std::sync::Arc;
 
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 /// The settings of a client. Its identity is a chain of certificates and their key, in PEM.
 pub(crate) fn client(roots: Arc<RootCertStore>, identity: Option<(&[u8], &[u8])>) -> io::Result<ClientConfig> {
-    // Named here rather than installed for the whole process: that is the application's to choose.
-    let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let builder = ClientConfig::builder_with_provider(super::crypto::provider());
     let builder = builder.with_safe_default_protocol_versions().map_err(invalid)?.with_root_certificates(roots);
     match identity {
         Some((chain, key)) => builder.with_client_auth_cert(certificates(chain)?, private_key(key)?).map_err(invalid),

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
-use tokio_rustls::rustls::crypto::ring;
 use ureq::Agent;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 
 use super::{Page, Sequencer};
+use crate::drive::net::crypto;
 use crate::terms::{ScopeId, SequencerError};
 
 const ANSWER_BYTES_MAX: u64 = 64 << 20;
@@ -166,7 +166,7 @@ fn without_secrets(url: &str) -> String {
 }
 
 fn agent(roots: RootCerts) -> Agent {
-    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
+    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(crypto::provider());
     let config = Agent::config_builder().tls_config(tls.root_certs(roots).build());
     config.http_status_as_error(false).max_redirects(0).proxy(None).build().new_agent()
 }

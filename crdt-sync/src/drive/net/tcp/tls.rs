@@ -6,12 +6,12 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream as ClientStream;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::server::TlsStream as ServerStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
+use crate::drive::net::crypto;
 use crate::drive::net::trust::{self, certificates, invalid, private_key};
 
 /// Mutual TLS: only peers with a certificate of the given authority can connect.
@@ -45,7 +45,7 @@ impl Tls {
     /// name.
     pub fn mutual(authority: &str, certificate: &str, key: &str, name: &str) -> io::Result<Self> {
         let (roots, certificate, key) = (trust::roots(authority.as_bytes())?, certificate.as_bytes(), key.as_bytes());
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto::provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider));
         let server = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()
@@ -79,7 +79,7 @@ pub(super) fn certificate_of(chain: Option<&[CertificateDer<'_>]>) -> Option<Vec
 #[cfg(feature = "relay")]
 pub(crate) fn server(certificate: &str, key: &str) -> io::Result<TlsAcceptor> {
     let key = private_key(key.as_bytes())?;
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(crypto::provider())
         .with_safe_default_protocol_versions()
         .map_err(invalid)?
         .with_no_client_auth()
