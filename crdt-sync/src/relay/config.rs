@@ -48,7 +48,8 @@ pub(crate) const ONE_VOTER: &str = "a relay can't vote alone by a list: remove `
 ///     readers = ["another long random word"]        # these permit reading only
 ///     "#,
 /// );
-/// assert!(config.unwrap().check().is_ok());
+/// // Everybody can read these two tokens here. Make your own with `openssl rand -hex 32`.
+/// assert!(config.unwrap().check().is_err_and(|error| error.to_string().contains("example from the manual")));
 /// ```
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -79,7 +80,8 @@ pub struct RelayConfig {
     /// and pages of its own computer.
     pub others: Option<bool>,
     /// Whether a name that ends with `*`, in `documents` or in a signed token, stands for all names that begin like it.
-    /// Default: false.
+    /// Default: false. A table with `*` in its name then gets a warning, and is refused if it seems to guard documents that are
+    /// open. To accept it as one document's name, write `wildcards = false` in the text that you [parse](Self::parse).
     pub wildcards: bool,
     /// The HTTP API and the status page. Default: off.
     pub api: Option<RelayApi>,
@@ -144,6 +146,8 @@ pub struct RelayConfig {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     pub(crate) has_file: bool,
+    /// Whether `wildcards` was written out, and is not just the default.
+    pub(crate) sets_wildcards: bool,
     /// About variables that may not do what was meant.
     pub(crate) warnings: Vec<String>,
 }
@@ -467,11 +471,13 @@ impl RelayConfig {
     /// If the text is not valid TOML, or contains an unknown setting. The error names the line but does not repeat
     /// values, because they may be secret tokens.
     pub fn parse(text: &str) -> Result<Self, RelayConfigError> {
-        toml::from_str(text).map_err(|error| {
+        let mut config: Self = toml::from_str(text).map_err(|error| {
             let line = error.span().map(|span| 1 + text[..span.start.min(text.len())].matches('\n').count());
             let place = line.map_or(String::new(), |line| format!("line {line}: "));
             RelayConfigError::Text(place + &without_value(error.message()))
-        })
+        })?;
+        config.source.sets_wildcards = text.parse().is_ok_and(|table: toml::Table| table.contains_key("wildcards"));
+        Ok(config)
     }
 
     /// Reads a configuration file. Paths in it are relative to its folder.
@@ -512,8 +518,8 @@ impl RelayConfig {
     /// [`Relay::check`](super::Relay::check).
     ///
     /// # Errors
-    /// If no client could access any document, a limit is 0, the hook's URL is not an HTTP URL, a peer has no URL despite
-    /// TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
+    /// If no client could access any document, a token can be guessed, a limit is 0, the hook's URL is not an HTTP URL, a peer
+    /// has no URL despite TLS, `[engine]` is invalid, or a relay that votes could not reach the others.
     pub fn check(&self) -> Result<(), RelayConfigError> {
         let no = |why: String| Err(RelayConfigError::Contradiction(why));
         if !self.has_access_rules() && !self.allows_others() {
@@ -648,8 +654,8 @@ mod tests {
             let text = format!("[[peers]]\naddress = 'relay-2:8787'\ntokens = {tokens}");
             RelayConfig::parse(&text).unwrap().check().map_err(|error| error.to_string())
         };
-        assert_eq!(check("'a long random word'"), Ok(()));
-        for weak in ["[]", "'sesame'", "['a long random word', 'sesame']"] {
+        assert_eq!(check("'7c1e5a9d3b8f4026c7e1'"), Ok(()));
+        for weak in ["[]", "'sesame'", "['7c1e5a9d3b8f4026c7e1', 'sesame']"] {
             let error = check(weak).unwrap_err();
             assert!(error.contains("relay-2:8787") && !error.contains("sesame"), "{error}");
         }
@@ -657,7 +663,7 @@ mod tests {
 
     #[test]
     fn voters_that_could_not_reach_each_other_are_refused() {
-        let peer = "[[peers]]\naddress = 'b:1'\ntokens = 'a long random word'\n";
+        let peer = "[[peers]]\naddress = 'b:1'\ntokens = '7c1e5a9d3b8f4026c7e1'\n";
         let check = |voters: u128, place: &str, peers: usize| {
             let ids: Vec<String> = (1..=voters).map(|id| ReplicaId::from_u128(id).to_string()).collect();
             let text = format!("{place}\nvoters = {ids:?}\n{}", peer.repeat(peers));
@@ -676,7 +682,7 @@ mod tests {
 
     #[test]
     fn with_tls_a_peer_needs_a_url() {
-        let text = "[tls]\ncertificate = 'a'\nkey = 'b'\n[[peers]]\naddress = 'b:1'\ntokens = 'a long random word'";
+        let text = "[tls]\ncertificate = 'a'\nkey = 'b'\n[[peers]]\naddress = 'b:1'\ntokens = '7c1e5a9d3b8f4026c7e1'";
         let error = RelayConfig::parse(text).unwrap().check().unwrap_err().to_string();
         assert!(error.contains("wss://"), "{error}");
     }

@@ -14,12 +14,22 @@ use super::rights::{SECRET, sign};
 
 const REFUSED: u16 = 4001;
 
-fn check(lines: &str) -> Result<(), String> {
+/// Each setting that takes any text as a secret, up to its `=`.
+pub(super) const SECRET_SETTINGS: [&str; 6] = [
+    "documents.a.tokens",
+    "documents.a.readers",
+    "servers",
+    "api.admins",
+    "[[peers]]\naddress = 'b:1'\ntokens",
+    "[signed_tokens]\nalgorithm = 'HS256'\nsecret",
+];
+
+pub(super) fn check(lines: &str) -> Result<(), String> {
     Relay::check(RelayConfig::parse(lines).unwrap()).map_err(|error| error.to_string())
 }
 
 /// Whether the program takes a file with these lines and these variables, and what it says.
-fn check_with(lines: &str, variables: &[(&str, &str)]) -> (bool, String) {
+pub(super) fn check_with(lines: &str, variables: &[(&str, &str)]) -> (bool, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, lines).unwrap();
     let mut program = Command::new(env!("CARGO_BIN_EXE_crdt-relay"));
@@ -73,14 +83,6 @@ async fn only_pages_of_this_computer_are_local() {
 
 #[test]
 fn what_a_template_leaves_is_no_secret_anywhere() {
-    let places = [
-        "documents.a.tokens",
-        "documents.a.readers",
-        "servers",
-        "api.admins",
-        "[[peers]]\naddress = 'b:1'\ntokens",
-        "[signed_tokens]\nalgorithm = 'HS256'\nsecret",
-    ];
     let forms = [
         "$(N)",
         "${N}",
@@ -97,7 +99,7 @@ fn what_a_template_leaves_is_no_secret_anywhere() {
         "prod-$N",
     ];
     let variables = forms.map(|form| form.replace('N', "THE_TOKEN_OF_THE_RELAY_IN_PRODUCTION"));
-    for place in places {
+    for place in SECRET_SETTINGS {
         for left in variables.iter().map(String::as_str).chain(["<no value>", "undefined", "None", "CHANGE_ME"]) {
             assert!(check(&format!("{place} = '{left}'")).is_err(), "{place} = {left}");
         }
@@ -110,6 +112,52 @@ fn what_a_template_leaves_is_no_secret_anywhere() {
         }
     }
     assert!(check_with("documents.a.tokens = 'sesame'", &[]).1.contains("short"));
+}
+
+#[test]
+fn a_table_that_only_looks_like_a_pattern_does_not_pass_in_silence() {
+    let table = |name: &str| format!("documents.'{name}'.tokens = '{SECRET}'");
+    for (settings, name, starts) in [
+        ("others = true", "team/*", false),
+        ("others = true", "*", false),
+        ("documents.'team/a' = {}", "team/*", false),
+        ("others = true\nwildcards = true", "team/*/notes", false),
+        // Here it lets no stranger in.
+        ("others = false", "team/*", true),
+        ("others = false\nwildcards = true", "*.md", true),
+    ] {
+        let (is_taken, said) = check_with(&format!("{settings}\n{}", table(name)), &[]);
+        assert!(is_taken == starts && said.contains(name) && said.contains("`wildcards = true`"), "{settings}: {said}");
+    }
+    let (silent, team) = ((true, String::new()), table("team/*"));
+    assert_eq!(check_with(&format!("wildcards = true\n{team}"), &[]), silent);
+    assert_eq!(check_with(&format!("others = true\nwildcards = false\n{team}"), &[]), silent);
+    assert_eq!(check_with(&format!("others = true\n{team}"), &[("CRDT_RELAY__WILDCARDS", "false")]), silent);
+}
+
+#[tokio::test]
+async fn a_signed_token_with_a_time_in_milliseconds_opens_and_lists_nothing() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let folder = tempfile::tempdir().unwrap();
+    let running =
+        relay(folder.path(), &format!("[api]\n[signed_tokens]\nalgorithm = 'HS256'\nsecret = '{SECRET}'")).await;
+    let get = async |path: &str, token: &str| {
+        let (mut socket, mut reply) = (tokio::net::TcpStream::connect(&running.address).await.unwrap(), String::new());
+        let headers = format!("Host: relay\r\nConnection: close\r\nAuthorization: Bearer {token}");
+        socket.write_all(format!("GET /v1/{path} HTTP/1.1\r\n{headers}\r\n\r\n").as_bytes()).await.unwrap();
+        socket.read_to_string(&mut reply).await.unwrap();
+        reply
+    };
+    let (in_2001, in_2096) = (1e9, 4e9);
+    for (nbf, exp, is_valid) in
+        [(in_2001, in_2096, true), (in_2001, 1e3 * in_2001, false), (1e3 * in_2001, in_2096, false), (0.0, 9e15, false)]
+    {
+        let token = sign(&json!({ "nbf": nbf, "exp": exp, "documents": "*", "access": "write" }));
+        assert_eq!(answer(&running.address, None, Some(&token)).await, if is_valid { ENTERS } else { REFUSED });
+        let (list, read) = (get("documents", &token).await, get("documents/a", &token).await);
+        assert!(list.starts_with(if is_valid { "HTTP/1.1 200" } else { "HTTP/1.1 401" }), "{list}");
+        assert_eq!(read.starts_with("HTTP/1.1 401") && read.contains("milliseconds"), !is_valid, "{read}");
+    }
 }
 
 #[test]

@@ -52,6 +52,8 @@ mod peers;
 #[cfg(feature = "policy")]
 mod policy;
 mod presence;
+#[cfg(all(feature = "relay", unix))]
+mod printed;
 mod proxy;
 #[cfg(feature = "relay")]
 mod ranks;

@@ -93,6 +93,11 @@ pub(crate) fn moment(seconds: f64) -> Option<SystemTime> {
     SystemTime::UNIX_EPOCH.checked_add(Duration::try_from_secs_f64(seconds.max(0.0)).ok()?)
 }
 
+/// Whether a time is too large for seconds since 1970. In seconds, the bound is after the year 9999; in milliseconds, in 1979.
+pub(crate) fn is_in_milliseconds(time: f64) -> bool {
+    time > 3e11
+}
+
 /// The rules of one configuration.
 pub(crate) struct Rules {
     documents: HashMap<ScopeId, (String, DocumentAccess)>,
@@ -187,6 +192,10 @@ impl Rules {
             Some(Ok(pass)) => return Verdict::Known(Ok(pass)),
             Some(Err(Unfit::Expired)) => return Verdict::Known(Err(CloseReason::EXPIRED)),
             Some(Err(Unfit::Early)) => return Verdict::Known(Err(CloseReason::EARLY)),
+            Some(Err(Unfit::Milliseconds)) => {
+                info!(why = %CloseReason::MILLISECONDS, "signed token refused");
+                return Verdict::Known(Err(CloseReason::MILLISECONDS));
+            }
             // Beside a hook, most of these are tokens of another kind.
             Some(Err(Unfit::Invalid(why))) if self.hook.is_some() => debug!(why, "signed token refused"),
             Some(Err(Unfit::Invalid(why))) => info!(why, "signed token refused"),

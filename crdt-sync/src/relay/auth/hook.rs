@@ -14,11 +14,11 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
-use tokio_rustls::rustls::crypto::ring;
 use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
 use ureq::{Agent, Proxy};
 
-use super::access::{Access, Pass, moment};
+use super::access::{Access, Pass, is_in_milliseconds, moment};
+use crate::drive::net::crypto;
 use crate::relay::base::close_reason::CloseReason;
 use crate::relay::base::origin::is_on_this_computer;
 use crate::relay::config::{RelayConfigError, RelayHook};
@@ -28,8 +28,6 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// Questions at a time: each holds a thread.
 const QUESTIONS_MAX: usize = 64;
 const ANSWER_BYTES_MAX: u64 = 64 << 10;
-/// In seconds, this is after the year 9999. In milliseconds, it is in 1979.
-const EXPIRES_MAX: f64 = 3e11;
 
 /// The server that is asked.
 pub(crate) struct Hook {
@@ -107,10 +105,7 @@ pub(crate) fn agent(url: &str, trusted: Option<&std::path::Path>, within: Durati
             authority(path).map_err(|error| RelayConfigError::File(path.to_owned(), error))?,
         )),
     };
-    let tls = TlsConfig::builder()
-        .unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()))
-        .root_certs(roots)
-        .build();
+    let tls = TlsConfig::builder().unversioned_rustls_crypto_provider(crypto::provider()).root_certs(roots).build();
     let agent = Agent::config_builder()
         .tls_config(tls)
         // A proxy would reach its own computer instead.
@@ -142,7 +137,7 @@ fn ask(agent: &Agent, url: &str, question: &Question) -> Result<Option<Pass>, St
         Answered::Read => Access::Read,
         Answered::Write => Access::Write,
     };
-    if answer.expires.is_some_and(|expires| expires > EXPIRES_MAX) {
+    if answer.expires.is_some_and(is_in_milliseconds) {
         return Err("`expires` must be in seconds since 1970, not in milliseconds".to_owned());
     }
     let user = answer.user.map(|user| match user {

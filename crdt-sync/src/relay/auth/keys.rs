@@ -5,7 +5,7 @@ use jsonwebtoken::DecodingKey;
 use jsonwebtoken::jwk::{AlgorithmParameters, EllipticCurve, Jwk, JwkSet, PublicKeyUse};
 
 use crate::relay::config::TokenAlgorithm;
-use crate::relay::config::tokens::is_placeholder;
+use crate::relay::config::tokens::{GUESSABLE, is_placeholder};
 
 const SECRET_BYTES_MIN: usize = 32;
 
@@ -47,7 +47,7 @@ pub(crate) fn parse(algorithm: TokenAlgorithm, file: &[u8]) -> Result<Vec<Key>, 
 
 fn of_secret(file: &[u8], text: &str) -> Result<Vec<Key>, String> {
     if is_placeholder(text) {
-        return Err("the secret is empty or a placeholder: make one with `openssl rand -hex 32`".to_owned());
+        return Err(format!("the secret {GUESSABLE}"));
     }
     if is_public(file) || decodings(text).any(|bytes| is_public(&bytes)) {
         return Err("HS256 needs a secret: with a public key, anybody could sign tokens".to_owned());

@@ -10,7 +10,7 @@ use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation, decode, 
 use ring::{hmac, signature};
 use serde::Deserialize;
 
-use super::access::{Access, Pass, moment};
+use super::access::{Access, Pass, is_in_milliseconds, moment};
 use super::keys::{self, Key};
 use crate::relay::config::{RelayConfigError, SignedTokens, TokenAlgorithm};
 use crate::terms::ScopeId;
@@ -28,6 +28,7 @@ pub(crate) struct Signed {
 #[derive(Deserialize)]
 struct Claims {
     exp: f64,
+    nbf: Option<f64>,
     sub: Option<String>,
     documents: Names,
     access: Access,
@@ -64,6 +65,8 @@ pub(crate) enum Unfit {
     Expired,
     /// Its `nbf` has not come yet.
     Early,
+    /// Its `exp` or `nbf` is in milliseconds, so it would never end or never begin.
+    Milliseconds,
     /// It is whole and names other documents.
     OtherDocument,
     Invalid(String),
@@ -89,7 +92,6 @@ impl Signed {
             TokenAlgorithm::RS256 => Algorithm::RS256,
         });
         validation.leeway = LEEWAY.as_secs();
-        validation.validate_nbf = true;
         if let Some(audience) = &config.audience {
             validation.set_audience(&[audience]);
             validation.required_spec_claims.insert("aud".to_owned());
@@ -103,13 +105,7 @@ impl Signed {
 
     /// What a token may do in a document. Its prefixes count only if the name is given.
     pub(crate) fn read(&self, token: &str, document: ScopeId, name: Option<&str>) -> Result<Pass, Unfit> {
-        let claims = match self.verify(token) {
-            Ok(claims) => claims,
-            Err(error) if matches!(error.kind(), ErrorKind::ExpiredSignature) => return Err(Unfit::Expired),
-            Err(error) if matches!(error.kind(), ErrorKind::ImmatureSignature) => return Err(Unfit::Early),
-            // It goes to the log, and may quote a header of any length.
-            Err(error) => return Err(Unfit::Invalid(error.to_string().chars().take(200).collect())),
-        };
+        let claims = self.verify(token)?;
         let exact = claims.documents.find(document);
         let name = exact.or(name.filter(|name| claims.documents.have_prefix_of(name))).ok_or(Unfit::OtherDocument)?;
         let (name, by_prefix) = ((name != "*").then(|| name.to_owned()), exact.is_none());
@@ -131,7 +127,23 @@ impl Signed {
         self.verify(token).is_ok_and(|claims| claims.documents.have_prefix_of(prefix.unwrap_or_default()))
     }
 
-    fn verify(&self, token: &str) -> Result<Claims, TokenError> {
+    /// Returns the claims of a token that is valid now.
+    fn verify(&self, token: &str) -> Result<Claims, Unfit> {
+        let claims = self.decode(token).map_err(|error| match error.kind() {
+            ErrorKind::ExpiredSignature => Unfit::Expired,
+            // It goes to the log, and may quote a header of any length.
+            _ => Unfit::Invalid(error.to_string().chars().take(200).collect()),
+        })?;
+        if is_in_milliseconds(claims.exp) || claims.nbf.is_some_and(is_in_milliseconds) {
+            return Err(Unfit::Milliseconds);
+        }
+        if claims.nbf.and_then(moment).is_some_and(|start| time_until(start) > LEEWAY) {
+            return Err(Unfit::Early);
+        }
+        Ok(claims)
+    }
+
+    fn decode(&self, token: &str) -> Result<Claims, TokenError> {
         let id = decode_header(token)?.kid;
         for key in self.keys.iter().filter(|key| key.may_be(id.as_deref())) {
             match decode::<Claims>(token, &key.key, &self.validation) {

@@ -21,6 +21,8 @@ impl CloseReason {
     /// Whether the document exists is not told.
     pub(crate) const UNAUTHORIZED: Self =
         Self::new(NOT_LET_IN, "unauthorized", "this token does not open this document");
+    pub(crate) const MILLISECONDS: Self =
+        Self::new(NOT_LET_IN, "unauthorized", "`exp` and `nbf` of a token must be in seconds, not in milliseconds");
     pub(crate) const DELETED: Self = Self::new(NOT_LET_IN, "deleted", crate::drive::core::refusal::DELETED);
     pub(crate) const EXPIRED: Self = Self::new(4002, "expired", "the token has expired: connect again with a new one");
     pub(crate) const RULES_CHANGED: Self =

@@ -102,14 +102,18 @@ impl Variables {
     /// The settings of a file with this text, and the variables over them.
     fn over(&self, mut settings: Table, text: &str) -> Result<RelayConfig, RelayConfigError> {
         merge(&mut settings, self.settings.clone());
-        settings.try_into().map_err(|error: toml::de::Error| match RelayConfig::parse(text) {
-            // Only the file alone has lines.
-            Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
-            _ => {
-                let why = without_value(&error.to_string()).replace('\n', " ");
-                RelayConfigError::Text(format!("with the variables {PREFIX}*: {why}"))
-            }
-        })
+        let sets_wildcards = settings.contains_key("wildcards");
+        let mut config: RelayConfig =
+            settings.try_into().map_err(|error: toml::de::Error| match RelayConfig::parse(text) {
+                // Only the file alone has lines.
+                Err(in_file) if in_file.to_string().ends_with(&without_value(error.message())) => in_file,
+                _ => {
+                    let why = without_value(&error.to_string()).replace('\n', " ");
+                    RelayConfigError::Text(format!("with the variables {PREFIX}*: {why}"))
+                }
+            })?;
+        config.source.sets_wildcards = sets_wildcards;
+        Ok(config)
     }
 }
 

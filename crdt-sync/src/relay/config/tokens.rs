@@ -92,6 +92,14 @@ const MARKS: [(&str, &str); 9] = [
 ];
 /// What languages print for a missing value.
 const NOTHING: [&str; 7] = ["", "undefined", "null", "nil", "none", "[object object]", "changeme"];
+/// What the manual and the examples print as a secret, or have printed. The test `printed` collects these from there.
+const PRINTED: [&str; 3] = ["from your backend", "password", "secret"];
+/// The same for phrases that a small change does not make secret.
+const PRINTED_PARTS: [&str; 2] = ["long random word", "openssl rand"];
+
+/// The end of the error about a [placeholder](is_placeholder).
+pub(crate) const GUESSABLE: &str =
+    "is empty, a placeholder or an example from the manual: make one with `openssl rand -hex 32`";
 
 /// Whether a template or an example has left this, so that anybody can guess it.
 pub(crate) fn is_placeholder(secret: &str) -> bool {
@@ -107,6 +115,7 @@ pub(crate) fn is_placeholder(secret: &str) -> bool {
         secret.split(open).skip(1).any(|rest: &str| rest.split_once(close).is_some_and(|(name, _)| is_name(name)))
     };
     let lower = secret.to_ascii_lowercase();
+    let words = lower.replace(['-', '_'], " ");
     MARKS.into_iter().any(|(open, close)| between(open, close).is_some() || is_inside(open, close))
         || between("<", ">").is_some_and(is_name)
         || [("$", ""), ("%", "%"), ("@", "@"), ("__", "__"), ("{", "}")]
@@ -114,7 +123,10 @@ pub(crate) fn is_placeholder(secret: &str) -> bool {
             .any(|(open, close)| between(open, close).is_some_and(is_variable))
         || secret.split('$').skip(1).any(names_a_secret)
         || NOTHING.contains(&lower.as_str())
-        || lower.replace(['-', '_'], " ").starts_with("change me")
+        || PRINTED.contains(&words.as_str())
+        || PRINTED_PARTS.iter().any(|part| words.contains(part))
+        || words.starts_with("change me")
+        || secret.ends_with('…')
         || lower.contains("<no value>")
 }
 

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use tokio_tungstenite::tungstenite::http::uri::Authority;
 
-use super::tokens::is_placeholder;
-use super::{RelayConfig, RelayConfigError, Tokens};
+use super::tokens::{GUESSABLE, is_placeholder};
+use super::{RelayConfig, RelayConfigError};
 use crate::drive::net::websocket::Route;
 use crate::relay::base::origin::as_sent;
 
@@ -30,11 +30,14 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     if let Some(mistake) = config.postgres.as_ref().and_then(|postgres| postgres.mistake(config)) {
         return Some(mistake);
     }
-    if has_placeholder(&config.servers) || config.servers.iter().any(|token| token.len() < 16) {
+    if let Some(setting) = setting_with_placeholder(config) {
+        return Some(format!("a token of {setting} {GUESSABLE}"));
+    }
+    if config.servers.iter().any(|token| token.len() < 16) {
         return Some("a token of `servers` opens every document: make one with `openssl rand -hex 32`".to_owned());
     }
     if let Some(api) = &config.api {
-        if has_placeholder(&api.admins) || api.admins.iter().any(|token| token.len() < 16) {
+        if api.admins.iter().any(|token| token.len() < 16) {
             return Some(
                 "a token of `admins` can delete every document: make one with `openssl rand -hex 32`".to_owned(),
             );
@@ -47,6 +50,26 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
     {
         return Some("[signed_tokens] needs either `key`, the path of a file, or `secret`".to_owned());
     }
+    if let Some(mistake) = wildcard_mistake(config) {
+        return Some(mistake);
+    }
+    if let Some(why) = config.versions.as_ref().and_then(super::RelayVersions::mistake) {
+        return Some(why.to_owned());
+    }
+    config.webhook.as_ref()?.keys().err().map(str::to_owned)
+}
+
+fn setting_with_placeholder(config: &RelayConfig) -> Option<String> {
+    let admins = config.api.iter().map(|api| ("`admins`".to_owned(), &api.admins));
+    let documents =
+        config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
+    let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));
+    let named = documents.chain(peers).map(|(name, tokens)| (format!("{name:?}"), tokens));
+    let mut all = admins.chain([("`servers`".to_owned(), &config.servers)]).chain(named);
+    all.find(|(_, tokens)| tokens.iter().any(|token| is_placeholder(token))).map(|(setting, _)| setting)
+}
+
+fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
     if config.wildcards && config.engine.is_some() {
         return Some("`wildcards` needs the names of documents, which [engine] does not carry".to_owned());
     }
@@ -58,17 +81,27 @@ pub(crate) fn find(config: &RelayConfig) -> Option<String> {
             return Some(format!("\"{prefix}*\" stands for many documents, so it needs tokens, and can't have voters"));
         }
     }
-    if let Some(why) = config.versions.as_ref().and_then(super::RelayVersions::mistake) {
-        return Some(why.to_owned());
-    }
-    if let Some(Err(why)) = config.webhook.as_ref().map(super::RelayWebhook::keys) {
-        return Some(why.to_owned());
-    }
-    let documents =
-        config.documents.iter().flat_map(|(name, access)| [(name, &access.tokens), (name, &access.readers)]);
-    let peers = config.peers.iter().map(|peer| (&peer.address, &peer.tokens));
-    let (name, _) = documents.chain(peers).find(|(_, tokens)| has_placeholder(tokens))?;
-    Some(format!("a token of {name:?} is empty or a placeholder: make one with `openssl rand -hex 32`"))
+    let seems_to_guard = |pattern: &str| {
+        let prefix = pattern.split('*').next().unwrap_or_default();
+        let has_open = config.documents.keys().any(|name| name.starts_with(prefix) && is_open(config, name));
+        config.documents[pattern].needs_token() && (config.allows_others() || has_open)
+    };
+    let pattern = literal_patterns(config).find(|pattern| seems_to_guard(pattern))?;
+    Some(format!("everybody can edit documents that {pattern:?} seems to guard: {}", wildcard_advice(pattern)))
+}
+
+/// The names in `documents` with a `*` that is an ordinary character, unless `wildcards = false` says that this is meant.
+fn literal_patterns(config: &RelayConfig) -> impl Iterator<Item = &str> {
+    let is_meant = config.source.sets_wildcards && !config.wildcards;
+    let is_literal = |name: &str| name.strip_suffix('*').filter(|_| config.wildcards).unwrap_or(name).contains('*');
+    config.documents.keys().map(String::as_str).filter(move |name| !is_meant && is_literal(name))
+}
+
+fn wildcard_advice(pattern: &str) -> String {
+    format!(
+        "{pattern:?} names only one document; for all that begin alike, put `*` only at the end, set `wildcards = true` \
+         and leave out `others = true`; if `*` is part of the name, set `wildcards = false`"
+    )
 }
 
 /// What works, but may not be what was meant.
@@ -79,6 +112,7 @@ pub(crate) fn warnings(config: &RelayConfig) -> Vec<String> {
         let advice = "to open them to everybody, set `others = true`; to keep them closed, `others = false`";
         warnings.push(format!("unlisted documents are closed, also to clients on this computer: {advice}"));
     }
+    warnings.extend(literal_patterns(config).map(wildcard_advice));
     for (name, access) in &config.documents {
         if is_open(config, name) && config.others != Some(true) {
             warnings.push(format!("everybody can edit {name:?}, as it has no `tokens`"));
@@ -134,8 +168,4 @@ fn is_url(address: &str) -> bool {
 
 fn is_host_and_port(address: &str) -> bool {
     address.parse().is_ok_and(|parsed: Authority| !parsed.host().is_empty() && parsed.port().is_some())
-}
-
-fn has_placeholder(tokens: &Tokens) -> bool {
-    tokens.iter().any(|token| is_placeholder(token))
 }

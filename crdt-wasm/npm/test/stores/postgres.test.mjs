@@ -189,7 +189,7 @@ test("a relay that would serve wrongly does not start, and says why without the 
     [tableOf("mysql://ada@localhost"), /must be a postgresql:\/\/ URL/],
     [tableOf(url, 0), /lease_seconds/],
     [`${tableOf(url)}advertise = "http://localhost"`, /advertise/],
-    [`${tableOf(url)}[[peers]]\naddress = "127.0.0.1:1"\ntokens = "a long random word"`, /remove \[\[peers/],
+    [`${tableOf(url)}[[peers]]\naddress = "127.0.0.1:1"\ntokens = "a word that only relays know"`, /remove \[\[peers/],
   ]) {
     writeFileSync(relay.config, `address = "127.0.0.1:0"\nothers = true\n${settings.replace("@", ":sesame@")}`);
     const { status, text } = await run(relay, relay.config);
