@@ -31,12 +31,12 @@ const scratch = mkdtempSync(join(tmpdir(), "crdt-times-"));
 const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
 
 /** Runs a job, and prints its output in one piece. Returns whether it has passed. */
-async function run({ name, file, flags, program }, nth) {
+async function run({ name, file, flags, program, env }, nth) {
   const [start, times, output] = [performance.now(), join(scratch, `${nth}`), []];
   const reporters = ["--test-reporter=spec", "--test-reporter-destination=stdout", "--test-reporter=./test/times.mjs", `--test-reporter-destination=${times}`];
   const args = program ?? [...flags, ...sockets, "--import=./test/watchdog.mjs", "--expose-gc", ...reporters, file];
   appendFileSync(times, "");
-  const child = spawn(process.execPath, args, { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(process.execPath, args, { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "pipe"] });
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (bytes) => output.push(bytes));
   // A server that a killed test has left behind would keep the pipes open for ever.
   child.on("exit", () => setTimeout(() => [child.stdout, child.stderr].forEach((stream) => stream.destroy()), 2_000).unref());

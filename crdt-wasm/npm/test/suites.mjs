@@ -13,15 +13,15 @@ const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|value
 /** These files are slow, or test mostly JavaScript. They run only on the wasm for Node, as do all child processes of tests. */
 const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
-const VARIES = /\bSHORT\b|\bSEED\b|\bchance\b|[sS]eeds\(|eachSeed/;
+const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
 
 const here = import.meta.dirname;
 const filesIn = (folder) => readdirSync(join(here, folder)).filter((name) => name.endsWith(".test.mjs")).map((name) => folder + name);
 const [inNode, inChromium] = [filesIn(""), filesIn("browser/")];
-// Browsers first: their files take longest, and the short ones fill the gaps at the end.
-const all = [...inChromium, ...inNode];
+// The longest files start first, and the short ones fill the gaps at the end.
+const all = [...new Set(["growth.test.mjs", ...inChromium, ...inNode])];
 
-/** A job is a name, and arguments for Node. */
+/** A job has a name, and a test file with flags for Node, or another `program`. It may have an `env`. */
 export const jobOf = (file, name = file, flags = []) => ({ name, flags, file });
 const plain = (files) => files.map((name) => jobOf(join(here, name), name));
 /** The build that starts first is the one that runs. */
@@ -36,7 +36,7 @@ const SUITES = {
   shipped: () => [...plain(all.filter((name) => SHIPPED.test(name))), ...onWasmForPages(inNode.filter((name) => TWICE.test(name)))],
   long: () => [
     ...plain(all.filter((name) => LONG.test(name) || VARIES.test(readFileSync(join(here, name), "utf8")))),
-    ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))),
+    ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))).map((job) => ({ ...job, env: { SHORT: "1" } })),
   ],
   node: () => [...onBoth(inNode.filter(isWanted)), ...TYPES],
   browser: () => plain(inChromium.filter(isWanted)),
