@@ -140,7 +140,9 @@ pub mod world;
 #[cfg(test)]
 mod bite;
 
-pub use check::{Counterexample, Plan, check_short_histories, check_subject, replay_subject, search};
+pub use check::{
+    Counterexample, Plan, Report, check_short_histories, check_subject, replay_subject, search, search_reporting,
+};
 pub use history::{History, Step};
 pub use law::{Broken, Law};
 pub use plain::{EnrolledPlain, Plain, PlainOp};

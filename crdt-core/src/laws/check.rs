@@ -11,6 +11,7 @@ use quickcheck::{Arbitrary, Gen};
 use std::collections::hash_map::RandomState;
 use std::fmt;
 use std::hash::{BuildHasher, Hasher};
+use std::io::{self, Write as _};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::prelude::rust_2024::*;
 use std::{env, panic};
@@ -70,25 +71,63 @@ impl<Op: fmt::Debug> fmt::Display for Counterexample<Op> {
     }
 }
 
+/// What the histories of a plan contained, and which of them were discarded.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Report {
+    /// What the histories that passed contained.
+    pub tally: Tally,
+    /// The seed and the broken law of each history with many values that was replaced by one with four. That happens if the type
+    /// or its specification calls [`Few::few`](super::op::Few::few), and it may hide a fault.
+    pub discarded: Vec<(u64, Broken)>,
+}
+
+impl Report {
+    /// Returns a warning if histories were discarded.
+    #[must_use]
+    pub fn warning(&self) -> Option<String> {
+        let ((seed, broken), count) = (self.discarded.first()?, self.discarded.len());
+        Some(std::format!(
+            "{count} histories with many values broke a law and were discarded, the first of them {} with seed {seed}. \
+             The type or its specification calls `Few::few`, so it is tested with four values only. \
+             Take the keys from the edits to test it with all; `laws::search_reporting` returns the failures.",
+            broken.law
+        ))
+    }
+}
+
 /// Runs the histories of a plan. Returns what they contained, or the first one that breaks a law, shrunk.
+///
+/// Writes the [warning](Report::warning) about discarded histories, if any, to the standard error stream.
 pub fn search<T: Subject>(plan: &Plan) -> Result<Tally, Box<Counterexample<OpOf<T>>>> {
+    let report = search_reporting::<T>(plan)?;
+    if let Some(warning) = report.warning() {
+        // The test harness hides what `eprintln!` writes in a test that passes.
+        let _ = writeln!(io::stderr(), "warning: {}: {warning}", std::any::type_name::<T>());
+    }
+    Ok(report.tally)
+}
+
+/// Like [`search`], but returns the discarded histories and prints nothing.
+pub fn search_reporting<T: Subject>(plan: &Plan) -> Result<Report, Box<Counterexample<OpOf<T>>>> {
     let fresh = RandomState::new().build_hasher().finish();
     let fixed = (0..plan.histories).map(|index| plan.seed.wrapping_add(index));
     let seeds = fixed.chain((0..plan.fresh).map(|index| fresh.wrapping_add(index)));
-    let mut tally = Tally::default();
+    let mut report = Report::default();
     for seed in seeds {
         let mut history = history_of(seed, plan.steps);
         let (mut outcome, knows_only_few) = noting_few(|| attempt::<T>(&history));
-        if outcome.is_err() && knows_only_few {
+        if knows_only_few && let Err(broken) = outcome {
+            report.discarded.push((seed, broken));
             history = History::arbitrary(&mut Gen::from_size_and_seed(plan.steps, seed));
             outcome = attempt::<T>(&history);
         }
         match outcome {
-            Ok(met) => tally.add(&met),
+            Ok(met) => report.tally.add(&met),
             Err(broken) => return Err(Box::new(shrink::<T>(seed, history, broken))),
         }
     }
-    Ok(tally)
+    Ok(report)
 }
 
 /// Two of three histories are narrow, so that edits meet. The others have many values, and some of those are long enough to fill

@@ -40,7 +40,7 @@ pub fn below(g: &mut Gen, bound: usize) -> usize {
 /// encoded differently, such as at the lengths and limits where encoders go wrong.
 pub trait Few: Clone + Ord + Debug + 'static {
     /// Returns the four values. A specification or a type that asks for them is taken to know no others, and is only held to
-    /// histories of those. So take your keys from the edits.
+    /// histories of those, with a [warning](super::Report::warning) if another one fails. So take your keys from the edits.
     fn few() -> [Self; 4];
 
     /// Returns one of many values, for the histories that draw from a wide range. Different numbers should give different values,

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crdt_core::laws::execution::View;
 use crdt_core::laws::op::{Few, Put};
 use crdt_core::laws::spec::Specification;
-use crdt_core::laws::{EnrolledPlain, Plain, Plan, Refused, search};
+use crdt_core::laws::{EnrolledPlain, Law, Plain, Plan, Refused, search, search_reporting};
 use crdt_core::{Merge, ReplicaId};
 
 type Pair = (String, i64);
@@ -169,7 +169,24 @@ impl EnrolledPlain for Four {
 }
 
 #[test]
-fn a_type_that_lists_the_four_values_is_held_to_no_others() {
-    let tally = search::<Plain<Four>>(&Plan { histories: 30, fresh: 0, steps: 40, seed: 1 }).unwrap();
-    assert_eq!(tally.histories, 30);
+fn a_type_that_lists_the_four_values_is_held_to_no_others_and_that_is_reported() {
+    let plan = Plan { histories: 30, fresh: 0, steps: 40, seed: 1 };
+    let report = search_reporting::<Plain<Four>>(&plan).unwrap();
+    assert_eq!(report.tally.histories, 30);
+    // Every third history has many values.
+    assert!(report.discarded.iter().all(|(seed, broken)| seed % 3 == 2 && broken.law == Law::L11));
+    let warning = report.warning().expect("some of them fail");
+    assert!(warning.starts_with(&format!("{} histories", report.discarded.len())) && warning.contains("L11"));
+    assert_eq!(search_reporting::<Plain<crdt_core::GSet<String>>>(&plan).unwrap().warning(), None);
+}
+
+#[test]
+fn a_test_that_passes_shows_the_warning() {
+    if std::env::var_os("SEARCHES").is_some() {
+        search::<Plain<Four>>(&Plan { histories: 30, fresh: 0, steps: 40, seed: 1 }).unwrap();
+        return;
+    }
+    let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+    let run = test.arg("own_types::a_test_that_passes_shows_the_warning").env("SEARCHES", "1").output().unwrap();
+    assert!(run.status.success() && String::from_utf8_lossy(&run.stderr).contains("were discarded"), "{run:?}");
 }

@@ -61,6 +61,16 @@ fn specifications_import_nothing_of_the_implementation() {
     assert_eq!(inward, ["use super::execution::View;", "use super::op::Operation;", "use std::fmt::Debug;"]);
 }
 
+/// The law suite would discard their failing histories with many values.
+#[test]
+fn no_type_or_specification_of_the_library_lists_the_four_values() {
+    let laws = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/laws");
+    for file in ["spec", "enrol"].into_iter().flat_map(|folder| fs::read_dir(laws.join(folder)).unwrap()) {
+        let file = file.unwrap().path();
+        assert!(!fs::read_to_string(&file).unwrap().contains("::few"), "{}", file.display());
+    }
+}
+
 #[test]
 fn the_check_of_specifications_can_fail() {
     for bad in
