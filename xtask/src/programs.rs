@@ -6,8 +6,17 @@ use std::process::Command;
 use crate::run::{self, Failure};
 use crate::steps::{Step, passed};
 
-/// Every command takes these packages and features, so that all share one build.
-pub(crate) const WORKSPACE: [&str; 3] = ["--locked", "--workspace", "--all-features"];
+/// Every command takes these packages, features and options, so that all share one build.
+///
+/// In one codegen unit, an optimised test program compiles in a quarter less processor time. The manifest does not say so, as
+/// that would slow down an incremental `cargo test`.
+pub(crate) const WORKSPACE: [&str; 5] = [
+    "--locked",
+    "--workspace",
+    "--all-features",
+    "--config=profile.test.package.crdt-core.codegen-units=1",
+    "--config=profile.test.package.crdt-sync.codegen-units=1",
+];
 
 /// The names of the two steps that build, for [`Step::needs`].
 pub(crate) const TESTS: &str = "build: tests";
