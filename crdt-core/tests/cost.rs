@@ -504,6 +504,20 @@ fn concurrent_writes_to_one_place_are_reported_at_their_cost() {
     reported::<crdt_core::DwFlag>("calls of a flag", |flag| flag.enable());
 }
 
+/// To list the values would make each further write cost as much as all of them.
+#[test]
+fn a_change_does_not_list_hundreds_of_concurrent_writes() {
+    fn observed<S: DotStore>(write: fn(&mut S::Cursor<'_>)) -> Vec<Observed> {
+        let delta = |id| Causal::<S>::new().edit(&mut Writer::new(ReplicaId::from_u128(id)), write).0;
+        let mut state = Causal::<S>::new();
+        (1..300).for_each(|id| _ = state.merge(delta(id)));
+        state.merge_changes(&delta(300)).into_iter().map(|change| change.after).collect()
+    }
+    assert_eq!(observed::<MvRegister<u64>>(|register| register.write(7u64)), [Observed::Crowded]);
+    assert_eq!(observed::<crdt_core::LwwRegister<u64>>(|it| it.write(Timestamp::new(1, 0), 7u64)), [Observed::Crowded]);
+    assert_eq!(observed::<LwwMap<u64, u64>>(|map| map.insert(Timestamp::new(1, 0), 1u64, 7u64)), [Observed::Crowded]);
+}
+
 #[test]
 fn every_write_to_a_crowded_register_is_a_change() {
     let mut state = concurrent::<MvRegister<u64>>(Observed::WRITES_MAX as u64, |register| register.write(7u64));

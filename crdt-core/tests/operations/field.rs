@@ -58,7 +58,11 @@ impl Field {
             Work::ReadAll(read) => meter.count(|| read(&self.here, 0)),
             Work::EditAll(change) => meter.count(|| drop(self.here.edit(&mut self.writer, |root| change(root, 0)))),
             Work::Alone(prepare) => count_calls(prepare(&self.here), meter),
-            Work::Typed(prepare) => count_calls(prepare(self.size), meter),
+            Work::Typed(prepare) | Work::Resolving(prepare) => count_calls(prepare(self.size), meter),
+            Work::TypedAll(prepare) => {
+                let mut call = prepare(self.size);
+                meter.count(|| call(0))
+            }
             Work::Refused(change) => meter.count(|| {
                 for n in numbers.clone() {
                     let refuse = |_: &Delta<Document>| Err(EditError::TooLarge);

@@ -4,7 +4,7 @@ use std::hint::black_box;
 use std::ops::Range;
 use std::path::Path;
 
-use crdt_core::types::rich_text::{Axis, Expand, FlowId};
+use crdt_core::types::rich_text::{Axis, Expand, FlowId, Rewrite};
 use crdt_core::{
     Causal, Document, DocumentTree, Dot, Edit, Kind, Merge, Parent, ReplicaId, Siblings, Side, Timestamp, Value,
 };
@@ -27,8 +27,10 @@ pub(super) struct Type {
 }
 
 pub(super) struct Operation {
-    /// The first word is the name of the method, or of several with `/` between them.
+    /// The first word is the name of the method, or of several with `/` between them. The row has to call each of them.
     pub(super) name: &'static str,
+    /// The code of the row, or the path of a function that has it.
+    pub(super) source: &'static str,
     pub(super) work: Work,
 }
 
@@ -44,9 +46,13 @@ pub(super) enum Work {
     Alone(fn(&Document) -> Call),
     /// Calls on a typed container of this size.
     Typed(fn(u64) -> Call),
+    /// Such calls that mostly resolve anchors in a long chain of branches. That is a binary search, each of whose comparisons
+    /// takes a logarithm.
+    Resolving(fn(u64) -> Call),
     /// These concern the whole field, and may cost in proportion to it. Such an edit is the last operation of its type.
     ReadAll(fn(&Causal<Document>, u64)),
     EditAll(Change),
+    TypedAll(fn(u64) -> Call),
 }
 
 /// Constructors, and what the macros for structs use.
@@ -60,8 +66,8 @@ pub(super) fn is_no_operation(module: &Path, name: &str) -> bool {
 /// What can be done with every type.
 pub(super) fn common(of: &Type) -> [Operation; 2] {
     [
-        Operation { name: "try_edit", work: Work::Refused(of.churn) },
-        Operation { name: "merge", work: Work::Visit(of.fill) },
+        Operation { name: "try_edit", source: "", work: Work::Refused(of.churn) },
+        Operation { name: "merge", source: "", work: Work::Visit(of.fill) },
     ]
 }
 
@@ -69,6 +75,8 @@ pub(super) fn common(of: &Type) -> [Operation; 2] {
 macro_rules! call {
     (ReadAll $($rest:tt)*) => { call!(Read $($rest)*) };
     (EditAll $($rest:tt)*) => { call!(Edit $($rest)*) };
+    (Resolving $($rest:tt)*) => { call!(Typed $($rest)*) };
+    (TypedAll $($rest:tt)*) => { call!(Typed $($rest)*) };
     (Typed $get:ident $f:ident $n:ident $body:expr) => { $body };
     (Read $get:ident $f:ident $n:ident $body:expr) => {
         |root, $n| {
@@ -100,7 +108,11 @@ macro_rules! table {
             modules: &$modules,
             fill: call!(Edit $get $f $n $fill),
             churn: call!(Edit $get $f $n $churn),
-            operations: vec![$(Operation { name: $name, work: Work::$work(call!($work $get $f $n $body)) }),+],
+            operations: vec![$(Operation {
+                name: $name,
+                source: stringify!($body),
+                work: Work::$work(call!($work $get $f $n $body)),
+            }),+],
         }),+]
     };
 }
@@ -274,18 +286,19 @@ pub(super) fn types() -> Vec<Type> {
         OrMap, map, ["map/or_map", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
-            Read "get": f.register(n),
-            Read "contains_key": f.register(NEW).is_some(),
+            Read "a register": f.register(n),
+            Read "a missing register": f.register(NEW).is_some(),
             Read "len": f.len(),
             Read "is_empty": f.is_empty(),
-            Typed "typed": typed::or_map,
-            Typed "set/insert of JSON": typed::json,
-            Typed "write_json of whole JSON": typed::whole_json,
-            Edit "entry": f.register(NEW + n).write(n),
+            Typed "get/contains_key/len/is_empty/entry/remove typed": typed::or_map,
+            Typed "get/set/insert/remove of JSON": typed::json,
+            Typed "get/set/insert/remove of whole JSON": typed::whole_json,
+            Typed "write_json": typed::planned_json,
+            Edit "a new register": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),
+            TypedAll "iter/keys/clear typed": typed::all_of_or_map,
             ReadAll "iter": f.iter().count(),
-            ReadAll "keys": f.iter().last(),
-            EditAll "clear": f.retire_all(),
+            EditAll "retire_all": f.retire_all(),
         }
         LwwMap, lww_map, ["map/lww_map"] {
             fill: f.insert(time(n), n, n),
@@ -297,7 +310,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "insert": f.insert(time(n), NEW + n, n),
             Edit "remove": f.remove(time(n), n),
             Typed "len beside concurrent writes": pasts::crowded_key,
-            Typed "insert and undo above a long step": pasts::long_step,
+            Typed "a write and its undo above a long step": pasts::long_step,
             ReadAll "iter": f.iter().count(),
         }
         Record, record, ["record/document"] {
@@ -314,48 +327,58 @@ pub(super) fn types() -> Vec<Type> {
         GMap, grow_map, ["map/grow_map"] {
             fill: f.pn_counter(n).increment(1).unwrap(),
             churn: f.pn_counter(n % 100).decrement(1).unwrap(),
-            Read "get": f.pn_counter(n),
-            Read "contains_key": f.pn_counter(NEW).is_some(),
+            Read "a counter": f.pn_counter(n),
+            Read "a missing counter": f.pn_counter(NEW).is_some(),
             Read "len": f.len(),
             Read "is_empty": f.is_empty(),
-            Typed "typed": typed::grow_map,
-            Edit "at": f.pn_counter(NEW + n).increment(1).unwrap(),
+            Typed "get/contains_key/len/is_empty/at typed": typed::grow_map,
+            Edit "a new counter": f.pn_counter(NEW + n).increment(1).unwrap(),
+            TypedAll "iter/keys typed": typed::all_of_grow_map,
             ReadAll "iter": f.iter().count(),
-            ReadAll "keys": f.iter().last(),
         }
         RichText, rich_text, ["rich_text"] {
             fill: rich::add_block(&mut f, n),
             churn: rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "x")),
             Read "main/text/attributes": (f.main().text().len(), f.main().attributes()),
-            Read "flow/as_str": f.flow(&FlowId::default()),
-            Read "passage/excerpt": f.main().passage(any(n, f.main().text().len())..0),
-            Read "origins/origin_runs": f.main().origins(any(n, f.main().text().len())..).next(),
-            Read "revision/changed_since": f.changed_since(f.revision() + 1),
-            Edit "insert/view": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "y")),
+            Read "flow/as_str": (f.flow(&FlowId::default()), FlowId::default().as_str().len()),
+            Read "passage": f.main().passage(rich::some_letters(f.main(), n)),
+            Read "excerpt": f.main().excerpt(rich::some_letters(f.main(), n)),
+            Read "origins": f.main().origins(any(n, f.main().text().len())..).next(),
+            Read "origin_runs": f.main().origin_runs(rich::some_letters(f.main(), n)),
+            Read "revision": f.revision(),
+            Resolving "changed_since": rich::changes_in_blocks,
+            Resolving "changed_since an attribute of the first block": rich::changes_at_the_start,
+            Edit "insert/view": rich::somewhere(&mut f, n, |flow, at| flow.insert(at.min(flow.view().text().len()), "y")),
             Edit "insert a block": rich::somewhere(&mut f, n, |flow, at| flow.insert(at, "\n")),
             Edit "remove": rich::somewhere(&mut f, n, |flow, at| flow.remove(at..at + 2)),
             Edit "splice": rich::somewhere(&mut f, n, |flow, at| flow.splice(at..=at, "word")),
             Edit "mark": rich::somewhere(&mut f, n, |flow, at| flow.mark(at..at + 9, "link", n, Expand::None)),
             Edit "unmark": rich::somewhere(&mut f, n, |flow, at| flow.unmark(at..at + 9, "bold")),
-            Edit "set_block/rewrite_block": rich::somewhere(&mut f, n, |flow, at| flow.set_block(at, "level", n)),
-            Edit "insert_embed/set_embed": rich::somewhere(&mut f, n, |flow, at| flow.insert_embed(at, "image")),
+            Edit "set_block": rich::somewhere(&mut f, n, |flow, at| flow.set_block(at, "level", n)),
+            Edit "rewrite_block": rich::somewhere(&mut f, n, |flow, at| flow.rewrite_block(at, "level", n.into(), Rewrite::FromFirst)),
+            Edit "insert_embed/set_embed": rich::somewhere(&mut f, n, |flow, at| {
+                flow.insert_embed(at, "image");
+                flow.set_embed(at, "width", n);
+            }),
             Edit "set_attribute": f.main().set_attribute("language", n),
             Edit "insert_table/insert_tracks/remove_tracks/table/id/tracks/track/cell/span": {
                 let table = f.main().insert_table(0, 2, 1);
                 f.flow(table.cell(0, 0).unwrap()).insert(0, "cell");
+                f.insert_tracks(table.id(), Axis::Columns, 1, 1);
                 f.remove_tracks(table.id(), Axis::Rows, 1..);
-                (table.span(0, 0), table.track(Axis::Rows, 0))
+                (table.span(0, 0), table.track(Axis::Rows, 0), f.table(table.id()).tracks(Axis::Rows).len())
             },
-            ReadAll "to_value/filled_tables": f.to_value(usize::MAX),
+            ReadAll "to_value": f.to_value(usize::MAX),
             ReadAll "to_markdown/to_html/to_plain_text": (f.to_markdown(), f.to_html(), f.to_plain_text()),
             EditAll "assign_markdown": f.assign_markdown(Some(""), "One **word**"),
             EditAll "clear": f.clear(),
         }
-        RichText, rich_text, [] {
+        RichText, rich_text, ["rich_text/table"] {
             fill: rich::add_table(&mut f),
             churn: rich::in_some_table(&mut f, n, |f, table| f.flow(table.cell(0, 0).unwrap()).insert(0, "x")),
             Edit "insert in a cell": rich::in_some_table(&mut f, n, |f, it| f.flow(it.cell(0, 0).unwrap()).insert(0, "y")),
             Edit "insert_tracks": rich::in_some_table(&mut f, n, |f, it| f.insert_tracks(it.id(), Axis::Rows, 1, 1)),
+            ReadAll "filled_tables": f.filled_tables(),
         }
         Text, text, ["text"] {
             fill: f.insert(any(n, f.len()), "a🙂c"),
@@ -386,7 +409,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "position": f.position(f.id(any(n, f.len())).unwrap()),
             Read "data_at": f.data_at(any(n, f.len())),
             Read "data_of": f.data_of(f.id(any(n, f.len())).unwrap()).unwrap(),
-            Read "get": f.data_at(any(n, f.len())).unwrap().register(()),
+            Read "a register": f.data_at(any(n, f.len())).unwrap().register(()),
             Read "anchor": f.anchor(any(n, f.len()), Side::Before),
             Read "resolve": f.resolve(&f.anchor(any(n, f.len()), Side::After)),
             Edit "at_id": f.at_id(f.view().unwrap().id(any(n, f.len())).unwrap()).unwrap().register(()).write(n),
@@ -396,16 +419,19 @@ pub(super) fn types() -> Vec<Type> {
             Edit "move_to": f.move_to(any(n, f.len()), any(NEW + n, f.len())),
             Edit "remove": f.remove(any(n, f.len())..=any(n, f.len())),
             Read "is_whole": f.is_whole(),
-            Typed "typed": typed::list,
+            Typed "get/insert/at/push typed": typed::list,
+            TypedAll "iter typed": typed::all_of_list,
             ReadAll "ids": f.ids().count(),
             ReadAll "data": f.data().count(),
-            ReadAll "iter": f.data().filter_map(|item| item.register(())).count(),
+            ReadAll "all registers": f.data().filter_map(|item| item.register(())).count(),
             EditAll "clear": f.clear(),
         }
         List, list, ["list/whole", "record/list"] {
             fill: f.insert_whole(any(n, f.len())).register(()).write(n),
             churn: f.at(any(n, f.len())).register(()).write(n),
             Edit "insert_whole": f.insert_whole(any(n, f.len())).register(()).write(n),
+            Typed "insert/push/at/remove/move_to/len/is_empty typed": typed::whole_list,
+            TypedAll "clear typed": typed::all_of_whole_list,
             Edit "remove a whole item": f.remove(any(n, f.len())..=any(n, f.len())),
         }
         OrMap, map, ["map/whole_map", "record/whole"] {
@@ -416,17 +442,19 @@ pub(super) fn types() -> Vec<Type> {
             Edit "whole": f.whole(n).unwrap().register(()).write(n),
             Edit "remove_whole": assert!(f.remove_whole(n)),
             Typed "get/contains_key/len/is_empty/insert/at/remove": typed::whole_map,
-            ReadAll "iter/keys": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
-            EditAll "clear": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
+            TypedAll "iter/keys/clear typed": typed::all_of_whole_map,
+            ReadAll "as_whole of all": f.iter().filter_map(|(_, node)| node.as_whole()).count(),
+            EditAll "remove_whole of all": (0..f.view().unwrap().len()).filter(|key| f.remove_whole(*key as u64)).count(),
         }
         Tree, tree, ["tree"] {
             fill: append(&mut f),
             churn: f.move_to(node(f.view().unwrap(), n), Parent::Root, any(NEW + n, f.view().unwrap().len())).unwrap(),
             Read "len/is_empty/child_count": (f.len(), f.is_empty(), f.child_count(Parent::Root)),
-            Read "child/contains/data/get": (f.contains(node(f, n)), f.data(node(f, n))),
+            Read "child/contains/data": (f.child(Parent::Root, 0), f.contains(node(f, n)), f.data(node(f, n))),
+            Typed "get/at typed": typed::tree,
             Read "parent/top/observed": (f.parent(node(f, n)), f.top(node(f, n)), f.observed(node(f, n))),
             Read "position": f.position(node(f, n)),
-            Edit "create": append(&mut f),
+            Edit "create": f.create(Parent::Root, f.view().unwrap().child_count(Parent::Root)).unwrap(),
             Edit "create_stray": f.create_stray().unwrap(),
             Edit "at": f.at(node(f.view().unwrap(), n)).unwrap().register(()).write(n),
             Edit "move_to": f.move_to(node(f.view().unwrap(), n), Parent::Node(node(f.view().unwrap(), n + 1)), 0).unwrap(),
@@ -435,7 +463,8 @@ pub(super) fn types() -> Vec<Type> {
             Edit "empty_bin": (f.trash(node(f.view().unwrap(), n)), f.empty_bin()),
             Edit "remove": assert!(f.remove(node(f.view().unwrap(), n))),
             ReadAll "children": f.children(Parent::Root).count(),
-            ReadAll "descendants/ids": f.ids().count(),
+            ReadAll "descendants": f.descendants(Parent::Root).count(),
+            ReadAll "ids": f.ids().count(),
             EditAll "clear": f.clear(),
         }
 

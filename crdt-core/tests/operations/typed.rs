@@ -1,7 +1,11 @@
 //! The containers of a typed struct, which are not those of a document. Each function fills one, and returns a call of
-//! all its small operations.
+//! all its small operations, or of those that concern all of it.
 
-use crdt_core::{Causal, Counter, GMap, Json, List, OrMap, Timestamp, Value, WholeJson, WholeMap, Writer};
+use crdt_core::plain::{Op, Sweep, Writing};
+use crdt_core::{
+    Causal, Counter, DocumentMap, DotStore, GMap, Json, List, OrMap, Parent, Step, Timestamp, Tree, Value, WholeJson,
+    WholeList, WholeMap, Writer,
+};
 
 use super::field::id;
 use super::table::Call;
@@ -71,4 +75,81 @@ pub(super) fn whole_json(size: u64) -> Call {
         assert!(json.get(&at).is_some());
         let _ = json.edit(&mut writer, |json| (json.set(now, &at, "a"), json.insert(now, &at, n), json.remove(&at)));
     })
+}
+
+/// One planned write to the map that stores JSON, as the npm package makes it.
+pub(super) fn planned_json(size: u64) -> Call {
+    let ((mut map, mut writer), shape) = (filled::<DocumentMap>(0, |_, _| ()), Json::plain_shape());
+    let put = |key: u64| (Vec::new(), Op::Put(Step::Key(key.to_string().into()), key.into()));
+    let now = Timestamp::new(1, 0);
+    for key in 0..size {
+        map.edit(&mut writer, |map| Writing::new(&shape, &put(key), now, Sweep::Never).write_json(map)).1.unwrap();
+    }
+    Box::new(move |n| {
+        map.edit(&mut writer, |map| Writing::new(&shape, &put(n), now, Sweep::Never).write_json(map)).1.unwrap();
+    })
+}
+
+fn filled<S: DotStore>(size: u64, add: fn(&mut S::Cursor<'_>, u64)) -> (Causal<S>, Writer) {
+    let (mut state, mut writer) = (Causal::<S>::new(), Writer::new(id(0)));
+    (0..size).for_each(|n| _ = state.edit(&mut writer, |cursor| add(cursor, n)));
+    (state, writer)
+}
+
+pub(super) fn whole_list(size: u64) -> Call {
+    let (mut list, mut writer) = filled::<WholeList<Counter>>(size, |list, _| drop(list.push()));
+    Box::new(move |n| {
+        let index = (size / 2 + n) as usize;
+        let _ = list.edit(&mut writer, |list| {
+            assert!(list.len() > index && !list.is_empty());
+            list.insert(index).add(1);
+            list.at(index).add(1);
+            list.push().add(1);
+            list.move_to(index, index / 2);
+            list.remove(index..=index);
+        });
+    })
+}
+
+pub(super) fn tree(size: u64) -> Call {
+    let (mut tree, mut writer) =
+        filled::<Tree<Counter>>(size, |tree, n| _ = tree.create(Parent::Root, n as usize).unwrap());
+    Box::new(move |n| {
+        let node = tree.child(Parent::Root, (size / 2 + n) as usize).unwrap();
+        assert!(tree.get(node).is_some());
+        let _ = tree.edit(&mut writer, |tree| tree.at(node).unwrap().add(1));
+    })
+}
+
+pub(super) fn all_of_or_map(size: u64) -> Call {
+    let (mut map, mut writer) = filled::<OrMap<u64, Counter>>(size, |map, key| map.entry(key).add(1));
+    Box::new(move |_| {
+        assert_eq!((map.iter().last().map(|(key, _)| key), map.keys().last()), (Some(&(size - 1)), Some(&(size - 1))));
+        let _ = map.edit(&mut writer, |map| map.clear());
+    })
+}
+
+pub(super) fn all_of_grow_map(size: u64) -> Call {
+    let (map, _) = filled::<GMap<u64, Counter>>(size, |map, key| map.at(key).add(1));
+    Box::new(move |_| {
+        assert_eq!((map.iter().last().map(|(key, _)| key), map.keys().last()), (Some(&(size - 1)), Some(&(size - 1))));
+    })
+}
+
+pub(super) fn all_of_whole_map(size: u64) -> Call {
+    let (mut map, mut writer) = filled::<WholeMap<u64, Counter>>(size, |map, key| drop(map.insert(key)));
+    Box::new(move |_| {
+        assert_eq!((map.iter().last().map(|(key, _)| key), map.keys().last()), (Some(&(size - 1)), Some(&(size - 1))));
+        let _ = map.edit(&mut writer, |map| map.clear());
+    })
+}
+
+pub(super) fn all_of_list(size: u64) -> Call {
+    let (list, _) = filled::<List<Counter>>(size, |list, _| list.push().add(1));
+    Box::new(move |_| assert_eq!(list.iter().count() as u64, size))
+}
+
+pub(super) fn all_of_whole_list(size: u64) -> Call {
+    let (mut list, mut writer) = filled::<WholeList<Counter>>(size, |list, _| list.push().add(1));
+    Box::new(move |_| _ = list.edit(&mut writer, |list| list.clear()))
 }

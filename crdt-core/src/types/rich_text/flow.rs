@@ -3,6 +3,7 @@
 use core::fmt;
 use core::ops::{Range, RangeBounds};
 
+use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -25,6 +26,8 @@ pub struct Flow {
     pub(super) styles: Slab<Held>,
     /// By [`Class`](super::style::Class).
     pub(super) index: [Intervals; 3],
+    /// The slots of the styles that are copies from the first block.
+    pub(super) copies_of_first: BTreeSet<u32>,
 }
 
 /// Whole blocks of a [`Flow`]. Positions count characters from the start of the flow.
@@ -158,12 +161,16 @@ impl Flow {
         let (bound, class) = (if compare(order, last, places[2]).is_lt() { places[2] } else { last }, style.class());
         let slot = self.styles.insert(Held { dot, style, places, bound });
         self.index[class as usize].insert(&Styles { order, all: &self.styles }, slot);
+        if self.styles.get(slot).style.is_from_first() {
+            self.copies_of_first.insert(slot);
+        }
         slot
     }
 
     pub(super) fn remove_style(&mut self, slot: u32) -> Arc<Style> {
         let (order, class) = (self.text.places_mut(), self.styles.get(slot).style.class());
         self.index[class as usize].remove(&Styles { order, all: &self.styles }, slot);
+        self.copies_of_first.remove(&slot);
         let held = self.styles.remove(slot);
         held.places.iter().flatten().for_each(|place| order.release(place.branch));
         held.style

@@ -92,7 +92,7 @@ impl RichText {
                 && searched.replace(&note.flow) != Some(&note.flow)
                 && let Some(flow) = self.flow(&note.flow)
             {
-                for (_, copy) in flow.styles.iter().filter(|(_, held)| held.style.is_from_first()) {
+                for copy in flow.copies_of_first.iter().map(|slot| flow.styles.get(*slot)) {
                     let at = copy.first().map_or(0, |place| flow.order().index_of(place) + 1).min(flow.text.len());
                     ranges.push((&note.flow, at..at));
                 }
