@@ -24,6 +24,8 @@ mod whole;
 pub use counter::{Bounded, Counting, Growing, Restoring};
 pub use document::{Nodes, Shown};
 pub use flag::{DisableWins, EnableWins};
+#[cfg(test)]
+pub use json::{AnyOf, SweptJson};
 pub use json::{MergedJson, WholeJsonValues};
 pub use lattice::{Greatest, GreatestByKey, Least};
 pub use list::ItemsByAge;

@@ -56,6 +56,25 @@ fn read(json: Reader<'_>) -> BTreeMap<Vec<u8>, JsonValue> {
     shown
 }
 
+/// Makes the edit `$op` through the cursor `$json`.
+macro_rules! perform {
+    ($json:expr, $op:expr, $sweep:expr) => {{
+        let (json, op): (_, &JsonOp) = ($json, $op);
+        let empty = Default::default();
+        let now = |pointer: &str| json.view().unwrap_or(&empty).snapshot(pointer);
+        let pointer = op.way.iter().fold(String::new(), |at, nth| below(&now, &at, *nth).unwrap_or(at));
+        let is_possible = op.write.is_some() || now(&pointer).is_some();
+        let (time, act) = match op.write {
+            None => (0, Act::Remove),
+            Some((time, JsonValue::Number(number))) => (time, Act::Set(number.into())),
+            Some((time, JsonValue::Object)) => (time, Act::Set(Fields::default().into())),
+            Some((time, JsonValue::Array)) => (time, Act::Set(Value::List(Vec::new()))),
+        };
+        assert_eq!(json.apply(stamp(time), &pointer, act, $sweep).is_ok(), is_possible);
+        Ok(())
+    }};
+}
+
 macro_rules! enrol {
     ($json:ident, $spec:ident, $sweep:expr) => {
         impl Enrolled for $json {
@@ -65,18 +84,7 @@ macro_rules! enrol {
             const SHARES_PATHS: bool = true;
 
             fn perform(json: &mut Edit<'_, Self>, op: &JsonOp) -> Result<(), Refused> {
-                let empty = Self::default();
-                let now = |pointer: &str| json.view().unwrap_or(&empty).snapshot(pointer);
-                let pointer = op.way.iter().fold(String::new(), |at, nth| below(&now, &at, *nth).unwrap_or(at));
-                let is_possible = op.write.is_some() || now(&pointer).is_some();
-                let (time, act) = match op.write {
-                    None => (0, Act::Remove),
-                    Some((time, JsonValue::Number(number))) => (time, Act::Set(number.into())),
-                    Some((time, JsonValue::Object)) => (time, Act::Set(Fields::default().into())),
-                    Some((time, JsonValue::Array)) => (time, Act::Set(Value::List(Vec::new()))),
-                };
-                assert_eq!(json.apply(stamp(time), &pointer, act, $sweep).is_ok(), is_possible);
-                Ok(())
+                perform!(json, op, $sweep)
             }
 
             fn read(&self) -> BTreeMap<Vec<u8>, JsonValue> {
@@ -90,6 +98,115 @@ macro_rules! enrol {
     };
 }
 
-// Whether remains show in a container that is made at the same time depends on when they are swept, which is not specified.
+// Without sweeps, as in a seed, the edits determine one value, which the specifications of structs need. `swept` has the other modes.
 enrol!(Json, MergedJson, Sweep::Never);
 enrol!(WholeJson, WholeJsonValues, Sweep::Witnessed);
+
+/// `Json` as users edit it: `Witnessed` in Rust, `Nested` in the npm package and over HTTP.
+#[cfg(test)]
+mod swept {
+    #![allow(dead_code, unreachable_pub, reason = "a struct for tests does not use all that the macro makes")]
+
+    use super::*;
+    use crate::laws::spec::AnyOf;
+    use crate::laws::{History, Step, Store, replay_subject};
+    use crate::{Causal, Merge as _, ReplicaId, Writer};
+    use std::vec;
+
+    macro_rules! enrol_sweeping {
+        ($($sweep:ident)+) => { $(
+            crate::fields! { pub struct $sweep { json: Json } }
+
+            impl Enrolled for $sweep {
+                type Spec = spec::SweptJson;
+
+                const SHARES_PATHS: bool = true;
+
+                fn perform(root: &mut Self::Cursor<'_>, op: &JsonOp) -> Result<(), Refused> {
+                    let mut json = root.json();
+                    perform!(&mut json, op, Sweep::$sweep)
+                }
+
+                fn read(&self) -> AnyOf {
+                    AnyOf(vec![self.json().read()])
+                }
+
+                fn looks_alike(one: &Self, other: &Self) -> bool {
+                    Json::looks_alike(one.json(), other.json())
+                }
+            }
+        )+ };
+    }
+
+    enrol_sweeping!(Witnessed Nested);
+
+    crate::law_suite! {
+        witnessed: Store<Witnessed>;
+        nested: Store<Nested>;
+    }
+
+    fn set(way: &[u8], value: JsonValue) -> JsonOp {
+        JsonOp { way: way.to_vec(), write: Some((0, value)) }
+    }
+
+    /// Replica 0 removes the object at `/0/0` while replica 1 writes in it. Then it hears of that, and writes beside it. Meanwhile
+    /// replica 2 creates the object again. Returns whether the late write shows there in the end.
+    fn shows_remains<S: Enrolled<Spec = spec::SweptJson>>(is_restarted: bool) -> bool {
+        let meet = |from, to| Step::Meet { from, to };
+        let mut steps = vec![
+            Step::Edit(0, set(&[0], JsonValue::Object)),
+            Step::Edit(0, set(&[0, 1], JsonValue::Number(1))),
+            Step::Edit(0, set(&[0, 0], JsonValue::Object)),
+            meet(0, 1),
+            Step::Edit(1, set(&[0, 0, 0], JsonValue::Number(1))),
+            Step::Edit(0, JsonOp { way: vec![0, 0], write: None }),
+            meet(0, 2),
+            meet(1, 0),
+        ];
+        steps.extend(is_restarted.then_some(Step::Reencode(0)));
+        steps.push(Step::Edit(0, set(&[0, 1], JsonValue::Number(2))));
+        steps.extend([Step::Edit(2, set(&[0, 0], JsonValue::Object)), meet(2, 0)]);
+        replay_subject::<Store<S>>(&History { replicas: 3, causes_first: true, steps: steps.clone() });
+
+        let mut replicas = [1, 2, 3].map(|id| (Causal::<S>::new(), Writer::new(ReplicaId::from_u128(id))));
+        for step in steps {
+            match step {
+                Step::Edit(at, op) => {
+                    let (state, writer) = &mut replicas[usize::from(at)];
+                    state.edit(writer, |root| S::perform(root, &op)).1.unwrap();
+                }
+                Step::Meet { from, to } => {
+                    let other = replicas[usize::from(from)].0.clone();
+                    replicas[usize::from(to)].0.merge(&other);
+                }
+                _ => replicas[0].0 = Causal::decode(&replicas[0].0.encode()).unwrap(),
+            }
+        }
+        replicas[0].0.read().0[0].contains_key(&[0, 0, 0][..])
+    }
+
+    /// The object at `/0/0` loses against a number, and shows again with its content once that is removed.
+    #[test]
+    fn no_write_sweeps_the_content_of_an_object_that_has_only_lost() {
+        let steps = vec![
+            Step::Edit(0, set(&[0], JsonValue::Object)),
+            Step::Meet { from: 0, to: 1 },
+            Step::Edit(0, set(&[0, 0], JsonValue::Object)),
+            Step::Edit(0, set(&[0, 0, 0], JsonValue::Number(1))),
+            Step::Edit(1, JsonOp { way: vec![0, 0], write: Some((2, JsonValue::Number(2))) }),
+            Step::Meet { from: 1, to: 0 },
+            Step::Edit(0, set(&[0, 1], JsonValue::Number(1))),
+            Step::Edit(1, JsonOp { way: vec![0, 0], write: None }),
+        ];
+        let history = History { replicas: 2, causes_first: true, steps };
+        replay_subject::<Store<Witnessed>>(&history);
+        replay_subject::<Store<Nested>>(&history);
+    }
+
+    /// The specification only allows sweeps. This shows that they happen, and that it allows both outcomes.
+    #[test]
+    fn a_write_sweeps_what_its_mode_says() {
+        assert_eq!([false, true].map(shows_remains::<Witnessed>), [false, true]);
+        assert_eq!([false, true].map(shows_remains::<Nested>), [false, false]);
+    }
+}

@@ -12,6 +12,8 @@ use std::prelude::rust_2024::*;
 /// wins. Keys show only below an object, and items only below an array. An item that was removed stays away.
 ///
 /// To set what is there already only empties it. The value has all that shows, by the ways there.
+///
+/// This describes edits that never sweep.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct MergedJson;
@@ -35,8 +37,16 @@ type Place = Vec<(Option<EventId>, Step)>;
 
 const ROOT: Made = (JsonValue::Object, None);
 
+/// The keys or the items under a key that has no object, or no array, left: edits that the removal of that had not seen.
+type Remains = (Place, JsonValue);
+
+/// Says whether an event has swept some remains away. It is asked only where a reader could tell.
+type Sweeps<'a> = &'a dyn Fn(EventId, &Remains) -> bool;
+
 struct Effect<'a> {
     event: Occurrence<'a, JsonOp>,
+    /// The remains that it may have swept, and who knows whether it has.
+    sweeps: Option<(Vec<Remains>, Sweeps<'a>)>,
     maker: Option<EventId>,
     place: Place,
     /// What the writer saw there, and in that.
@@ -45,7 +55,7 @@ struct Effect<'a> {
 }
 
 impl<'a> Effect<'a> {
-    fn of(event: Occurrence<'a, JsonOp>, seen: &[&Self], is_whole: bool) -> Self {
+    fn of(event: Occurrence<'a, JsonOp>, seen: &[&Self], is_whole: bool, sweeps: Option<Sweeps<'a>>) -> Self {
         let (mut place, mut before) = (Vec::new(), Some(ROOT));
         for &nth in &event.op.way {
             match before {
@@ -59,7 +69,14 @@ impl<'a> Effect<'a> {
             before = value_at(&place, seen);
         }
         let content = before.map(|before| steps_below(&place, before, seen)).unwrap_or_default();
-        Self { maker: is_whole.then_some(event.id), event, place, before, content }
+        let sweeps = sweeps.map(|sweeps| (remains_on_way(&place, seen), sweeps));
+        Self { maker: is_whole.then_some(event.id), event, sweeps, place, before, content }
+    }
+
+    fn has_swept(&self, other: &Self) -> bool {
+        let Some((remains, sweeps)) = &self.sweeps else { return false };
+        let holds = |(key, kind): &&Remains| other.place.starts_with(key) && kind_below(other, key) == Some(*kind);
+        self.event.saw(&other.event) && remains.iter().filter(holds).any(|remains| sweeps(self.event.id, remains))
     }
 
     fn is_change(&self) -> bool {
@@ -73,17 +90,47 @@ impl<'a> Effect<'a> {
     }
 }
 
-fn value_at(place: &Place, effects: &[&Effect<'_>]) -> Option<Made> {
-    let mut writes = effects.iter().filter(|effect| effect.place == *place && effect.is_change()).peekable();
-    if let Some((_, Step::Item(..))) = place.last() {
-        let insertion = writes.peek()?;
-        let mut removals = effects.iter().filter(|effect| effect.place != *place || effect.event.op.write.is_none());
-        if removals.any(|removal| removal.replaces(insertion)) {
-            return None;
+/// The kind of container that an effect takes to be at a place above its own.
+fn kind_below(effect: &Effect<'_>, above: &Place) -> Option<JsonValue> {
+    let (_, step) = effect.place.get(above.len())?;
+    Some(if let Step::Key(_) = step { JsonValue::Object } else { JsonValue::Array })
+}
+
+/// The remains under the keys of all objects on the way to a place, and at it. The content of a write that has only lost is none.
+fn remains_on_way(way: &Place, seen: &[&Effect<'_>]) -> Vec<Remains> {
+    let mut remains = Vec::new();
+    for len in 0..=way.len() {
+        let object = way[..len].to_vec();
+        if len > 0 && !matches!(value_at(&object, seen), Some((JsonValue::Object, _))) {
+            continue;
+        }
+        for effect in seen.iter().filter(|effect| effect.place.starts_with(&object)) {
+            let Some(key @ [.., (_, Step::Key(_))]) = effect.place.get(..=len) else { continue };
+            let key = key.to_vec();
+            let found = kind_below(effect, &key).map(|kind| (key, kind));
+            remains.extend(found.filter(|found| !remains.contains(found)));
         }
     }
-    let left = writes.filter(|write| !effects.iter().any(|other| other.replaces(write)));
-    let ranked = left.filter_map(|Effect { event, maker, .. }| {
+    let is_kind = |write: &&Effect<'_>, kind| write.event.op.write.is_some_and(|(_, value)| value == kind);
+    remains.retain(|(key, kind)| !writes_at(key, seen).iter().any(|write| is_kind(write, *kind)));
+    remains
+}
+
+/// The writes at a place that nobody has replaced.
+fn writes_at<'e, 'a>(place: &Place, effects: &[&'e Effect<'a>]) -> Vec<&'e Effect<'a>> {
+    let is_swept = |write: &Effect<'a>| effects.iter().any(|other| other.has_swept(write));
+    let mut writes = effects.iter().copied().filter(|effect| effect.place == *place && effect.is_change()).peekable();
+    if let (Some((_, Step::Item(..))), Some(insertion)) = (place.last(), writes.peek()) {
+        let mut removals = effects.iter().filter(|effect| effect.place != *place || effect.event.op.write.is_none());
+        if removals.any(|removal| removal.replaces(insertion)) || is_swept(insertion) {
+            return Vec::new();
+        }
+    }
+    writes.filter(|write| !effects.iter().any(|other| other.replaces(write)) && !is_swept(write)).collect()
+}
+
+fn value_at(place: &Place, effects: &[&Effect<'_>]) -> Option<Made> {
+    let ranked = writes_at(place, effects).into_iter().filter_map(|Effect { event, maker, .. }| {
         event.op.write.map(|(stamp, value)| (stamp, event.writer, (value, *maker)))
     });
     ranked.max_by_key(|(stamp, writer, _)| (*stamp, *writer)).map(|(.., value)| value)
@@ -93,17 +140,17 @@ fn value_at(place: &Place, effects: &[&Effect<'_>]) -> Option<Made> {
 fn steps_below(place: &Place, container: Made, effects: &[&Effect<'_>]) -> Place {
     let step = |effect: &&Effect<'_>| {
         let &[(maker, step)] = effect.place.strip_prefix(&place[..])? else { return None };
-        let kind = if let Step::Key(_) = step { JsonValue::Object } else { JsonValue::Array };
+        let kind = kind_below(effect, place)?;
         ((kind, maker) == container && value_at(&effect.place, effects).is_some()).then_some((maker, step))
     };
     Vec::from_iter(effects.iter().filter_map(step).collect::<BTreeSet<_>>())
 }
 
-fn value(view: &View<'_, JsonOp>, is_whole: bool) -> BTreeMap<Vec<u8>, JsonValue> {
+fn value<'a>(view: &View<'a, JsonOp>, is_whole: bool, sweeps: Option<Sweeps<'a>>) -> BTreeMap<Vec<u8>, JsonValue> {
     let mut effects = Vec::<Effect<'_>>::new();
     for event in view.iter() {
         let seen: Vec<_> = effects.iter().filter(|effect| event.saw(&effect.event)).collect();
-        effects.push(Effect::of(event, &seen, is_whole));
+        effects.push(Effect::of(event, &seen, is_whole, sweeps));
     }
     let effects: Vec<_> = effects.iter().collect();
     let (mut shown, mut open) = (BTreeMap::new(), Vec::from([(Vec::new(), Vec::new())]));
@@ -123,7 +170,7 @@ impl Specification for MergedJson {
     type Value = BTreeMap<Vec<u8>, JsonValue>;
 
     fn value(view: &View<'_, JsonOp>) -> Self::Value {
-        value(view, false)
+        value(view, false, None)
     }
 
     fn is_bottom(view: &View<'_, JsonOp>) -> bool {
@@ -136,10 +183,56 @@ impl Specification for WholeJsonValues {
     type Value = BTreeMap<Vec<u8>, JsonValue>;
 
     fn value(view: &View<'_, JsonOp>) -> Self::Value {
-        value(view, true)
+        value(view, true, None)
     }
 
     fn is_bottom(view: &View<'_, JsonOp>) -> bool {
         Self::value(view).len() == 1
+    }
+}
+
+/// Like [`MergedJson`], but an edit may also sweep away any remains that it saw under the keys of the objects on its way. A reader
+/// can tell only if somebody has created their container again at the same time. Then each choice allows one value.
+#[cfg(test)]
+#[derive(Debug)]
+pub struct SweptJson;
+
+/// The values that a reader may see. A state has one. Two of these are equal if they share a value.
+#[cfg(test)]
+#[derive(Debug)]
+pub struct AnyOf(pub Vec<BTreeMap<Vec<u8>, JsonValue>>);
+
+#[cfg(test)]
+impl PartialEq for AnyOf {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.iter().any(|value| other.0.contains(value))
+    }
+}
+
+#[cfg(test)]
+impl Specification for SweptJson {
+    type Op = JsonOp;
+    type Value = AnyOf;
+
+    /// Goes through the choices depth first: each run repeats those of the last one, up to the last "no", which becomes a "yes".
+    fn value(view: &View<'_, JsonOp>) -> AnyOf {
+        let (choices, mut values) = (std::cell::RefCell::new(Vec::<(EventId, Remains, bool)>::new()), Vec::new());
+        let sweeps = |event, remains: &Remains| {
+            let mut choices = choices.borrow_mut();
+            let chosen = choices.iter().find(|choice| choice.0 == event && choice.1 == *remains).map(|choice| choice.2);
+            choices.extend(chosen.is_none().then(|| (event, remains.clone(), false)));
+            chosen == Some(true)
+        };
+        loop {
+            values.push(value(view, false, Some(&sweeps)));
+            let mut choices = choices.borrow_mut();
+            let Some(last) = choices.iter().rposition(|choice| !choice.2) else { return AnyOf(values) };
+            choices.truncate(last + 1);
+            choices[last].2 = true;
+        }
+    }
+
+    fn is_bottom(view: &View<'_, JsonOp>) -> bool {
+        MergedJson::is_bottom(view)
     }
 }
