@@ -10,6 +10,7 @@ use crate::{
 
 mod checkpoint;
 mod model;
+mod origins;
 mod random;
 mod situations;
 

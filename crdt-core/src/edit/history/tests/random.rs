@@ -3,9 +3,10 @@
 use std::prelude::rust_2024::*;
 use std::{format, vec};
 
+use super::origins::Origins;
 use super::{All, Cursor, Person, people};
 use crate::types::sequence::tests::Chance;
-use crate::{Causal, Delta, Dot, DotSet, DotStore, Edit, Kind, List, Merge, Removable, Text, Timestamp, Undoing};
+use crate::{Causal, Delta, Edit, List, Merge, Removable, Text, Timestamp};
 
 fn type_in(text: &mut Edit<'_, Text>, chance: &mut Chance) {
     let start = chance.below(text.len() + 1);
@@ -57,36 +58,25 @@ fn read(all: &All) -> String {
     format!("{all:?} {:?}", all.board().ids().collect::<Vec<_>>())
 }
 
-/// Whether an entry stands in for the insertion of an item. An edit writes one when it empties an item that somebody has removed.
-fn keeps_item(entry: &<All as DotStore>::Entry) -> bool {
-    let (mut kinds, mut copy, mut asked) = (Vec::new(), entry.clone(), Undoing::new(super::super::Task::Look));
-    All::kinds_of(entry, &mut kinds);
-    All::undo(&mut copy, None, None, &mut asked);
-    kinds.last() == Some(&Kind::List) && copy == *entry && asked.rivals.is_none()
-}
-
 /// Three edit, undo and redo. They hear of each other in any order, and in the end of everything.
 pub(super) fn together(seed: u64, chance: &mut Chance) -> [Person; 3] {
     let mut people = people::<3>();
-    let (mut deltas, mut copies) = (Vec::<Delta<All>>::new(), DotSet::new());
+    let (mut deltas, mut origins) = (Vec::<Delta<All>>::new(), Origins::default());
     for _ in 0..40 {
         let person = &mut people[chance.below(3)];
         for delta in deltas.iter().rev().take(8).filter(|_| chance.below(2) == 0) {
             person.state.merge(delta);
         }
         let delta = if chance.below(3) == 0 {
-            let delta = person.invert(chance.below(3) == 0);
-            let is_own_or_copy = |dot: Dot| dot.replica() == person.writer.id() || copies.contains(dot);
-            assert!(delta.retired().iter().all(is_own_or_copy), "seed {seed}");
-            copies.union_with(delta.own());
+            let (delta, undone) = origins.invert(person, chance.below(3) == 0);
+            for dot in delta.retired().iter().filter(|dot| dot.replica() != person.writer.id()) {
+                assert!(origins.is_copy_of_any(dot, &undone), "{dot:?} is no copy of {undone:?}; seed {seed}");
+            }
             delta
         } else {
-            let delta = person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance));
-            copies.extend(
-                delta.own().iter().filter(|dot| person.state.held.entry(*dot).is_some_and(|it| keeps_item(&it))),
-            );
-            delta
+            person.record(chance.below(4) == 0, &mut |all| edit(all, seed, chance))
         };
+        origins.note_kept_items(&person.state, delta.own());
         deltas.push(Delta::decode(&delta.encode()).unwrap());
     }
     for person in &mut people {
