@@ -10,6 +10,7 @@ mod impostors;
 mod late_joiner;
 mod log_truncated;
 mod lost_ack;
+mod models;
 mod partition_heals;
 mod redundancy;
 mod restart;
@@ -20,6 +21,7 @@ mod silent_peer;
 mod skewed_clocks;
 mod slow_disk;
 mod stale_peer_returns;
+mod stored;
 
 use crdt_core::laws::op::{CounterOp, Either, SetOp};
 use crdt_sync::Replica;

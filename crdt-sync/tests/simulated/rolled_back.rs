@@ -48,9 +48,9 @@ fn with(fault: Fault, mut schedule: Schedule<HouseholdOp>) -> Option<Check> {
 #[test]
 fn no_edit_is_lost_if_the_first_peer_has_the_lost_ones() {
     let plan = Plan::from_environment(300);
-    // In the last one both have the same dots, and the first repair is lost.
-    for seed in (plan.seed..plan.seed + plan.runs).chain([18_326]) {
-        let Tally { saved, tainted, .. } = tally(&known_to_all(seed));
+    let stored = crate::stored::of_known_roll_backs().into_iter().map(|(_, schedule)| schedule);
+    for schedule in (plan.seed..plan.seed + plan.runs).map(known_to_all).chain(stored) {
+        let (Tally { saved, tainted, .. }, seed) = (tally(&schedule), schedule.seed);
         assert_eq!((saved, tainted), (1, 0), "seed {seed}");
     }
 }
@@ -81,25 +81,29 @@ fn no_edit_is_lost_if_the_store_is_opened_again_before_it_meets_a_peer() {
     assert_eq!(tally(&forgetful).tainted, 1);
 }
 
+fn amid_trouble(seed: u64, plan: &Plan) -> Schedule<HouseholdOp> {
+    let mut schedule = Schedule::draw(seed, plan);
+    schedule.profile.machines_stop = false;
+    let (len, replicas) = (schedule.steps.len(), schedule.profile.replicas);
+    let at = seed as usize % (len + 1);
+    let lost = [edits(2 * seed, 0, 1 + seed % 3), vec![Step::Wait(seed % 400)]].concat();
+    let mut offline = edits(2 * seed + 1, 0, 1 + seed % 4);
+    if seed % 5 == 4 {
+        offline.splice(1..1, [Step::Wait(50), Step::Crash(0, 0), Step::Restart(0)]);
+    }
+    let back = [lost, put_back(replicas, offline), vec![Step::Heal]].concat();
+    schedule.steps.splice(at..at, back);
+    schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
+    schedule
+}
+
 /// The same in the middle of any other trouble. An edit that a peer without the lost ones has taken can't move any more.
 /// Then the clash has to be reported.
 #[test]
 fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
     let (plan, mut all) = (Plan::from_environment(600), Tally::default());
-    // In the first one a parcel moved the edits. In the others the lost edit left by an engine, a parcel or a datagram, or only a copy of a store had it.
-    for seed in (plan.seed..plan.seed + plan.runs).chain([3_897, 6_651, 8_670, 9_463, 12_636, 14_999]) {
-        let mut schedule = Schedule::draw(seed, &plan);
-        schedule.profile.machines_stop = false;
-        let (len, replicas) = (schedule.steps.len(), schedule.profile.replicas);
-        let at = seed as usize % (len + 1);
-        let lost = [edits(2 * seed, 0, 1 + seed % 3), vec![Step::Wait(seed % 400)]].concat();
-        let mut offline = edits(2 * seed + 1, 0, 1 + seed % 4);
-        if seed % 5 == 4 {
-            offline.splice(1..1, [Step::Wait(50), Step::Crash(0, 0), Step::Restart(0)]);
-        }
-        let back = [lost, put_back(replicas, offline), vec![Step::Heal]].concat();
-        schedule.steps.splice(at..at, back);
-        schedule.steps.insert(at - (seed as usize / 7 % 4).min(at), Step::Backup(0));
+    let stored = crate::stored::of_roll_backs().into_iter().map(|(_, schedule)| schedule);
+    for schedule in (plan.seed..plan.seed + plan.runs).map(|seed| amid_trouble(seed, &plan)).chain(stored) {
         all.add(&tally(&schedule));
     }
     eprintln!("{} runs: {} saved, {} with a dot made twice", all.runs, all.saved, all.tainted);

@@ -4,9 +4,11 @@
 //! with `SIM_RUNS=1` a seed that a failing schedule printed is run again.
 
 use crdt_core::OrSet;
-use crdt_core::laws::Enrolled;
+use crdt_core::laws::{Enrolled, StoreOp};
 use crdt_sync::sim::{Household, Plan, Profile, Schedule, Tally, check, run, survey};
 use crdt_sync::{Durability, Mode};
+
+use crate::stored::{self, Stored};
 
 /// Of these, most are of a struct with something of everything.
 const RUNS: u64 = 5_000;
@@ -62,42 +64,25 @@ fn sessions_and_slots_keep_their_promises_while_clients_roam() {
 }
 
 /// Each of these broke a promise once, among hundreds of thousands that did not.
-#[test]
-fn rare_schedules_stay_green() {
-    for (seed, story) in [
-        (19_622, "a copy of a datagram won the slot for a proposal that was said to be dropped"),
-        (192_945, "a stale request was answered with records that did not fit a parcel, although entries did"),
-        (326_489, "the questions of a minute arrived at once, and their answers piled up behind the disk"),
-        (402_270, "a push overtook the change of its sender's id, and passed for durable there"),
-        (574_554, "a rescued store proposed a commit although it lacked an earlier one"),
-        (881_533, "a datagram that named withdrawn dots arrived after the new id"),
-        (952_102, "the oracle took an edit that was yet to be issued again for the last copy of its twin"),
-    ] {
-        let outcome = run::<Household>(&Schedule::draw(seed, &Plan::from_environment(1)));
-        outcome.unwrap_or_else(|violation| panic!("{story}: {violation}"));
+fn stay_green<S: Enrolled>(schedules: Vec<Stored<StoreOp<S>>>) {
+    for (story, schedule) in schedules {
+        run::<S>(&schedule).unwrap_or_else(|violation| panic!("{story}, seed {}: {violation}", schedule.seed));
     }
 }
 
-/// In each of these a tab was put back, and made another edit under a dot that it had used. Nobody reported that.
+#[test]
+fn rare_schedules_stay_green() {
+    stay_green::<Household>(stored::of_servers());
+}
+
 #[test]
 fn rare_schedules_of_tabs_stay_green() {
-    for seed in [500_120, 509_182, 810_757] {
-        let outcome = run::<OrSet<u8>>(&Schedule::draw(OF_SETS | seed, &Plan::from_environment(1)));
-        outcome.unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
-    }
+    stay_green::<OrSet<u8>>(stored::of_tabs());
 }
 
 #[test]
 fn rare_schedules_of_roaming_clients_stay_green() {
-    let plan = Plan { adjust: roaming, ..Plan::from_environment(1) };
-    for (seed, story) in [
-        (135_027, "a replayed answer to one replica's first proposal passed for the answer to another one's"),
-        (140_240, "two voters outbid each other without a pause, each before its own promise was on disk"),
-        (370_928, "the oracle took a stranger's replay of a withdrawn proposal for a fault of the replicas"),
-        (472_695, "a voter with a gap in its commits, from a rescued peer, passed for one that has them all"),
-    ] {
-        run::<Household>(&Schedule::draw(seed, &plan)).unwrap_or_else(|violation| panic!("{story}: {violation}"));
-    }
+    stay_green::<Household>(stored::of_roaming_clients());
 }
 
 #[test]
