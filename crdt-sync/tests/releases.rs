@@ -7,12 +7,17 @@
 mod releases {
     mod bytes;
     mod common;
+    #[cfg(feature = "documents")]
+    mod documents;
     mod links;
     mod logs;
+    mod migrations;
     mod newer;
     mod nodes;
     mod notebook;
+    mod packed;
     mod parcels;
     mod samples;
     mod stores;
+    mod whole;
 }

@@ -21,8 +21,13 @@ const FIRST: &str = "b7c24c6";
 
 impl Samples {
     pub(super) fn all() -> impl Iterator<Item = Self> {
-        let lines = include_str!("../../../xtask/releases.txt").lines();
-        lines.filter_map(|line| line.split('#').next()?.split_whitespace().next()).map(Self::of)
+        releases().map(Self::of)
+    }
+
+    /// The releases with samples of whole types, migrations, packed deltas and `Documents`.
+    pub(super) fn since_fourth() -> impl Iterator<Item = Self> {
+        assert!(releases().count() >= 4);
+        releases().skip(3).map(Self::of)
     }
 
     /// The release without checks in its frames, and without texts, lists, voters, feeds, engines and sequencers.
@@ -104,6 +109,11 @@ impl Samples {
         fs::write(self.path(&marker), words.join(" ")).unwrap();
         self.path(store)
     }
+}
+
+fn releases() -> impl Iterator<Item = &'static str> {
+    let lines = include_str!("../../../xtask/releases.txt").lines();
+    lines.filter_map(|line| line.split('#').next()?.split_whitespace().next())
 }
 
 fn unpack(from: &Path, to: &Path) {
