@@ -14,7 +14,14 @@ fn note(samples: &Samples, stage: &str) -> Causal<Note> {
 
 fn migrated(mut note: Causal<Note>) -> Causal<Note> {
     let name = note.name().get().cloned().unwrap();
-    note.merge(Migration::named(NAME).run(&note, |new| Ok::<_, EditError>(new.title().push(&name))).unwrap());
+    note.merge(
+        Migration::named(NAME)
+            .run(&note, |new| {
+                new.title().push(&name);
+                Ok::<_, EditError>(())
+            })
+            .unwrap(),
+    );
     note
 }
 
