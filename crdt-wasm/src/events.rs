@@ -182,7 +182,7 @@ impl Doc {
                     self.committed = Some(own);
                 }
                 start(out, 22);
-                let age = self.replica.achieved(None, self.now).age;
+                let age = self.replica.age(self.now);
                 let since = age.map_or(f64::NAN, |age| self.now.steady.0 as f64 - (age.as_secs_f64() * 1e3).ceil());
                 write_answer(call, outcome, since, out);
             }

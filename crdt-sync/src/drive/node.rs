@@ -295,7 +295,7 @@ impl<S: Data> Node<S> {
     }
 }
 
-/// Lends `run` the editor of an application's closure, and the flag that [`Driver::edit`] takes.
+/// Lends `run` the editor of an application's closure, and the flag that `Driver::edit` takes.
 fn guarded<S: Data, R, E>(
     f: impl FnOnce(&mut S::Cursor<'_>) -> Result<R, E>,
     run: impl FnOnce(&mut AnyEditor<'_>, &Cell<bool>) -> Result<Option<Ticket>, NodeError>,

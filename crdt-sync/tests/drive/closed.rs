@@ -121,10 +121,13 @@ fn a_table_that_only_looks_like_a_pattern_does_not_pass_in_silence() {
         ("others = true", "team/*", false),
         ("others = true", "*", false),
         ("documents.'team/a' = {}", "team/*", false),
+        ("documents.'a draft.md' = {}", "*draft*", false),
         ("others = true\nwildcards = true", "team/*/notes", false),
         // Here it lets no stranger in.
         ("others = false", "team/*", true),
         ("others = false\nwildcards = true", "*.md", true),
+        ("documents.lobby = {}", "*.md", true),
+        ("documents.lobby = {}\nwildcards = true", "lo*y", true),
     ] {
         let (is_taken, said) = check_with(&format!("{settings}\n{}", table(name)), &[]);
         assert!(is_taken == starts && said.contains(name) && said.contains("`wildcards = true`"), "{settings}: {said}");

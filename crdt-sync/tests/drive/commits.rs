@@ -56,6 +56,24 @@ fn a_name_that_all_want_at_once_has_one_owner() {
     }
 }
 
+/// A closure that changes nothing runs again after the node has caught up. Its first result is dropped in between.
+#[test]
+fn the_result_of_an_earlier_run_may_call_the_node_when_it_is_dropped() {
+    struct ReadsOnDrop<'n>(&'n Node<Names>);
+    impl Drop for ReadsOnDrop<'_> {
+        fn drop(&mut self) {
+            self.0.read(|_| ());
+        }
+    }
+    let ((nodes, _services, _links), mut runs) = (voters(), 0);
+    let commit = nodes[0].commit(LONG, |_| {
+        runs += 1;
+        Ok::<_, ()>(ReadsOnDrop(&nodes[0]))
+    });
+    assert!(commit.wait().is_ok());
+    assert_eq!(runs, 2);
+}
+
 #[test]
 fn a_commit_that_was_unknown_is_in_the_token_once_its_outcome_is_known() {
     let (nodes, _services, _links) = voters();

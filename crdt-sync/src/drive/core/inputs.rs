@@ -46,6 +46,7 @@ impl Driver {
     }
 
     /// A change that runs no closure of the application.
+    #[cfg(any(feature = "documents", feature = "relay"))]
     pub(crate) fn change<R>(
         &self,
         f: impl FnOnce(&mut AnyReplica, Now) -> Result<R, EditError>,

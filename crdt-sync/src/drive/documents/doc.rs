@@ -141,7 +141,7 @@ impl<S: Schema> Doc<S> {
     /// Adds a [`seed`](super::seed), unless the document has ever been edited, as far as this device knows. Call it when you
     /// create the document, or after the first sync. Returns whether it was added.
     pub fn plant(&self, seed: &Causal<S>) -> Promise<bool> {
-        let planted = self.node().pending(plant(&self.node().core, Erased::from_delta(seed.to_delta())));
+        let planted = self.node().pending(plant(&self.node().core, &|| Erased::from_delta(seed.to_delta())));
         Later::new(async { Ok(planted.await?) })
     }
 
@@ -252,10 +252,12 @@ impl<S: Schema> Doc<S> {
 }
 
 /// Merges a whole state into a replica that has nothing yet.
-fn plant(core: &Driver, seed: ErasedDelta) -> Result<(bool, Ticket), NodeError> {
+fn plant(core: &Driver, seed: &dyn Fn() -> ErasedDelta) -> Result<(bool, Ticket), NodeError> {
     core.change(|replica, now| {
-        let (is_new, none) = (replica.received().is_empty() && !seed.is_empty(), DotSet::new());
-        Ok((is_new && replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true), replica.ticket()?))
+        let (seed, none) = (replica.received().is_empty().then(seed).filter(|seed| !seed.is_empty()), DotSet::new());
+        let is_planted =
+            seed.is_some_and(|seed| replica.merge_foreign(Cow::Owned(seed), &none, &none, now) == Ok(true));
+        Ok((is_planted, replica.ticket()?))
     })
 }
 

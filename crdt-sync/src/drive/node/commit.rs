@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt;
 use std::future::poll_fn;
+use std::marker::PhantomData;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -295,16 +296,16 @@ impl Shared {
         })
     }
 
-    /// Runs the editor until its commit is decided. It is the last run that counts.
+    /// Runs the closure until its commit is decided. It is the last run that counts.
     fn decide<'a>(
         self: &'a Arc<Self>,
         by: Steady,
         rank: Rank,
-        editor: &'a mut SendEditor<'_>,
+        closure: &'a mut dyn Attempts,
         drafted: &'a mut (dyn FnMut(&AnyReplica) + Send),
     ) -> Later<'a, Result<Option<Own>, CommitError<()>>> {
         Later::new(async move {
-            let committed = decide(self, by, rank, editor, drafted).await;
+            let committed = decide(self, by, rank, closure, drafted).await;
             #[cfg(feature = "metrics")]
             super::meter::count_commit(&committed);
             committed
@@ -375,29 +376,50 @@ pub(super) async fn commit_seeing<S: Data, R: Send, E: Send>(
     core: &Arc<Shared>,
     by: Steady,
     rank: Rank,
-    mut f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
+    f: impl FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
     drafted: &mut (dyn FnMut(&AnyReplica) + Send),
 ) -> Result<(R, Option<Own>), CommitError<E>> {
-    let mut answer = None;
-    let mut editor = |state: &mut AnyState, writer: &mut Writer, effect| {
-        // What an earlier run returned may hold something that this one needs.
-        answer = None;
-        run_edit::<S, Erased>(state, writer, effect, &mut |cursor| answer.insert(f(cursor)).is_ok())
-    };
-    match (core.decide(by, rank, &mut editor, drafted).await, answer) {
+    let mut closure = Closure::<S, _, _> { f, answer: None, data: PhantomData };
+    match (core.decide(by, rank, &mut closure, drafted).await, closure.answer) {
         (Ok(own), Some(Ok(value))) => Ok((value, own)),
         (Err(error), Some(Err(refusal))) => Err(error.with(|| refusal)),
         (decided, _) => Err(decided.expect_err("the closure of a commit has succeeded").without_refusal()),
     }
 }
 
-type SendEditor<'a> = dyn FnMut(&mut AnyState, &mut Writer, Effect) -> Edited<ErasedDelta> + Send + 'a;
+/// The closure of a commit, which may run several times.
+trait Attempts: Send {
+    /// Runs it as an [`Editor`](crate::model::Editor), and keeps what it returns.
+    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect) -> Edited<ErasedDelta>;
+
+    /// Drops what the last run returned. That may call the node, so the caller must not hold its lock.
+    fn discard(&mut self);
+}
+
+struct Closure<S, F, T> {
+    f: F,
+    answer: Option<T>,
+    data: PhantomData<fn() -> S>,
+}
+
+impl<S: Data, F, R: Send, E: Send> Attempts for Closure<S, F, Result<R, E>>
+where
+    F: FnMut(&mut S::Cursor<'_>) -> Result<R, E> + Send,
+{
+    fn run(&mut self, state: &mut AnyState, writer: &mut Writer, effect: Effect) -> Edited<ErasedDelta> {
+        run_edit::<S, Erased>(state, writer, effect, &mut |cursor| self.answer.insert((self.f)(cursor)).is_ok())
+    }
+
+    fn discard(&mut self) {
+        self.answer = None;
+    }
+}
 
 async fn decide(
     core: &Arc<Shared>,
     by: Steady,
     rank: Rank,
-    editor: &mut SendEditor<'_>,
+    closure: &mut dyn Attempts,
     drafted: &mut (dyn FnMut(&AnyReplica) + Send),
 ) -> Result<Option<Own>, CommitError<()>> {
     let turn = Turn::take(core, by, rank);
@@ -410,8 +432,10 @@ async fn decide(
     }
     let (mut times, mut is_up_to_date) = (0, false);
     loop {
+        closure.discard();
         let proposed = core.ask(|replica, calls, now| {
-            let proposed = replica.propose_edit(editor, by, now)?;
+            let proposed =
+                replica.propose_edit(&mut |state, writer, effect| closure.run(state, writer, effect), by, now)?;
             drafted(replica);
             Ok(proposed.map(|call| call.map(|call| (call, calls.expect(call)))))
         });

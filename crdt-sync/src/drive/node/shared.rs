@@ -45,7 +45,6 @@ impl Shared {
         }
     }
 
-    /// The core, without the type of its data.
     pub(crate) fn driver(&self) -> Arc<Driver> {
         Arc::clone(&self.core)
     }

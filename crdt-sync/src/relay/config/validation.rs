@@ -82,12 +82,21 @@ fn wildcard_mistake(config: &RelayConfig) -> Option<String> {
         }
     }
     let seems_to_guard = |pattern: &str| {
-        let prefix = pattern.split('*').next().unwrap_or_default();
-        let has_open = config.documents.keys().any(|name| name.starts_with(prefix) && is_open(config, name));
+        // With `wildcards`, the operator knows where `*` is special, and has no word to say that this one is meant.
+        let has_open = !config.wildcards
+            && config.documents.keys().any(|name| seems_to_match(pattern, name) && is_open(config, name));
         config.documents[pattern].needs_token() && (config.allows_others() || has_open)
     };
     let pattern = literal_patterns(config).find(|pattern| seems_to_guard(pattern))?;
     Some(format!("everybody can edit documents that {pattern:?} seems to guard: {}", wildcard_advice(pattern)))
+}
+
+/// Whether the name would match if each `*` stood for any text.
+fn seems_to_match(pattern: &str, name: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let inner = name.strip_prefix(first).and_then(|name| name.strip_suffix(last));
+    inner.and_then(|inner| middle.split('*').try_fold(inner, |text, piece| Some(text.split_once(piece)?.1))).is_some()
 }
 
 /// The names in `documents` with a `*` that is an ordinary character, unless `wildcards = false` says that this is meant.

@@ -218,6 +218,13 @@ impl<S: Model> Replica<S> {
         self.calls.achieved(&self.view(), token, now)
     }
 
+    /// The [`age`](Achieved::age) of the data. Unlike [`achieved`](Self::achieved), this never causes a question to the voters.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn age(&self, now: Now) -> Option<core::time::Duration> {
+        self.calls.age(&self.view(), now)
+    }
+
     /// Whether [`achieved`](Self::achieved) has made a timeout due, which a driver that only reads would not notice.
     #[cfg(feature = "drive")]
     #[inline]

@@ -242,7 +242,7 @@ impl<S: Model> Replica<S> {
     }
 }
 
-/// The dots that an edit has taken.
+/// The run of dots that a local edit made; none if it changed nothing.
 pub(super) fn own_of<S: Model>(delta: &S::Delta) -> Option<Own> {
     debug_assert!(delta.own().run_count() <= 1, "one edit takes its dots in one run");
     let (replica, first, last) = delta.own().only_run()?;

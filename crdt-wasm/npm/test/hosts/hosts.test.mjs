@@ -1,5 +1,5 @@
 // The package in other engines than Node and browsers: Bun and Deno run the manual's programs as they are; workerd, which
-// refuses to make wasm from bytes, runs the entry that is made for it. The engines are large, so `cargo xtask soak` runs this:
+// refuses to make wasm from bytes, runs the entry that is made for it. The engines are large, so `cargo xtask release check` runs this:
 // `node test/run.mjs hosts`.
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
