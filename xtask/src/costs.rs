@@ -29,7 +29,7 @@ fn count() -> Checked {
     let to = format!("--callgrind-out-file={}", files.display());
     let runner = ["valgrind", "--quiet", "--tool=callgrind", "--dump-before=*steps_since_last", &to];
     for (program, tests) in TESTS {
-        let mut command = run::cargo(["test", "--test", program].iter().chain(&programs::WORKSPACE));
+        let mut command = programs::cargo(&["test", "--test", program]);
         command.args(["--config", &format!("target.'cfg(unix)'.runner={runner:?}")]).env("STEPS_FILES", &files);
         run::run(command.args(["--", "--nocapture", "--test-threads=1"]).args(tests))?;
     }

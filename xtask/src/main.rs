@@ -24,6 +24,7 @@ mod mutants;
 mod new_user;
 mod nextest;
 mod page;
+mod passes;
 mod programs;
 mod quick;
 mod release;
@@ -84,6 +85,11 @@ usage: cargo xtask COMMAND
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
+    if let Some(code) = passes::wrap(&arguments) {
+        return code;
+    }
+    // Before another command can rebuild it.
+    passes::xtask();
     setup::extend_paths();
     match dispatch(&arguments) {
         Ok(()) => ExitCode::SUCCESS,

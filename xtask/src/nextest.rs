@@ -68,8 +68,8 @@ impl Tests {
     }
 
     fn new(profile: Profile) -> Self {
-        let mut command = run::cargo(["nextest", "run", "--profile", profile.name(), "--hide-progress-bar"]);
-        command.args(programs::WORKSPACE).envs(COUNTS);
+        let mut command = programs::cargo(&["nextest", "run", "--profile", profile.name(), "--hide-progress-bar"]);
+        command.envs(COUNTS);
         Self { command, profile, words: Vec::new() }
     }
 

@@ -3,20 +3,12 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use crate::passes;
 use crate::run::{self, Failure};
 use crate::steps::{Step, passed};
 
-/// Every command takes these packages, features and options, so that all share one build.
-///
-/// In one codegen unit, an optimised test program compiles in a quarter less processor time. The manifest does not say so, as
-/// that would slow down an incremental `cargo test`.
-pub(crate) const WORKSPACE: [&str; 5] = [
-    "--locked",
-    "--workspace",
-    "--all-features",
-    "--config=profile.test.package.crdt-core.codegen-units=1",
-    "--config=profile.test.package.crdt-sync.codegen-units=1",
-];
+/// Every command takes these packages and features, so that all share one build.
+pub(crate) const WORKSPACE: [&str; 3] = ["--locked", "--workspace", "--all-features"];
 
 /// The names of the two steps that build, for [`Step::needs`].
 pub(crate) const TESTS: &str = "build: tests";
@@ -32,12 +24,17 @@ const TARGETS: [&str; 6] = [
     "--example=assign",
 ];
 
+/// Cargo with these arguments, on the one build.
+pub(crate) fn cargo(arguments: &[&str]) -> Command {
+    passes::few(run::cargo(arguments.iter().chain(&WORKSPACE)))
+}
+
 pub(crate) fn build_tests() -> Command {
-    run::cargo(["test", "--no-run"].iter().chain(&WORKSPACE))
+    cargo(&["test", "--no-run"])
 }
 
 fn build_programs() -> Command {
-    run::cargo(["build", "--profile=test"].iter().chain(&WORKSPACE).chain(&TARGETS))
+    cargo(&[&["build", "--profile=test"][..], &TARGETS].concat())
 }
 
 pub(crate) fn tests_step() -> Step {

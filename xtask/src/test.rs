@@ -72,8 +72,8 @@ pub(crate) fn run_whole(command: &str, steps: &[Step]) -> Outcome {
 
 /// nextest does not run them.
 fn doctests() -> Checked {
-    let mut command = run::cargo(["test", "--doc", "--no-fail-fast", "--quiet"]);
-    passed(run::run(command.args(programs::WORKSPACE).envs(crate::nextest::COUNTS)))
+    let mut command = programs::cargo(&["test", "--doc", "--no-fail-fast", "--quiet"]);
+    passed(run::run(command.envs(crate::nextest::COUNTS)))
 }
 
 /// A short storm over real processes. A busy machine makes it longer, and does not make it fail.

@@ -10,7 +10,7 @@ use super::outcome::{Color, color_in_node, color_of};
 use super::switch;
 use crate::artifacts::Artifacts;
 use crate::run::{self, Failure};
-use crate::{deadline, nextest, wasm};
+use crate::{deadline, nextest, programs, wasm};
 
 /// A test that takes longer with its fault is killed, and the fault counts as broken.
 const WITH_FAULT_MAX: Duration = Duration::from_secs(60);
@@ -38,10 +38,10 @@ impl Tree {
             let own = Vec::from_iter(faults.iter().copied().filter(|fault| fault.file == *file));
             run::write(&tree.join(file), &switch::with_switches(&run::read(&tree.join(file))?, &own)?)?;
         }
-        let mut command = run::cargo(["test", "--locked", "--all-features", "--no-run"]);
-        command.args(BTreeSet::from_iter(faults.iter().flat_map(|fault| selection(&fault.test))));
-        // Faults leave code unused. Two copies of a tree must not share a build folder.
-        command.env("RUSTFLAGS", "-Awarnings").env("CARGO_TARGET_DIR", folder("target")).current_dir(&tree);
+        let mut command = programs::cargo(&["test", "--no-run"]);
+        command.args(BTreeSet::from_iter(faults.iter().map(|fault| selection(&fault.test))));
+        // Two copies of a tree must not share a build folder.
+        command.env("CARGO_TARGET_DIR", folder("target")).current_dir(&tree);
         println!("This compiles all faults at once. For the whole list, it takes about ten minutes on two cores.");
         run::run(&mut command)?;
         Ok(Self { artifacts: Artifacts::of(&mut command)? })
@@ -79,10 +79,9 @@ impl Tree {
     }
 }
 
-/// The options of cargo that build a test's program, or for a test in Node the relay.
-fn selection(test: &NamedTest) -> [String; 2] {
+/// The option of cargo that builds a test's program, or for a test in Node the relay.
+fn selection(test: &NamedTest) -> String {
     // Cargo builds the relay for each program in `tests/`, and this one is small.
-    let (package, target) =
-        if test.is_in_node() { ("crdt-sync".into(), "wire") } else { (test.package_name(), &*test.target) };
-    [format!("--package={package}"), if target == "lib" { "--lib".into() } else { format!("--test={target}") }]
+    let target = if test.is_in_node() { "wire" } else { &*test.target };
+    if target == "lib" { "--lib".into() } else { format!("--test={target}") }
 }
