@@ -54,7 +54,8 @@ usage: cargo xtask COMMAND
                                  script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
-  quick                          after each edit: format, lints, and the quick tests of the crate that changed
+  quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
+                                 with a word, the Rust tests whose names contain it
   format                         format the TypeScript files that test checks: those that are newer than the formatter
   test [filter]                  before each commit: one build, and all quick checks; with a filter, the steps whose name contains it
   ship [filter]                  CI's second command: the optimised package, all browsers, real servers, released APIs, slow tests

@@ -1,7 +1,8 @@
 //! `cargo xtask quick`: what to run after each edit. It formats, lints, and runs the fastest tests of the crates
 //! that differ from the last commit, or that the last commit touched. Those of the relay and of the disk are not among them.
+//! With a word, it runs the Rust tests whose names contain it.
 
-use crate::nextest::Tests;
+use crate::nextest::{Profile, Tests};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Step, passed, run_steps};
 use crate::{lints, setup};
@@ -17,9 +18,16 @@ const PACKAGES: [(&str, &str, &str); 5] = [
 ];
 
 pub(crate) fn quick(arguments: &[String]) -> Outcome {
-    if !arguments.is_empty() {
-        return Err(Failure::new("quick takes no arguments"));
+    setup::build_once();
+    setup::nextest()?;
+    match arguments {
+        [] => changed_crates(),
+        [word] => Tests::named(Profile::Ship, "all()", &[word.clone().leak()]).verbose().run(),
+        _ => Err(Failure::new("quick takes at most one argument, a word from the names of tests")),
     }
+}
+
+fn changed_crates() -> Outcome {
     let mut files = run::output(&mut run::git(["status", "--porcelain", "--no-renames"]))?;
     if files.is_empty() {
         files = run::output(&mut run::git(["show", "--name-status", "--no-renames", "--format="]))?;
@@ -32,8 +40,6 @@ pub(crate) fn quick(arguments: &[String]) -> Outcome {
     if steps.len() > 1 {
         steps.insert(1, Step::new("lints", 240, || passed(lints::workspace())));
     }
-    setup::build_once();
-    setup::nextest()?;
     run_steps("quick", &steps)
 }
 

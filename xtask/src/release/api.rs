@@ -7,14 +7,14 @@ use std::process::Command;
 use crate::run::{self, Failure, Outcome};
 use crate::steps::Verdict;
 
-/// Fails if a line of a release is gone, unless the file `RELEASE.changed.txt` lists it with its reason. A line with `+`
-/// there is what has replaced one, and must not go either.
+/// Fails if a line of a release is gone, unless `RELEASE.changed.txt` of that release or a later one lists it with its reason.
+/// A line with `+` there is what has replaced one, and must not go either.
 pub(crate) fn check() -> Result<Verdict, Failure> {
     let today = run::output(&mut lister(&run::root())?)?;
-    let mut breaks = Vec::new();
-    for release in super::releases()? {
+    let (mut breaks, mut changed) = (Vec::new(), String::new());
+    for release in super::releases()?.into_iter().rev() {
         let released = run::read(&file(&release, "txt"))?;
-        let changed = run::read(&file(&release, "changed.txt")).unwrap_or_default();
+        changed += &run::read(&file(&release, "changed.txt")).unwrap_or_default();
         println!("{release}: {} lines", released.lines().count());
         breaks.extend(gone(&released, &today, &changed).iter().map(|line| format!("{release}: {line}")));
     }
