@@ -19,6 +19,8 @@ impl Origins {
         let Undone { stack, left, copies } = noted.news.undone.as_ref().unwrap();
         let mut undone = DotSet::new();
         for record in noted.history.stacks[*stack].range(*left..).flatten() {
+            // `written` also has what the step removed again. Somebody else may have seen that, and restored it.
+            undone.union_with(&record.written);
             undone.union_with(&record.added);
         }
         for original in state.seen().iter() {
