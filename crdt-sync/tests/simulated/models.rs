@@ -4,13 +4,14 @@ use crdt_sync::sim::{Household, Plan, Schedule, Tally, run, run_erased};
 
 #[test]
 fn the_replica_of_a_node_does_what_the_typed_one_does_in_every_schedule() {
-    let (plan, mut tally) = (Plan::from_environment(200), Tally::default());
-    for seed in (0..plan.runs).map(|index| plan.seed.wrapping_add(index)) {
-        let schedule = Schedule::draw(seed, &plan);
+    let (plan, mut tally) = (Plan::from_environment(100), Tally::default());
+    let drawn = (0..plan.runs).map(|index| Schedule::draw(plan.seed.wrapping_add(index), &plan));
+    // Drawn schedules seldom reissue edits, which is the only use of checkpoints.
+    for schedule in drawn.chain((0..20).map(crate::rolled_back::known_to_all)) {
+        let seed = schedule.seed;
         let typed = run::<Household>(&schedule).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
         assert_eq!(run_erased::<Household>(&schedule).as_ref(), Ok(&typed), "seed {seed}");
         tally.add(&typed.tally);
     }
-    // The operations on checkpoints and commits run only in some schedules.
-    assert!(plan.runs < 200 || tally.reissues > 0 && tally.proposals > 0, "{tally}");
+    assert!(tally.reissues > 0 && (plan.runs < 100 || tally.proposals > 0), "{tally}");
 }

@@ -19,7 +19,7 @@ fn put_back(replicas: usize, offline: Vec<Step<HouseholdOp>>) -> Vec<Step<Househ
 }
 
 /// All peers have the lost edits. The image is made at any instant: before, in or after a flush, a push or a repair.
-fn known_to_all(seed: u64) -> Schedule<HouseholdOp> {
+pub(crate) fn known_to_all(seed: u64) -> Schedule<HouseholdOp> {
     let mut profile = Profile::calm(2 + (seed % 2) as usize);
     profile.links = vec![[LinkKind::Stream, LinkKind::Datagram][(seed / 2 % 2) as usize]];
     profile.config.mode = [Mode::Causal, Mode::Immediate][(seed / 4 % 2) as usize];
