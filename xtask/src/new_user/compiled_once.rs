@@ -1,7 +1,11 @@
 //! Finds the code of crdt-sync's protocol in the LLVM IR of an application.
 
-/// A function that calls the replica of a node from generic code brings along all that it reaches. Most calls reach these.
-const PROTOCOL: [&str; 3] = ["9crdt_sync6repair", "9crdt_sync4wire", "9crdt_sync7replica4flow6commit"];
+/// The modules of the protocol, as symbols spell them.
+const PROTOCOL: [&str; 3] = ["9crdt_sync7replica", "9crdt_sync6repair", "9crdt_sync4wire"];
+
+/// Typed calls may use accessors of the replica, which take a few hundred lines. A call that handles an input reaches most of
+/// the protocol, and takes tens of thousands.
+const PROTOCOL_LINES_MAX: usize = 2_000;
 
 /// The symbols of the functions that the IR defines, with their numbers of lines.
 fn functions(ir: &str) -> impl Iterator<Item = (&str, usize)> {
@@ -11,14 +15,16 @@ fn functions(ir: &str) -> impl Iterator<Item = (&str, usize)> {
     })
 }
 
-/// Returns the number of lines of all functions, or the first function of the protocol.
+/// Returns the number of lines of all functions. Fails if too many of them belong to the protocol.
 pub(super) fn judge(ir: &str) -> Result<usize, String> {
-    match functions(ir).find(|(symbol, _)| PROTOCOL.iter().any(|module| symbol.contains(module))) {
-        Some((symbol, _)) => Err(format!("an application compiles the protocol again, such as {symbol}")),
-        None if functions(ir).all(|(symbol, _)| !symbol.contains("9crdt_sync5drive")) => {
-            Err("no symbol names a driver: the compiler may spell them differently".into())
+    let protocol = || functions(ir).filter(|(symbol, _)| PROTOCOL.iter().any(|module| symbol.contains(module)));
+    let lines: usize = protocol().map(|(_, lines)| lines).sum();
+    match protocol().max_by_key(|(_, lines)| *lines) {
+        None => Err("no symbol names the replica: the compiler may spell them differently".into()),
+        Some((largest, _)) if lines > PROTOCOL_LINES_MAX => {
+            Err(format!("an application compiles {lines} lines of the protocol again, such as {largest}"))
         }
-        None => Ok(functions(ir).map(|(_, lines)| lines).sum()),
+        Some(_) => Ok(functions(ir).map(|(_, lines)| lines).sum()),
     }
 }
 
@@ -27,10 +33,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_definition_of_the_protocol_fails() {
-        let shell = "\ndefine void @_ZN9crdt_sync5drive4edit() {\n  call void @_ZN9crdt_sync6repair4open()\n}\n";
-        assert_eq!(judge(&format!("{shell}declare void @_ZN9crdt_sync6repair4open()\n")), Ok(2));
-        assert!(judge(&format!("{shell}\ndefine void @_ZN9crdt_sync6repair4open() {{\n}}\n")).is_err());
-        assert!(judge("\ndefine void @main() {\n}\n").is_err());
+    fn only_long_definitions_of_the_protocol_fail() {
+        let define =
+            |name: &str, lines| format!("\ndefine void @_ZN9crdt_sync{name}() {{\n{}}}\n", "  ret\n".repeat(lines));
+        let shell = define("7replica2id", 1) + &define("5drive4edit", 3_000);
+        assert_eq!(judge(&format!("{shell}declare void @_ZN9crdt_sync6repair4open()\n")), Ok(3_003));
+        assert!(judge(&(shell + &define("6repair4open", PROTOCOL_LINES_MAX))).is_err());
+        assert!(judge(&define("5drive4edit", 1)).is_err());
     }
 }
