@@ -339,6 +339,7 @@ fn an_element_under_many_dots_is_removed_at_their_cost() {
 #[test]
 fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
     let at = Timestamp::new(1, 0);
+    let entries = std::env::var("COST_ENTRIES").map_or(MANY, |entries| entries.parse().expect("a number"));
     let mut uneven = Vec::new();
     for &kind in Kind::KNOWN {
         let edit = |document: &mut Edit<'_, Document>| match kind {
@@ -377,7 +378,7 @@ fn every_kind_takes_in_and_retires_many_entries_of_one_place_at_their_cost() {
                 assert_eq!(state.live_len(), 0);
                 took
             };
-            uneven.extend(growth::is_even(&format!("{kind:?} by {who}"), MANY, cost).err());
+            uneven.extend(growth::is_even(&format!("{kind:?} by {who}"), entries, cost).err());
         }
     }
     assert!(uneven.is_empty(), "{uneven:#?}");

@@ -9,9 +9,10 @@ use crate::{programs, times};
 const CONFIG: &str = ".config/nextest.toml";
 
 /// How many cases the suites try, unless a step asks for more.
-pub(crate) const COUNTS: [(&str, &str); 6] = [
+pub(crate) const COUNTS: [(&str, &str); 7] = [
     ("CODEC_STATES", "1500"),
     ("CODEC_STRING_LENGTH", "5"),
+    ("COST_ENTRIES", "4000"),
     ("LAWS_HISTORIES", "300"),
     ("LAWS_FRESH", "0"),
     ("LAWS_CONFIGURATIONS", "300"),

@@ -67,6 +67,9 @@ fn fixed() -> Vec<Task> {
         rust("laws: coverage", 90, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
         rust("laws: each history of two", 150, || each_short_history(2, 8)),
         rust("laws: each history of three", 120, || each_short_history(3, 5)),
+        rust("many entries of one place", 150, || {
+            named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 20_000)
+        }),
         rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
         rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),

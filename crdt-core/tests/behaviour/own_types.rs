@@ -132,7 +132,9 @@ impl EnrolledPlain for Kept {
 fn the_right_rules_pass_and_each_fault_is_found() {
     let misjudged = (0..TYPES.len()).flat_map(|of| (0..4).map(move |rule| (of, rule))).filter(|(of, rule)| {
         TESTED.set((*of, *rule));
-        search::<Plain<Kept>>(&Plan { histories: 300, fresh: 0, steps: 40, seed: 1 }).is_ok() != (*rule == 0)
+        // The search for a fault ends when it finds one. That of the right rule runs all its histories.
+        let histories = if *rule == 0 { 30 } else { 300 };
+        search::<Plain<Kept>>(&Plan { histories, fresh: 0, steps: 40, seed: 1 }).is_ok() != (*rule == 0)
     });
     assert_eq!(Vec::from_iter(misjudged.map(|(of, rule)| (TYPES[of].0, rule))), []);
 }
