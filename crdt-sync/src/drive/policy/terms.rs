@@ -34,11 +34,11 @@ pub enum Write {
     Stored,
     /// It is an edit, and these others have confirmed it.
     Acked(Ack),
-    /// It is a [commit](Node::commit).
+    /// It is a [commit](crate::drive::Node::commit).
     Commit,
 }
 
-/// What calls do while [`Node::health`] says that most voters can't be reached.
+/// What calls do while [`Node::health`](crate::drive::Node::health) says that most voters can't be reached.
 ///
 /// A silent link counts as reachable until it breaks. Voters behind a relay count only if
 /// [`keep_fresh`](crate::Config::keep_fresh) is set. Without it, such a node considers itself cut off.
