@@ -39,7 +39,7 @@ fn build_programs() -> Command {
 
 pub(crate) fn tests_step() -> Step {
     Step::new(TESTS, 480, || {
-        println!("This compiles all tests. In a fresh clone, it takes about ten minutes on two cores.");
+        println!("This compiles all tests. In a fresh clone, it takes about 20 minutes on two slow cores.");
         passed(run::run(&mut build_tests()))
     })
 }
