@@ -3,7 +3,7 @@
 use crdt_core::DotSet;
 
 use super::View;
-use crate::model::Model;
+use crate::model::{Model, StateOf};
 
 /// The most runs that a summary or a finish lists.
 const LISTED_RUNS_MAX: usize = 8_192;
@@ -13,7 +13,8 @@ const ID_BYTES: usize = 16;
 /// What a frame takes beside its only record, in bytes, at most.
 const PUSH_HEAD_BYTES: usize = 32;
 
-impl<S: Model> View<'_, S> {
+// Rust 1.90 infers `S` for a method only if the state is a parameter of the block.
+impl<S: Model, C: ?Sized + StateOf<Model = S>> View<'_, S, C> {
     /// Bytes of entries, cells or dots that fit a frame beside its head and new ids.
     pub(super) fn room(&self) -> usize {
         self.frame_bytes_max - (self.frame_bytes_max / 4).min(4_096)

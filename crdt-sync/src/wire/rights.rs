@@ -7,7 +7,7 @@
 use crdt_core::codec::{Decoder, Encoder};
 use crdt_core::{DecodeErrorKind, ReplicaId};
 
-use crate::model::{DataType, DeltaOf, DeltaOps as _, Model};
+use crate::model::{DataType, DeltaOf, DeltaOps, Model};
 use crate::terms::FrameError;
 
 /// The kind of its frame.
@@ -31,7 +31,8 @@ pub struct AskRights<S: Model, D: DeltaOf<Model = S> = <S as Model>::Delta> {
     pub entry: D,
 }
 
-impl<S: Model> AskRights<S> {
+// Rust 1.90 infers `S` for a method only if the delta is a parameter of the block.
+impl<S: Model, D: DeltaOf<Model = S> + DeltaOps<S>> AskRights<S, D> {
     pub(crate) fn each_id(&self, take: &mut dyn FnMut(ReplicaId)) {
         [self.of, self.to].into_iter().chain(self.entry.own().runs().map(|(id, ..)| id)).for_each(take);
     }
@@ -44,7 +45,9 @@ impl<S: Model> AskRights<S> {
         to.varint(self.amount);
         self.entry.write_entries_to(to);
     }
+}
 
+impl<S: Model> AskRights<S> {
     pub(crate) fn read(data: DataType<S>, from: &mut Decoder<'_>) -> Result<Self, FrameError> {
         let (of, to, hops) = (from.replica()?, from.replica()?, from.byte()?);
         let (granted, amount) = (from.varint()?, from.varint()?);
