@@ -142,6 +142,7 @@ macro_rules! faulty {
 
 #[cfg(feature = "drive")]
 pub mod drive;
+#[allow(unreachable_pub, reason = "Rust 1.90 overlooks that the bounds of public types reach these items")]
 mod model;
 #[cfg(feature = "relay")]
 pub mod relay;

@@ -29,6 +29,7 @@ pub trait StateOps<M: Model>: Any {
     fn live_runs_len(&self) -> usize;
     fn live_within(&self, dots: &DotSet) -> DotSet;
     fn live_outside(&self, dots: &DotSet) -> DotSet;
+    #[cfg(feature = "feed")]
     fn dots_digest(&self) -> u64;
     fn content_digest(&self) -> u128;
     fn encode(&self) -> Vec<u8>;
@@ -99,6 +100,7 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
         self.live_outside(dots)
     }
 
+    #[cfg(feature = "feed")]
     fn dots_digest(&self) -> u64 {
         self.dots_digest()
     }
