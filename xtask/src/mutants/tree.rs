@@ -12,8 +12,9 @@ use crate::artifacts::Artifacts;
 use crate::run::{self, Failure};
 use crate::{deadline, nextest, programs, wasm};
 
-/// A test that takes longer with its fault is killed, and the fault counts as broken.
-const WITH_FAULT_MAX: Duration = Duration::from_secs(60);
+/// A test that takes longer with its fault is killed, and the fault counts as broken. Some faults make a test wait in vain, and
+/// tests give up after a minute or more.
+const WITH_FAULT_MAX: Duration = Duration::from_secs(150);
 
 /// Without a fault, a test runs all of its cases.
 const WITHOUT_FAULT_MAX: Duration = Duration::from_secs(300);
