@@ -417,23 +417,34 @@ fn a_long_key_is_not_read_for_each_entry_under_it() {
     long_key::<OrMap<String, MvRegister<u8>>>(|map| map.entry("KEY").write(1));
 }
 
+/// A state with `count` concurrent entries under one key of `64 * count` bytes.
+fn under_a_long_key<S: DotStore>(count: u64, edit: fn(&mut S::Cursor<'_>)) -> Causal<S> {
+    let mut short = concurrent::<S>(count, edit).encode();
+    let at = short.windows(4).position(|bytes| bytes == b"\x03KEY").expect("the key behind its length");
+    let len = 64 * count as usize;
+    let head = [len as u8 | 0x80, (len >> 7) as u8 | 0x80, (len >> 14) as u8];
+    short.splice(at..at + 4, head.into_iter().chain(vec![b'k'; len]));
+    Causal::decode(&short).unwrap()
+}
+
 fn long_key<S: DotStore>(edit: fn(&mut S::Cursor<'_>)) {
-    let made = |count: u64| {
-        let mut short = concurrent::<S>(count, edit).encode();
-        let at = short.windows(4).position(|bytes| bytes == b"\x03KEY").expect("the key behind its length");
-        let len = 64 * count as usize;
-        let head = [len as u8 | 0x80, (len >> 7) as u8 | 0x80, (len >> 14) as u8];
-        short.splice(at..at + 4, head.into_iter().chain(vec![b'k'; len]));
-        Causal::<S>::decode(&short).unwrap()
-    };
     is_even("copying them, and merging them twice", 4_000, |count| {
-        let (state, mut other) = (made(count), Causal::<S>::new());
+        let (state, mut other) = (under_a_long_key::<S>(count, edit), Causal::<S>::new());
         let (grew, took) = timed(|| [other.merge(state.to_delta()), other.merge(state.to_delta())]);
         assert!(grew == [true, false] && other.encode() == state.encode());
         took
     });
-    // A repair groups the frames that it receives, and a peer can repeat them.
-    let all = Causal::<Counted<S>>::decode(&made(4_000).encode()).unwrap().to_delta();
+}
+
+/// A repair groups the frames that it receives, and a peer can repeat them.
+#[test]
+fn grouping_deltas_that_overlap_compares_a_bounded_number_of_bytes() {
+    overlapping::<OrMap<String, MvRegister<u8>>>(|map| map.entry("KEY").write(1));
+    overlapping::<Document>(|document| document.map("a").register("KEY").write(1));
+}
+
+fn overlapping<S: DotStore>(edit: fn(&mut S::Cursor<'_>)) {
+    let all = Causal::<Counted<S>>::decode(&under_a_long_key::<S>(4_000, edit).encode()).unwrap().to_delta();
     let mut group = all.clone().split_off(2_000);
     // 64 MiB are 264 of these keys, and each comparison copies two entries.
     let compared = 2 * 264;
