@@ -4,8 +4,8 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer } from "node:net";
 
-/** Below the ports that the system hands out, so no connection and no `listen(0)` takes one while its server is down. */
-const [FIRST, END] = [10_000, 32_768];
+/** Below the ports that the system hands out, so no connection and no `listen(0)` takes one while its server is down. Above 10080, which `fetch` and browsers refuse. */
+const [FIRST, END] = [10_081, 32_768];
 
 const binds = (socket) => once(socket, "listening").then(() => true, () => false);
 

@@ -30,7 +30,7 @@ const scratch = mkdtempSync(join(tmpdir(), "crdt-times-"));
 // Node 20 has a WebSocket only with this flag.
 const sockets = globalThis.WebSocket ? [] : ["--experimental-websocket"];
 
-/** Runs a job, and prints its output in one piece. Returns whether it has passed. */
+/** Runs a job, and prints its output in one piece. Returns the reasons if it has failed. */
 async function run({ name, file, flags, program, env }, nth) {
   const [start, times, output] = [performance.now(), join(scratch, `${nth}`), []];
   const reporters = ["--test-reporter=spec", "--test-reporter-destination=stdout", "--test-reporter=./test/times.mjs", `--test-reporter-destination=${times}`];
@@ -44,16 +44,19 @@ async function run({ name, file, flags, program, env }, nth) {
   const seconds = ((performance.now() - start) / 1_000).toFixed(1);
   console.log(`# ${name} has ${status === 0 ? "passed" : "FAILED"} in ${seconds} s\n${Buffer.concat(output)}`);
   if (process.env.TEST_TIMES) appendFileSync(process.env.TEST_TIMES, readFileSync(times, "utf8").replaceAll("\t", () => `\t${name}: `));
-  return status === 0;
+  return status === 0 ? undefined : String(Buffer.concat(output)).split("failing tests:").at(-1).slice(0, 4_000);
 }
 
 const [queue, failed] = [jobs.entries(), []];
 async function work() {
-  for (const [nth, job] of queue) if (!(await run(job, nth))) failed.push(job.name);
+  for (const [nth, job] of queue) {
+    const reasons = await run(job, nth);
+    if (reasons !== undefined) failed.push(`${job.name}\n${reasons}`);
+  }
 }
 await Promise.all(Array.from({ length: AT_ONCE }, work));
 rmSync(scratch, { recursive: true });
 
 console.log(`${jobs.length - failed.length} of ${jobs.length} files have passed${process.env.SEED ? `, with SEED=${process.env.SEED}` : ""}`);
-for (const name of failed) console.log(`FAILED: ${name}`);
+for (const failure of failed) console.log(`FAILED: ${failure}`);
 process.exitCode = failed.length > 0 ? 1 : 0;

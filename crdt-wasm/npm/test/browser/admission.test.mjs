@@ -110,10 +110,16 @@ test("a raised quota lets a waiting edit pass", async (context) => {
 
 test("a full store says which setting to raise", async (context) => {
   const relay = await startApi(context, `documents_max = 1\n${API}`);
-  assert.deepEqual((await relay.call("GET", "status")).warnings, []);
-  await relay.count("a");
+  // The status waits two seconds for the store, which a busy machine can exceed. It has no warnings then, and says why.
+  async function warnings() {
+    let status;
+    await until(async () => (status = await relay.call("GET", "status")).problem !== "the store does not answer", "the store answers");
+    return status.warnings;
+  }
+  assert.deepEqual(await warnings(), []);
+  assert.equal((await relay.count("a")).status, 200);
   const { code, detail } = await relay.count("b");
-  assert.deepEqual([code, /documents_max/.test(detail), (await relay.call("GET", "status")).warnings], ["full", true, [detail]]);
+  assert.deepEqual([code, /documents_max/.test(detail), await warnings()], ["full", true, [detail]]);
   assert.equal((await relay.count("a")).status, 200);
 });
 
