@@ -17,6 +17,7 @@
 //! * If a peer sends too much, its frames are read one at a time, and TCP slows it down.
 //! * If a peer does not read, new edits are no longer pushed to it, and after 30 seconds its link is closed.
 //! * A silent peer costs only its socket.
+//! * If the processor is busy, each TCP link gets as much time as all other tasks together, so local edits do not starve those of peers.
 //! * If the disk is slow, the node reads less from its links, and refuses edits with `Busy`.
 //!
 //! # Metrics
@@ -42,6 +43,8 @@
 //! | `crdt_sync_log_bytes`, `crdt_sync_held_bytes` | gauge, bytes | none; the log, and messages that wait for the disk |
 //! | `crdt_sync_links` | gauge | none; links that are up |
 //! | `crdt_sync_health` | gauge | `state`: well, unwell; the nodes of which [`Health::is_well`](crate::Health::is_well) says so |
+//! | `crdt_sync_ready` | gauge | none; the nodes of which [`Health::is_ready`](crate::Health::is_ready) says so |
+//! | `crdt_sync_behind_seconds` | gauge, seconds | none; [`Health::behind`](crate::Health::behind), or 0 while that is unknown |
 //! | `crdt_sync_lag_dots` | gauge | none; edits made here that the slowest peer has not acknowledged |
 //! | `crdt_sync_lag_seconds` | histogram, seconds | none; how far the data may be behind that of the voters. It needs [`keep_fresh`](crate::Config::keep_fresh) |
 //! | `crdt_sync_violations` | counter | `kind`: diverged, equivocation, identity_lost, rolled_back; see [`Violations`](crate::Violations) |
@@ -100,4 +103,5 @@ pub use self::node::{Closing, Node, Pending, Subscription};
 #[cfg(feature = "relay")]
 #[doc(no_inline)]
 pub use crate::relay;
+pub use crate::replica::ReplicaStatus;
 pub use crate::terms::{ErrorKind, NodeError};

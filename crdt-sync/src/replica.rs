@@ -25,6 +25,8 @@ mod voting;
 
 #[cfg(feature = "engine")]
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
+#[cfg(feature = "drive")]
+pub use flow::peers::ReplicaStatus;
 pub use health::{Health, VotersHealth};
 pub use links::Transmit;
 #[cfg(feature = "relay")]

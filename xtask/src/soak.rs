@@ -73,6 +73,9 @@ fn fixed() -> Vec<Task> {
         rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
         rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
+        rust("a thousand replacements", 60, || {
+            named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
+        }),
         rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
         rust("relay: greedy and roaming clients", 120, || {
             named("binary(drive)", &["greedy", "roam"]).ignored().verbose()

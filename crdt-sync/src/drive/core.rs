@@ -78,7 +78,7 @@ pub(crate) struct Driver {
     pub(crate) changes: Watch<u64>,
     this: Weak<Driver>,
     workers: Jobs,
-    shares_workers: bool,
+    pub(crate) shares_workers: bool,
     mailbox: Watch<Mailbox>,
     machine: Mutex<Machine>,
 }

@@ -13,6 +13,7 @@ pub(crate) mod lease;
 mod meter;
 pub(crate) mod presence;
 pub(crate) mod reading;
+mod replicas;
 pub(crate) mod rights;
 pub(crate) mod session;
 pub(crate) mod shared;
@@ -256,7 +257,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Returns the node's health: whether it accepts edits, which peers are linked, and which voters are reachable.
-    /// [`Health::is_well`] sums it up for a load balancer.
+    /// [`Health::is_ready`] sums it up for a load balancer.
     #[must_use]
     pub fn health(&self) -> Health {
         self.core.health()

@@ -14,6 +14,8 @@ mod age;
 pub(super) mod answer;
 mod ask;
 mod confirmation;
+#[cfg(feature = "drive")]
+mod lag;
 mod pass;
 mod window;
 
@@ -61,6 +63,8 @@ pub(super) struct Calls {
     wall_ahead: Option<u64>,
     window: Window,
     confirmation: Confirmation,
+    #[cfg(feature = "drive")]
+    lag: lag::Lag,
 }
 
 struct Waiting {
@@ -90,6 +94,9 @@ enum Aim {
     /// Its time has come.
     #[cfg_attr(not(feature = "drive"), allow(dead_code, reason = "only nodes wait for nothing else"))]
     Time,
+    /// Each linked peer has completed a probe of this round.
+    #[cfg(feature = "drive")]
+    Synced { round: u64 },
 }
 
 /// What this part reads, and where its actions go.
@@ -102,10 +109,12 @@ pub(super) struct Context<'a> {
     pub(super) actions: Vec<Action>,
 }
 
-/// A message to send.
+/// A message to send, or a link to close.
 pub(super) enum Action {
     Ask(PeerId, Ask),
     Answer(PeerId, Answer),
+    #[cfg(feature = "drive")]
+    Close(PeerId),
 }
 
 impl Calls {
@@ -189,7 +198,10 @@ impl Calls {
 
 impl Calls {
     pub(super) fn due(&self) -> Option<Steady> {
-        self.due.into_iter().chain(self.confirmation_due()).min()
+        let due = self.due.into_iter().chain(self.confirmation_due());
+        #[cfg(feature = "drive")]
+        let due = due.chain(self.lag.due());
+        due.min()
     }
 
     pub(super) fn is_empty(&self) -> bool {

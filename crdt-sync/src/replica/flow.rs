@@ -47,6 +47,8 @@ mod hint;
 mod ids;
 mod mend;
 mod open;
+#[cfg(feature = "drive")]
+pub(super) mod peers;
 #[cfg(feature = "sim")]
 mod probe;
 mod propose;
@@ -153,6 +155,8 @@ impl<S: Model> Replica<S> {
             match action {
                 calls::Action::Ask(to, ask) => self.send(to, Message::Ask(ask)),
                 calls::Action::Answer(to, answer) => self.send(to, Message::Answer(answer)),
+                #[cfg(feature = "drive")]
+                calls::Action::Close(link) => self.links.end_link(&mut self.events, link),
             }
         }
     }

@@ -10,7 +10,7 @@ use crate::replica::Replica;
 use crate::terms::{EditError, Now, OverQuota, Transfer};
 use crate::wire::Violations;
 
-/// The health of a replica. [`is_well`](Self::is_well) sums it up for a load balancer.
+/// The health of a replica. [`is_well`](Self::is_well) sums it up, and a node's `is_ready` does so for a load balancer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Health {
@@ -39,6 +39,15 @@ pub struct Health {
     /// well then.
     #[cfg(feature = "drive")]
     pub refusal: Option<crate::terms::ErrorKind>,
+    /// Whether this replica has had all edits of all its linked peers at some time since it was opened. A node that joins a group
+    /// first waits for links to all members. If it finds none in time, it counts as the first one, and has caught up.
+    #[cfg(feature = "drive")]
+    pub has_caught_up: bool,
+    /// How long edits of the slowest linked peer take to arrive here, measured by a round trip. Once all links have ended, it
+    /// is the time since then. It is `None` until the replica has caught up, and until it has joined a group or called
+    /// [`synced`](crate::drive::Node::synced). A peer that hangs raises it, too, so use it for alerts and not for readiness.
+    #[cfg(feature = "drive")]
+    pub behind: Option<Duration>,
 }
 
 /// How far the voters can be reached.
@@ -73,6 +82,13 @@ impl Health {
         }
         let has_majority = self.voters.as_ref().is_none_or(|voters| voters.reached >= voters.majority);
         self.edits.is_ok() && !self.is_contradicted && has_majority
+    }
+
+    /// Whether the replica is [well](Self::is_well) and has [caught up](Self::has_caught_up), so that it can take requests.
+    #[cfg(feature = "drive")]
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        self.is_well() && self.has_caught_up
     }
 
     /// Whether a voter can't be reached. The replica may still be well, but it survives fewer further failures.
@@ -119,6 +135,10 @@ impl<S: Model> Replica<S> {
             violations: self.stats().violations,
             #[cfg(feature = "drive")]
             refusal: None,
+            #[cfg(feature = "drive")]
+            has_caught_up: self.calls.has_caught_up(),
+            #[cfg(feature = "drive")]
+            behind: self.calls.lag(view, now),
         }
     }
 }

@@ -38,6 +38,9 @@ const FEW_WRITERS: usize = 16;
 /// A list of more writers than this is too long to be stored or sent every few seconds.
 pub(crate) const MANY_WRITERS: usize = 1_024;
 
+/// With more retired replicas than this, most of each list of writers is about them.
+const MANY_RETIRED: usize = 64;
+
 struct Member {
     standing: Standing,
     /// Joining or dormant, and repaired: it holds back what is stable from now on, and counts once it has what was
@@ -140,8 +143,9 @@ impl Roster {
             self.learn(replica, has, limits);
             return false;
         }
-        // Beyond the bound a replica is served and not counted.
-        if self.members.len() >= limits.roster_max {
+        // Beyond the bound a replica is served and not counted. A retired one counts again only if it goes on writing.
+        let has_left = self.retired.get(&replica).is_some_and(|last| has.last(replica) <= *last);
+        if has_left || self.members.len() >= limits.roster_max {
             return false;
         }
         let joining = Member {
@@ -220,7 +224,7 @@ impl Roster {
             if let Some(member) = self.members.get_mut(&replica).filter(|member| news && member.repaired) {
                 member.heard = now;
             }
-        } else if self.heard(replica, has, now, limits) {
+        } else if !self.retired.contains_key(&replica) && self.heard(replica, has, now, limits) {
             // Only those that count are told of.
             self.caught_up(replica, now);
             self.members.get_mut(&replica).into_iter().for_each(|member| member.is_hearsay = true);
@@ -341,9 +345,9 @@ impl Roster {
     }
 
     /// The active members with what they have, and what is stable, for the store. That is written every few seconds. So among
-    /// very many writers it tells only of the `own` dots, and the first repairs tell the rest again.
+    /// very many writers, or many retired ones, it tells only of the `own` dots, and the first repairs tell the rest again.
     pub(crate) fn to_store(&self, received: &DotSet, own: &DotSet) -> (Vec<(ReplicaId, DotSet)>, DotSet) {
-        let is_much = received.replica_count() > MANY_WRITERS;
+        let is_much = received.replica_count() > MANY_WRITERS || self.retired.len() > MANY_RETIRED;
         let part = |known: &Known| if is_much { known.among(own) } else { known.to_dot_set() };
         let stable = if is_much { self.stable.intersection(own) } else { self.stable.clone() };
         (self.active().map(|(replica, known)| (replica, part(known))).collect(), stable)
@@ -375,6 +379,11 @@ impl Roster {
         self.members.get(&replica).map(|member| member.standing)
     }
 
+    #[cfg(feature = "drive")]
+    pub(crate) fn heard_at(&self, replica: ReplicaId) -> Option<Steady> {
+        self.members.get(&replica).map(|member| member.heard)
+    }
+
     /// A replica has taken its former id back. It has what it had, and counts as it did.
     pub(crate) fn rename(&mut self, temporary: ReplicaId, former: ReplicaId) {
         if let Some(member) = self.members.remove(&temporary) {
@@ -388,7 +397,7 @@ impl Roster {
         self.count_runs();
     }
 
-    /// Somebody said that a replica makes no dots above `last`. True if that is new.
+    /// Somebody said that a replica makes no dots above `last`, so nothing waits for it any more. True if that is new.
     pub(crate) fn retire(&mut self, replica: ReplicaId, last: u64, retired_max: usize) -> bool {
         let known = self.retired.get(&replica).copied();
         let full = known.is_none() && self.retired.len() >= retired_max;
@@ -401,6 +410,7 @@ impl Roster {
             Arc::make_mut(&mut self.retired_dots).insert_run(replica, 1, last);
         }
         self.retired.insert(replica, last);
+        self.members.remove(&replica);
         self.newest += 1;
         self.changes.insert(self.newest, (replica, self.retired_hash));
         if self.changes.len() > 2 * self.retired.len() {
@@ -439,14 +449,13 @@ impl Roster {
     }
 
     /// Retirements that have become complete: all of the replica's dots are stable, and so no more of them are
-    /// on their way. It no longer counts as a member either.
+    /// on their way.
     pub(crate) fn settle(&mut self) -> Vec<ReplicaId> {
         let mut settled = Vec::new();
         for replica in core::mem::take(&mut self.may_settle) {
             let is_complete = |last: &u64| *last == 0 || Own { replica, first: 1, last: *last }.is_within(&self.stable);
             if self.unsettled.get(&replica).is_some_and(is_complete) {
                 self.unsettled.remove(&replica);
-                self.members.remove(&replica);
                 settled.push(replica);
             }
         }

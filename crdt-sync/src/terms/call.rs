@@ -52,8 +52,8 @@ pub struct Receipt {
     pub dots: DotSet,
     /// The acknowledgement that the caller asked for.
     pub ack: Ack,
-    /// The replicas that confirmed, in the order of their answers. This replica is among them if it votes. The list is empty
-    /// for [`Ack::Active`], which asks nobody.
+    /// The replicas that confirmed, in the order of their answers. This replica is among them if it votes. [`Ack::Active`] asks
+    /// nobody, so its list is empty, unless the call has timed out. Then it has the active replicas that have the edits.
     pub by: Vec<ReplicaId>,
 }
 

@@ -205,7 +205,8 @@ pub struct Timing {
     /// The longest interval between periodic repairs. Each interval is random, so that replicas do not synchronise
     /// their repairs. Default: 10 s. For each 1,024 writers, a stream that has lost nothing sits out one more interval.
     pub repair_every_max: Duration,
-    /// The timeout of a repair: without a message for this long, it is cancelled. Default: 30 s.
+    /// The timeout of a repair: without a message for this long, it is cancelled. A node that measures how far it is behind
+    /// closes a link that has not answered for twice as long. Default: 30 s.
     pub repair_idle_max: Duration,
     /// The timeout of a repair on a link that may lose frames. Default: 1 s.
     pub datagram_idle_max: Duration,

@@ -128,7 +128,7 @@ pub enum EditError {
     /// [`frame_bytes_max`](crate::Limits::frame_bytes_max) allows. Split it, or store it elsewhere.
     TooLarge,
     /// Too many edits of this replica wait until others have them: the [`window`](crate::Config::window) is full. Try again
-    /// when the others have caught up.
+    /// when the others have caught up. `Node::replicas` shows who lacks the edits.
     WindowFull {
         /// How many wait.
         unacked: u64,

@@ -5,12 +5,15 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crdt_core::OrSet;
-use crdt_sync::drive::Node;
-use crdt_sync::drive::tcp::{Members, Membership, Security, Service, join, listen};
-use crdt_sync::{Config, MemoryStorage, ScopeId};
+use crdt_sync::drive::tcp::{MemberEvent, Members, Membership, Security, Service, join, listen};
+use crdt_sync::drive::{AckError, Node, NodeError};
+use crdt_sync::{Ack, Config, EditError, Level, MemoryStorage, ScopeId, Standing};
 use tokio::net::TcpListener;
 
 type Numbers = OrSet<String>;
+
+const LONG: Duration = Duration::from_secs(60);
+const SHORT: Duration = Duration::from_millis(200);
 
 /// One node with all that keeps it in its group.
 struct Place {
@@ -20,12 +23,35 @@ struct Place {
 }
 
 async fn start(listener: TcpListener, seeds: &[SocketAddr]) -> Place {
-    let node = Node::<Numbers>::open(MemoryStorage::new(), Config::new(ScopeId::from_bytes([6; 16]))).unwrap();
-    let addr = listener.local_addr().unwrap();
-    let mut membership = Membership::new(addr, seeds.iter().map(ToString::to_string));
-    membership.probe_every = Duration::from_millis(100);
+    start_with(listener, seeds, |_, _| ())
+}
+
+fn start_with(listener: TcpListener, seeds: &[SocketAddr], adapt: impl Fn(&mut Config, &mut Membership)) -> Place {
+    let mut config = Config::new(ScopeId::from_bytes([6; 16]));
+    let mut membership = Membership::new(listener.local_addr().unwrap(), seeds.iter().map(ToString::to_string));
+    (membership.probe_every, membership.first_after) = (Duration::from_millis(100), LONG);
+    adapt(&mut config, &mut membership);
+    let node = Node::<Numbers>::open(MemoryStorage::new(), config).unwrap();
     let listening = listen(&node, listener, Security::Plain);
     Place { members: join(&node, membership, Security::Plain), node, _listening: listening }
+}
+
+async fn anywhere() -> TcpListener {
+    bind(([127, 0, 0, 1], 0).into()).await
+}
+
+/// Starts nodes, and waits until each counts all others as active.
+async fn group(count: usize, adapt: impl Fn(&mut Config, &mut Membership)) -> Vec<Place> {
+    let first = anywhere().await;
+    let seed = first.local_addr().unwrap();
+    let mut places = vec![start_with(first, &[], &adapt)];
+    while places.len() < count {
+        places.push(start_with(anywhere().await, &[seed], &adapt));
+    }
+    let active = |place: &Place| place.node.replicas().iter().filter(|it| it.standing == Standing::Active).count();
+    let is_whole = |place: &Place| active(place) == count - 1 && place.members.list().len() == count - 1;
+    soon("all count", || places.iter().all(is_whole)).await;
+    places
 }
 
 async fn bind(addr: SocketAddr) -> TcpListener {
@@ -85,4 +111,149 @@ async fn five_find_each_other_through_one_and_go_on_without_it_and_it_comes_back
     members.leave().await;
     drop((node, _listening));
     soon("it left", || all_see(&places, 3)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_that_leave_for_good_at_once_hand_their_edits_over_and_block_nothing() {
+    let mut places = group(4, |config, _| config.window = Some(20)).await;
+    let leaving = places.split_off(2);
+    let mut events = places[0].members.subscribe();
+    for (place, number) in leaving.iter().zip([100, 101]) {
+        drop(place.node.edit(|set| set.insert(number.to_string())));
+    }
+    for left in Vec::from_iter(leaving.iter().map(|place| place.node.leave_for_good(LONG))) {
+        assert!(left.await.unwrap());
+    }
+    for Place { node, members, .. } in leaving {
+        assert!(matches!(node.edit(|set| set.insert("late")).await, Err(NodeError::Refused(EditError::Frozen))));
+        assert!(node.leave_for_good(LONG).await.unwrap(), "it can be asked again");
+        members.leave().await;
+        loop {
+            match events.next().await.unwrap() {
+                MemberEvent::Left(member) | MemberEvent::Lost(member) if member.replica == node.id() => break,
+                _ => {}
+            }
+        }
+    }
+    let node = &places[0].node;
+    for number in 0..30 {
+        node.edit(|set| set.insert(number.to_string())).acked(Ack::Active, LONG).await.unwrap();
+    }
+    node.read_at(Level::stable(), LONG, |_| ()).await.unwrap();
+    assert!(all_have(&places, 100) && all_have(&places, 101));
+    assert_eq!((node.behind(), node.replicas().len()), (0, 1));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_killed_node_is_named_until_it_is_retired() {
+    let mut places = group(3, |_, _| ()).await;
+    let killed = places.pop().unwrap().node.id();
+    let node = &places[0].node;
+    let Err(AckError::Unknown { mut receipt, .. }) = node.edit(|set| set.insert("1")).acked(Ack::Active, SHORT).await
+    else {
+        panic!("it was confirmed without the killed node");
+    };
+    while receipt.by.is_empty() {
+        let Err(AckError::Unknown { receipt: later, .. }) = node.acked(&receipt, Ack::Active, SHORT).await else {
+            panic!()
+        };
+        receipt = later;
+    }
+    assert_eq!((&receipt.by[..], node.missing(&receipt)), (&[places[1].node.id()][..], vec![killed]));
+    let error = node.read_at(Level::stable(), SHORT, |_| ()).await.unwrap_err();
+    assert!(error.missing() == [killed] && error.to_string().contains(&killed.to_string()), "{error}");
+    let status = node.replicas().into_iter().find(|status| status.id == killed).unwrap();
+    assert_eq!(status.lacks, 1);
+
+    assert!(matches!(node.retire(node.id()).await, Err(NodeError::Refused(EditError::InUse))));
+    places[1].node.retire(killed).await.unwrap();
+    node.acked(&receipt, Ack::Active, LONG).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_group_can_retire_a_killed_node_by_itself() {
+    let mut places = group(3, |_, membership| membership.retire_after = Some(Duration::from_secs(1))).await;
+    let killed = places.pop().unwrap().node.id();
+    places[0].node.edit(|set| set.insert("1")).acked(Ack::Active, LONG).await.unwrap();
+    assert!(places[0].node.replicas().iter().all(|status| status.id != killed));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_node_is_ready_only_with_the_data_even_if_it_meets_an_empty_one_first() {
+    let [old, new, other] = [anywhere().await, anywhere().await, anywhere().await];
+    let seeds = [&old, &new, &other].map(|listener| listener.local_addr().unwrap());
+    let fresh = [start(new, &seeds).await, start(other, &seeds).await];
+    // The old node accepts connections, and does not answer yet.
+    soon("the new ones have met", || all_see(&fresh, 1)).await;
+    assert!(!fresh[0].node.synced(SHORT).await);
+    assert!(fresh.iter().map(|place| place.node.health()).all(|health| health.is_well() && !health.is_ready()));
+
+    let node = Node::<Numbers>::open(MemoryStorage::new(), Config::new(ScopeId::from_bytes([6; 16]))).unwrap();
+    node.edit(|set| (0..2_000).for_each(|number| _ = set.insert(number.to_string()))).await.unwrap();
+    let _members = join(&node, Membership::new(seeds[0], Vec::<String>::new()), Security::Plain);
+    assert!(node.health().is_ready(), "a node without seeds is the first");
+    let _listening = listen(&node, old, Security::Plain);
+    soon("it is ready", || fresh[0].node.health().is_ready()).await;
+    assert_eq!(fresh[0].node.read(Numbers::len), 2_000);
+
+    for number in 2_000..2_020 {
+        node.edit(|set| set.insert(number.to_string())).await.unwrap();
+        assert!(fresh[1].node.synced(LONG).await && all_have(&fresh[1..], number));
+    }
+}
+
+/// Links a writer and a reader. The switch delays the frames to the reader, as a full queue would.
+async fn pausable(config: Config) -> ([Node<Numbers>; 2], tokio::sync::watch::Sender<bool>, [Service; 2]) {
+    let open = || Node::<Numbers>::open(MemoryStorage::new(), config.clone()).unwrap();
+    let (writer, reader, far, near) = (open(), open(), anywhere().await, anywhere().await);
+    let link = crdt_sync::drive::tcp::connect(&reader, near.local_addr().unwrap().to_string(), Security::Plain);
+    let (mut up, mut to_reader) = near.accept().await.unwrap().0.into_split();
+    let (down, mut to_writer) = tokio::net::TcpStream::connect(far.local_addr().unwrap()).await.unwrap().into_split();
+    let listening = listen(&writer, far, Security::Plain);
+    let (pause, mut is_paused) = tokio::sync::watch::channel(false);
+    tokio::spawn(async move { tokio::io::copy(&mut up, &mut to_writer).await });
+    tokio::spawn(async move {
+        use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+        let (mut down, mut bytes) = (down, [0; 4_096]);
+        while let Ok(len @ 1..) = down.read(&mut bytes).await {
+            drop(is_paused.wait_for(|is_paused| !is_paused).await);
+            drop(to_reader.write_all(&bytes[..len]).await);
+        }
+    });
+    ([writer, reader], pause, [link, listening])
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_that_does_not_answer_a_probe_is_closed() {
+    let mut config = Config::new(ScopeId::named("paused"));
+    config.timing.repair_idle_max = Duration::from_secs(2);
+    let ([_writer, reader], pause, _services) = pausable(config).await;
+    assert!(reader.synced(LONG).await);
+    pause.send_replace(true);
+    assert!(!reader.synced(SHORT).await);
+    soon("it is closed", || reader.health().linked.is_empty()).await;
+    assert!(!reader.synced(SHORT).await && reader.health().behind > Some(Duration::ZERO));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_knows_that_it_is_behind_although_it_has_not_heard_of_the_edits() {
+    let ([writer, reader], pause, _services) = pausable(Config::new(ScopeId::named("paused"))).await;
+    assert_eq!(reader.health().behind, None);
+    assert!(reader.synced(LONG).await);
+
+    // Each edit that arrives calls for a probe, and a later one finds the link paused.
+    let is_behind = || reader.health().behind > Some(Duration::from_secs(1));
+    for number in 0.. {
+        assert!(number < 30, "the delay is not noticed");
+        pause.send_replace(false);
+        writer.edit(|set| set.insert(number.to_string())).await.unwrap();
+        reader.until(LONG, |set| set.contains(&number.to_string()).then_some(())).await.unwrap();
+        pause.send_replace(true);
+        tokio::time::sleep(Duration::from_millis(2_300)).await;
+        if is_behind() {
+            break;
+        }
+    }
+    pause.send_replace(false);
+    soon("the reading falls again", || !is_behind()).await;
 }

@@ -146,6 +146,7 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     assert_eq!(notes.values.lock().unwrap().keys().filter(|name| got.contains(name)).count(), 1);
     assert_eq!(notes.read("crdt_sync_ask_seconds"), 1.0, "the edit waited for the other node");
     soon("both are well", || notes.read("crdt_sync_health state=well") == 2.0);
+    soon("both are ready", || notes.read("crdt_sync_ready") == 2.0);
     // One of three voters, alone.
     let voters = Voters::new((1..=3).map(crdt_core::ReplicaId::from_u128)).unwrap();
     let alone = open(Config { voters: Some(voters), ..Config::new(ScopeId::from_bytes([9; 16])) });
@@ -176,7 +177,7 @@ fn a_recorder_sees_the_numbers_of_an_exchange() {
     assert!(notes.read("crdt_sync_log_bytes") > 0.0);
     assert_eq!(notes.read("crdt_sync_parked_records"), 0.0);
     assert_eq!(notes.units.lock().unwrap()["crdt_sync_traffic_bytes"], Some(Unit::Bytes));
-    assert_eq!(notes.units.lock().unwrap().len(), 20, "each is described");
+    assert_eq!(notes.units.lock().unwrap().len(), 22, "each is described");
 
     #[cfg(feature = "policy")]
     {

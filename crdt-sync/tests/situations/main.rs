@@ -10,6 +10,7 @@ mod commits;
 mod costs;
 mod crowd;
 mod datagrams;
+mod departures;
 mod door;
 mod durability;
 mod edges;

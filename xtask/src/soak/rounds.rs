@@ -68,7 +68,7 @@ const fn plain(
     Suite { name, seconds: 40, among, words, variables, settings: &[], round: [in_ci, u64::MAX], in_ci }
 }
 
-pub(super) const SUITES: [Suite; 13] = [
+pub(super) const SUITES: [Suite; 14] = [
     LAWS,
     Suite {
         name: "laws: long histories",
@@ -95,6 +95,7 @@ pub(super) const SUITES: [Suite; 13] = [
     schedules("schedules: roaming sessions", 90, &["while_clients_roam"], [100, 999], 1_000),
     schedules("schedules: restored stores", 60, &["rolled_back::"], [300, u64::MAX], 600),
     plain("schedules: the judge of histories", "kind(lib)", &["judged_as_by_stateright"], ("LINEAR_HISTORIES", 3_000)),
+    plain("members", "kind(lib)", &["members::table::tests::a_group_reunites"], ("MEMBERS_STORIES", 12)),
     plain("reboots", "binary(situations)", &["reboots::unshared_edits"], ("HISTORIES", 60)),
     Suite {
         round: [12, u64::MAX],

@@ -57,7 +57,10 @@ impl Driver {
                 }
             }
             Event::PeerOpened { peer, replica } => {
-                machine.observers.iter_mut().for_each(|observer| observer.link_opened(*peer, self.now().steady));
+                machine
+                    .observers
+                    .iter_mut()
+                    .for_each(|observer| observer.link_opened(*peer, *replica, self.now().steady));
                 self.refusal.update(Option::take);
                 machine.ends.insert(*peer, *replica);
                 self.confirmations.update(|count| *count += 1);

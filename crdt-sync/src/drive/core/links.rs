@@ -75,9 +75,9 @@ impl Driver {
         self.input(|machine, _| machine.replica.gossip(peer, bytes));
     }
 
-    /// Whether a link is up.
+    /// The open links, each with the replica at its other end.
     #[cfg(feature = "foca")]
-    pub(crate) fn has_link(&self, peer: PeerId) -> bool {
-        self.lock().links.contains_key(&peer)
+    pub(crate) fn ends(&self) -> Vec<(PeerId, crdt_core::ReplicaId)> {
+        self.lock().ends.iter().map(|(peer, replica)| (*peer, *replica)).collect()
     }
 }

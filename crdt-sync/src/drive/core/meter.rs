@@ -53,7 +53,10 @@ impl Level {
     }
 
     fn set(&mut self, value: u64) {
-        let value = value as f64;
+        self.set_exactly(value as f64);
+    }
+
+    fn set_exactly(&mut self, value: f64) {
         if value != self.told {
             self.gauge.increment(value - self.told);
             self.told = value;
@@ -90,9 +93,11 @@ pub(super) struct Meter {
     links: Level,
     /// Whether the node is well, and whether it is not.
     health: [Level; 2],
+    ready: Level,
+    behind: Level,
     lag: Level,
     lag_due: Steady,
-    /// Something happened since the lag was looked at.
+    /// Something happened since the lag was looked at, or it grows with time.
     lag_stale: bool,
 }
 
@@ -123,6 +128,8 @@ impl Meter {
             held_bytes: Level::new(gauge!("crdt_sync_held_bytes")),
             links: Level::new(gauge!("crdt_sync_links")),
             health: ["well", "unwell"].map(|state| Level::new(gauge!("crdt_sync_health", "state" => state))),
+            ready: Level::new(gauge!("crdt_sync_ready")),
+            behind: Level::new(gauge!("crdt_sync_behind_seconds")),
             lag: Level::new(gauge!("crdt_sync_lag_dots")),
             lag_due: Steady(0),
             lag_stale: false,
@@ -168,6 +175,11 @@ impl Meter {
             self.lag.set(replica.behind());
             let health = replica.health(now);
             let is_well = health.is_well();
+            self.ready.set(u64::from(health.is_ready()));
+            // Steps that floats add up exactly, as the gauge is a sum.
+            let behind = health.behind.unwrap_or_default();
+            self.behind.set_exactly((behind.as_secs_f64() * 1_024.0).round() / 1_024.0);
+            self.lag_stale = behind > LAG_EVERY;
             // Where nobody asks the voters, the age only says how long ago somebody did.
             if let Some(age) = replica.config().keep_fresh.and(health.voters).and_then(|voters| voters.age) {
                 histogram!("crdt_sync_lag_seconds").record(age);
@@ -179,7 +191,7 @@ impl Meter {
         self.told = stats;
     }
 
-    /// When to look at the lag again. It changes only with an input.
+    /// When to look at the lag again. While it is low, it changes only with an input.
     pub(super) fn due(&self) -> Option<Steady> {
         self.lag_stale.then_some(self.lag_due)
     }
@@ -215,6 +227,8 @@ fn describe() {
     describe_histogram!("crdt_sync_lag_seconds", Unit::Seconds, "How far the data may be behind that of the voters.");
     describe_counter!("crdt_sync_violations", Unit::Count, "Events that report a broken promise, by kind.");
     describe_gauge!("crdt_sync_health", Unit::Count, "Nodes that are well, and nodes that are not.");
+    describe_gauge!("crdt_sync_ready", Unit::Count, "Nodes that are well and have caught up.");
+    describe_gauge!("crdt_sync_behind_seconds", Unit::Seconds, "How long edits of the slowest linked peer take.");
     describe_gauge!("crdt_sync_parked_records", Unit::Count, "Records that wait for their causes.");
     describe_gauge!("crdt_sync_parked_bytes", Unit::Bytes, "Bytes of those.");
     describe_gauge!("crdt_sync_log_bytes", Unit::Bytes, "Bytes of records that can be sent again.");

@@ -16,7 +16,7 @@ pub(crate) trait Observer: Any + Send {
     fn event(&mut self, _: &crate::terms::Event) {}
 
     /// The other end of a link has said who it is.
-    fn link_opened(&mut self, _peer: PeerId, _now: Steady) {}
+    fn link_opened(&mut self, _peer: PeerId, _replica: ReplicaId, _now: Steady) {}
 
     /// A link has ended. `is_lost` says whether that has cut a replica off.
     fn link_down(&mut self, _peer: PeerId, _is_lost: &dyn Fn(ReplicaId) -> bool) {}

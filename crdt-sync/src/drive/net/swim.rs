@@ -73,7 +73,17 @@ impl rand_core::TryRng for Dice {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Change {
     Up(SocketAddr),
+    /// It has stopped answering.
     Down(SocketAddr),
+    /// It has announced that it leaves.
+    Left(SocketAddr),
+}
+
+/// A message without the members for which there is no room.
+struct Admitted {
+    from: SocketAddr,
+    bytes: Vec<u8>,
+    is_farewell: bool,
 }
 
 /// One member's view of the others.
@@ -85,6 +95,8 @@ pub(super) struct Swim {
     sends: VecDeque<(SocketAddr, Vec<u8>)>,
     changes: VecDeque<Change>,
     up: BTreeSet<SocketAddr>,
+    /// Members that were declared down, the oldest first. They are forgotten when their room is needed.
+    down: VecDeque<Life>,
     config: foca::Config,
     members_max: usize,
     /// When anybody was last heard.
@@ -112,10 +124,11 @@ impl Swim {
         config.probe_rtt = paced(config.probe_rtt);
         config.probe_period = paced(config.probe_period);
         config.suspect_to_down_after = paced(config.suspect_to_down_after);
-        for params in [&mut config.periodic_announce, &mut config.periodic_announce_to_down_members] {
+        for params in [&mut config.periodic_announce, &mut config.periodic_gossip] {
             params.iter_mut().for_each(|params| params.frequency = paced(params.frequency));
         }
-        config.periodic_gossip.iter_mut().for_each(|params| params.frequency = paced(params.frequency));
+        // Former members have no links. The table of members dials them.
+        config.periodic_announce_to_down_members = None;
         config.max_packet_size = NonZeroUsize::new(BYTES_MAX).unwrap_or(NonZeroUsize::MIN);
         Self {
             foca: Foca::new(Life { addr, since }, config.clone(), Dice(Draw::new(seed)), PostcardCodec),
@@ -125,6 +138,7 @@ impl Swim {
             sends: VecDeque::new(),
             changes: VecDeque::new(),
             up: BTreeSet::new(),
+            down: VecDeque::new(),
             config,
             members_max,
             heard: now,
@@ -143,42 +157,60 @@ impl Swim {
 
     /// Takes in what a member says; who it is, if it makes sense.
     pub(super) fn hear(&mut self, bytes: &[u8], now: Steady) -> Option<SocketAddr> {
-        let (from, fitting) = self.fitting(bytes)?;
-        self.foca.handle_data(&fitting, &mut self.outcome).ok()?;
+        let Admitted { from, bytes, is_farewell } = self.admit(bytes)?;
+        self.foca.handle_data(&bytes, &mut self.outcome).ok()?;
         self.heard = now;
         self.drain(now);
+        for change in self.changes.iter_mut().filter(|change| is_farewell && **change == Change::Down(from)) {
+            *change = Change::Left(from);
+        }
         Some(from)
     }
 
-    /// The sender, if the message is one, and the message without the members that are more than may be remembered. The
-    /// sender is more than may be, if all places are taken by others.
-    fn fitting(&self, bytes: &[u8]) -> Option<(SocketAddr, Vec<u8>)> {
+    /// Drops the members from a message for which there is no room. Returns `None` if it is no message, or if there is no
+    /// room for its sender.
+    fn admit(&mut self, bytes: &[u8]) -> Option<Admitted> {
         let mut rest = bytes;
         let header: foca::Header<Life> = PostcardCodec.decode_header(&mut rest).ok()?;
         let mut known: BTreeSet<SocketAddr> =
             self.foca.iter_membership_state().map(|member| member.id().addr).collect();
-        let mut fits = |addr| known.contains(&addr) || known.len() < self.members_max && known.insert(addr);
-        if !fits(header.src.addr) {
+        if !self.make_room(&mut known, header.src.addr, true) {
             return None;
         }
-        let Some((count, mut members)) = rest.split_first_chunk() else {
-            return Some((header.src.addr, bytes.to_vec()));
-        };
-        let mut kept = bytes.get(..bytes.len() - rest.len())?.to_vec();
-        let place = kept.len();
-        kept.extend([0; 2]);
+        let mut admitted = Admitted { from: header.src.addr, bytes: bytes.to_vec(), is_farewell: false };
+        let Some((count, mut members)) = rest.split_first_chunk() else { return Some(admitted) };
+        let (kept, place) = (&mut admitted.bytes, bytes.len() - rest.len());
+        kept.truncate(place + 2);
         let mut kept_count = 0_u16;
         for _ in 0..u16::from_be_bytes(*count) {
             let before = members;
             let member: foca::Member<Life> = PostcardCodec.decode_member(&mut members).ok()?;
-            if fits(member.id().addr) {
+            let is_up = member.state() != foca::State::Down;
+            admitted.is_farewell |= !is_up && *member.id() == header.src;
+            // News about this member takes no room.
+            if member.id() == self.foca.identity() || self.make_room(&mut known, member.id().addr, is_up) {
                 kept.extend(before.get(..before.len() - members.len())?);
                 kept_count += 1;
             }
         }
         kept.get_mut(place..place + 2)?.copy_from_slice(&kept_count.to_be_bytes());
         kept.extend(members);
-        Some((header.src.addr, kept))
+        Some(admitted)
+    }
+
+    /// Returns whether an address is known or fits. For a member that is up, it evicts the oldest one that is down.
+    fn make_room(&mut self, known: &mut BTreeSet<SocketAddr>, addr: SocketAddr, is_up: bool) -> bool {
+        while !known.contains(&addr) && known.len() >= self.members_max {
+            let Some(oldest) = self.down.front().copied().filter(|_| is_up) else { return false };
+            self.down.pop_front();
+            let before = self.foca.iter_membership_state().len();
+            let _ = self.foca.handle_timer(Timer::RemoveDown(oldest), &mut self.outcome);
+            if self.foca.iter_membership_state().len() < before {
+                known.remove(&oldest.addr);
+            }
+        }
+        known.insert(addr);
+        true
     }
 
     /// When [`timeout`](Self::timeout) wants to be called.
@@ -216,10 +248,19 @@ impl Swim {
         }
     }
 
-    /// Says farewell; nothing else may follow.
-    pub(super) fn leave(&mut self, now: Steady) {
-        let _ = self.foca.leave_cluster(&mut self.outcome);
-        self.drain(now);
+    /// Says farewell to every member; nothing else may follow. foca would tell only three, and the others could not tell
+    /// that from a failure.
+    pub(super) fn leave(&mut self) {
+        let src = *self.foca.identity();
+        for member in self.foca.iter_members() {
+            let header = foca::Header { src, src_incarnation: 0, dst: *member.id(), message: foca::Message::Gossip };
+            let mut bytes = Vec::new();
+            PostcardCodec.encode_header(&header, &mut bytes).expect("a vector has room");
+            bytes.extend(1_u16.to_be_bytes());
+            let down = foca::Member::new(src, 0, foca::State::Down);
+            PostcardCodec.encode_member(&down, &mut bytes).expect("a vector has room");
+            self.sends.push_back((header.dst.addr, bytes));
+        }
     }
 
     /// A message for the member at an address.
@@ -233,6 +274,7 @@ impl Swim {
     }
 
     /// Those that are there, without this one.
+    #[cfg(test)]
     pub(super) fn up(&self) -> &BTreeSet<SocketAddr> {
         &self.up
     }
@@ -242,6 +284,11 @@ impl Swim {
             self.sends.push_back((to.addr, bytes.to_vec()));
         }
         while let Some((after, timer)) = self.outcome.to_schedule() {
+            if let Timer::RemoveDown(life) = timer {
+                self.down.retain(|earlier| earlier.addr != life.addr);
+                self.down.push_back(life);
+                continue;
+            }
             self.numbered += 1;
             self.timers.insert((now + after, self.numbered), timer);
         }
@@ -311,9 +358,11 @@ mod tests {
         let mut swims: Vec<Swim> = (1..=3).map(|number| swim(number, 1, 50)).collect();
         swims[1..].iter_mut().for_each(|swim| swim.announce(addr(1), Steady(0)));
         pass(&mut swims, 0, 2_000, None);
-        swims[2].leave(Steady(2_000));
-        pass(&mut swims, 2_000, 90, None);
-        assert!(swims[..2].iter().all(|swim| swim.up().len() == 1));
+        swims[2].leave();
+        pass(&mut swims, 2_000, 1, None);
+        for swim in &mut swims[..2] {
+            assert_eq!(std::iter::from_fn(|| swim.poll_change()).last(), Some(Change::Left(addr(3))));
+        }
     }
 
     #[test]

@@ -10,18 +10,18 @@ mod tls;
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::{JoinHandle, JoinSet, yield_now};
+use tokio::task::{JoinHandle, JoinSet, unconstrained, yield_now};
 use tokio::time::{sleep, timeout};
 use tokio_util::bytes::{Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder, Framed};
 
 #[cfg(feature = "foca")]
-pub use members::{Members, Membership, join};
+pub use members::{Member, MemberEvent, MemberEvents, Members, Membership, join};
 #[cfg(feature = "tls")]
 pub use tls::Tls;
 #[cfg(feature = "relay")]
@@ -258,6 +258,30 @@ impl Throttle for () {
     async fn admit(&self, _: &[u8], _: u64) {}
 }
 
+/// The time for which a link may take in frames before it lets other tasks run.
+///
+/// With one frame for each turn, thousands of tasks that edit would starve the link. So a turn lasts as long as the link has
+/// waited for it. On an idle runtime, that is one frame. Shared workers queue the frames themselves.
+struct Turn {
+    ends: Instant,
+    length_max: Duration,
+}
+
+impl Turn {
+    fn new(core: &Driver) -> Self {
+        let length_max = if core.shares_workers { Duration::ZERO } else { Duration::from_millis(250) };
+        Self { ends: Instant::now(), length_max }
+    }
+
+    async fn yield_if_over(&mut self) {
+        let paused = Instant::now();
+        if paused >= self.ends {
+            yield_now().await;
+            self.ends = Instant::now() + paused.elapsed().min(self.length_max);
+        }
+    }
+}
+
 /// Runs one link until it ends, over anything that carries frames.
 pub(crate) async fn run(
     core: &Arc<Driver>,
@@ -272,7 +296,7 @@ pub(crate) async fn run(
     throttle.link_up(&link);
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        let (mut counted, mut brought) = (0, 0_u64);
+        let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core));
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
             let taken = core.call_or_run(crate::wire::frame::is_notice(&frame), move |core| {
@@ -281,11 +305,11 @@ pub(crate) async fn run(
                 drop(permit);
                 core.read(|replica| replica.records_from(peer))
             });
-            // A peer that floods is one task among others.
-            yield_now().await;
-            next = incoming.next().await;
+            turn.yield_if_over().await;
+            // tokio would end the turn after a fixed number of operations.
+            next = unconstrained(incoming.next()).await;
             // By now the worker is mostly done, and need not wake this task.
-            (counted, brought) = (brought, taken.await.unwrap_or(brought));
+            (counted, brought) = (brought, unconstrained(taken).await.unwrap_or(brought));
             core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())

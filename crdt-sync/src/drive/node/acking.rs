@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crdt_core::DotSet;
 
+use super::reading::write_ids;
 use super::shared::Shared;
 use super::{Node, Pending};
 use crate::drive::core::any::AnyReplica;
@@ -19,7 +20,7 @@ use crate::terms::{Ack, Call, LevelError, NodeError, Now, Outcome, Receipt};
 #[non_exhaustive]
 pub enum AckError<R = ()> {
     /// Not enough replicas have confirmed in time that they have the edit on disk. They may have it, or get it later:
-    /// ask again with [`Node::acked`].
+    /// ask again with [`Node::acked`]. [`Node::missing`] names those that have not confirmed.
     Unknown {
         /// What the edit returned.
         value: R,
@@ -38,7 +39,9 @@ impl<R> fmt::Display for AckError<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unknown { receipt, .. } => {
-                write!(f, "{} replicas have confirmed the edit in time, which is too few", receipt.by.len())
+                write!(f, "{} replicas have confirmed the edit in time, which is too few", receipt.by.len())?;
+                write_ids(f, ": ", &receipt.by)?;
+                write!(f, "; `Node::missing` names the others")
             }
             Self::Level(error) => error.fmt(f),
             Self::Busy => write!(f, "too many calls wait for an answer"),

@@ -206,7 +206,7 @@ impl Observer for Arc<SharedRoom> {
         self.changes.update(|count| *count = ENDED);
     }
 
-    fn link_opened(&mut self, _: PeerId, now: Steady) {
+    fn link_opened(&mut self, _: PeerId, _: ReplicaId, now: Steady) {
         self.change(|room| room.link_up(now));
     }
 

@@ -27,6 +27,14 @@ pub struct Answer<R> {
     pub value: R,
     /// The guarantees that the read achieved: at least the requested level, or whatever held when the read timed out.
     pub achieved: Achieved,
+    /// The replicas that have not confirmed it, if it is that of [`ReadError::Unconfirmed`].
+    unconfirmed: Vec<ReplicaId>,
+}
+
+impl<R> Answer<R> {
+    fn new(value: R, achieved: Achieved) -> Self {
+        Self { value, achieved, unconfirmed: Vec::new() }
+    }
 }
 
 /// A read did not get its [`Level`] in time, or never can. If the node could read any data, `best` holds the last
@@ -89,6 +97,15 @@ impl<R> ReadError<R> {
         }
     }
 
+    /// Names the replicas that the read has waited for in vain, after [`Unconfirmed`](Self::Unconfirmed) or [`TooOld`](Self::TooOld).
+    pub fn missing(&self) -> &[ReplicaId] {
+        match self {
+            Self::Unconfirmed { best, .. } => &best.unconfirmed,
+            Self::TooOld { by, .. } => std::slice::from_ref(by),
+            _ => &[],
+        }
+    }
+
     /// Returns the best available answer if it meets this weaker level.
     ///
     /// ```
@@ -138,8 +155,9 @@ impl<R> fmt::Display for ReadError<R> {
             Self::NoMajority { heard, of, .. } => {
                 write!(f, "{} voters have answered in time, and {of} are needed", heard.len())
             }
-            Self::Unconfirmed { by, .. } => {
-                write!(f, "only {} replicas have confirmed in time that they have what was read", by.len())
+            Self::Unconfirmed { by, best } => {
+                write!(f, "only {} replicas have confirmed in time that they have what was read", by.len())?;
+                write_ids(f, "; missing: ", &best.unconfirmed)
             }
             Self::CutOff => write!(f, "the policy refuses reads while most voters can't be reached"),
             Self::Level(error) => error.fmt(f),
@@ -147,6 +165,11 @@ impl<R> fmt::Display for ReadError<R> {
             Self::Node(error) => error.fmt(f),
         }
     }
+}
+
+/// Writes a label and the ids, unless there are none.
+pub(super) fn write_ids(f: &mut fmt::Formatter<'_>, label: &str, ids: &[ReplicaId]) -> fmt::Result {
+    ids.iter().enumerate().try_for_each(|(at, id)| write!(f, "{}{id}", if at == 0 { label } else { ", " }))
 }
 
 impl<R: fmt::Debug> std::error::Error for ReadError<R> {}
@@ -226,7 +249,7 @@ impl<S: Data> Node<S> {
     ) -> (Answer<R>, Later<'a, Result<Answer<R>, ReadError<R>>>) {
         let mut value = None;
         let achieved = self.core.read_labelled(&mut |state| value = Some(f(typed::<S>(state))));
-        let at_once = Answer { value: value.expect(WAS_READ), achieved };
+        let at_once = Answer::new(value.expect(WAS_READ), achieved);
         (at_once, self.read_at(level, within, f))
     }
 }
@@ -244,14 +267,15 @@ pub(crate) fn read<'a, S: Data, R: Send + 'a>(
     let (mut f, mut value) = (Some(f), None);
     let mut look = move |state: &AnyState| f.take().map(|f| f(typed::<S>(state)));
     if let Some(achieved) = core.read_at_once(&level, session.as_deref_mut(), &mut |state| value = look(state)) {
-        return Later::ready(Ok(Answer { value: value.expect(WAS_READ), achieved }));
+        return Later::ready(Ok(Answer::new(value.expect(WAS_READ), achieved)));
     }
     let core = Arc::clone(core);
     let reader =
         Reader { level, rest: level, by: core.now().steady + within, session, heard: Vec::new(), missed: None };
     later_in_span!("read", [level], async move {
         let read = reader.run(&core, &mut |state| value = look(state)).await;
-        let answer = |Answer { achieved, .. }| Answer { value: value.expect(WAS_READ), achieved };
+        let answer =
+            |Answer { achieved, unconfirmed, .. }| Answer { value: value.expect(WAS_READ), achieved, unconfirmed };
         match read {
             Ok(read) => Ok(answer(read)),
             Err(error) => Err(error.map_best(answer)),
@@ -386,6 +410,7 @@ impl<'s> Reader<'s> {
                     answer.achieved.stable |= receipt.ack == Ack::Active;
                 }
                 Outcome::Unknown(receipt) => {
+                    answer.unconfirmed = core.unconfirmed(&receipt);
                     return Err(ReadError::Unconfirmed { by: receipt.by, best: Box::new(answer) });
                 }
                 Outcome::Busy => return Err(ReadError::Busy),
@@ -440,6 +465,6 @@ impl<'s> Reader<'s> {
             let newest = replica.newest();
             confirming.push(calls.expect(replica.acknowledge(&newest, ack, self.by, now)?));
         }
-        Ok(Look::Read { answer: Answer { value, achieved }, ticket, confirming })
+        Ok(Look::Read { answer: Answer::new(value, achieved), ticket, confirming })
     }
 }

@@ -23,7 +23,7 @@ impl<S: Data> Node<S> {
 }
 
 impl Shared {
-    fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
+    pub(super) fn spread(self: &Arc<Self>, peers: usize, within: Duration) -> Later<'static, bool> {
         let (core, by) = (Arc::clone(self), self.now().steady + within);
         let dots = core.read(|replica| replica.written());
         core.urge();

@@ -109,14 +109,22 @@ impl Calls {
             }
             Aim::PassedOn(passed) => passed.to.is_empty().then(|| Outcome::Here(Achieved::default())),
             Aim::Time => None,
+            #[cfg(feature = "drive")]
+            Aim::Synced { round } => self.lag.is_synced(view, *round).then(|| Outcome::Here(Achieved::default())),
         }
     }
 
     /// The answer to a call whose time is over.
     pub(super) fn failure(&self, view: &View<'_>, waiting: &Waiting, now: Now) -> Outcome {
         match &waiting.aim {
+            Aim::Acked { ack: Ack::Active, .. } => {
+                let holders = view.roster.active().filter(|(_, known)| known.has(&waiting.need));
+                Outcome::Unknown(receipt(waiting, Ack::Active, &holders.map(|(id, _)| id).into_vec()))
+            }
             Aim::Acked { ack, by } => Outcome::Unknown(receipt(waiting, *ack, by)),
             Aim::Fresh { .. } | Aim::PassedOn(_) => Outcome::Busy,
+            #[cfg(feature = "drive")]
+            Aim::Synced { .. } => Outcome::Busy,
             Aim::Time => Outcome::Here(self.achieved(view, None, now)),
             Aim::Read { level, token, heard } => {
                 let mut best = self.achieved(view, token.as_ref(), now);

@@ -216,6 +216,8 @@ impl Calls {
                 passed_on = Some(passed.answered(replica, answer));
             }
             Aim::Time => {}
+            #[cfg(feature = "drive")]
+            Aim::Synced { .. } => {}
         }
         if let Some((to, answer)) = passed_on {
             cx.actions.push(Action::Answer(to, answer));
@@ -241,6 +243,8 @@ fn asks_voters(waiting: &Waiting) -> Option<bool> {
         Aim::Acked { ack: Ack::Majority | Ack::All, .. } | Aim::Fresh { .. } | Aim::PassedOn(_) => Some(true),
         Aim::Acked { ack: Ack::Peers(_), .. } => Some(false),
         Aim::Acked { ack: Ack::Active, .. } | Aim::Time => None,
+        #[cfg(feature = "drive")]
+        Aim::Synced { .. } => None,
         Aim::Read { level, .. } => level.asks_quorum().then_some(true),
     }
 }

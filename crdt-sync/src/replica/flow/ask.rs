@@ -59,6 +59,8 @@ impl<S: Model> Replica<S> {
         if !self.journal.has_disk() {
             self.confirm_here(now);
         }
+        #[cfg(feature = "drive")]
+        self.with_calls(|calls, cx| calls.look_at_lag(cx, now));
         self.with_calls(|calls, cx| calls.look_at_woken(cx, now));
         let begun = self.with_calls(|calls, cx| [calls.move_window(cx, now), calls.begin_confirmation(cx, now)]);
         for call in begun.into_iter().flatten() {
@@ -131,6 +133,14 @@ impl<S: Model> Replica<S> {
     /// The answer of a peer. One to a call that has ended says nothing any more.
     pub(super) fn take_answer(&mut self, from: PeerId, answer: Answer, now: Now) -> Result<(), FrameError> {
         self.view().check_jump(&answer.frontier)?;
+        #[cfg(feature = "drive")]
+        if self.calls.take_probe(&view!(self), from, answer.call) {
+            // Only a repair shows what a peer had before the link. The first one may have failed.
+            if self.links.get(from).is_some_and(|peer| !peer.is_repaired) {
+                self.repair_with(from, now);
+            }
+            return Ok(());
+        }
         if DECIDES && self.order.take_handover(&view!(self), from, &answer)
             || self.with_calls(|calls, cx| calls.count_answer(cx, from, &answer, now))
         {

@@ -52,6 +52,8 @@ impl<S: Model> Replica<S> {
         if replica.is_some() && !self.links.peers().values().any(Peer::is_open) {
             self.set_checkpoint_now(now);
         }
+        #[cfg(feature = "drive")]
+        self.with_calls(|calls, cx| calls.unlink_lag(cx, now));
     }
 
     /// Returns whether records were left out on a [hint link](LinkKind::Hint) since the last call, because they were too
@@ -317,6 +319,8 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn hear(&mut self, from: PeerId, now: Now) {
+        #[cfg(feature = "drive")]
+        self.calls.note_heard(from, now);
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
             #[cfg(any(test, feature = "sim"))]

@@ -43,8 +43,8 @@ impl<S: Model> Replica<S> {
         VALUE_BYTES_MAX.min(frame - (frame / 4).min(4_096))
     }
 
-    /// Declares that a replica will make no more edits, because it was shut down for good or is lost. Summaries no longer
-    /// list it once every active replica has all of its edits. No data is removed.
+    /// Declares that a replica will make no more edits, because it was shut down for good or is lost. Nothing waits for it
+    /// from then on. Summaries no longer list it once every active replica has all of its edits. No data is removed.
     ///
     /// If the replica does edit again, its edits still count. A replica can retire itself; afterwards it refuses edits.
     ///

@@ -296,6 +296,8 @@ impl<S: Model> Replica<S> {
             return;
         };
         self.stats.repaired(tier);
+        #[cfg(feature = "drive")]
+        self.calls.review_catch_up(&view!(self));
         self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });
@@ -327,6 +329,7 @@ impl<S: Model> Replica<S> {
                 self.journal.save_retirement(replica, last);
             }
         }
+        self.calls.wake_active();
         self.advance_stable();
     }
 
@@ -351,7 +354,7 @@ impl<S: Model> Replica<S> {
             self.calls.wake_active();
         }
         for replica in self.roster.settle() {
-            // That it no longer counts, and what showed it.
+            // What showed it is stored, so that it is reported once.
             self.journal.save_meta();
             self.events.push_back(Event::Retired(replica));
         }

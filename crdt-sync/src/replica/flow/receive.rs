@@ -429,6 +429,8 @@ impl<S: Model> Replica<S> {
         self.links.note_has(&self.config, self.journal.received(), from, dots);
         if !dots.is_subset(self.journal.received()) {
             self.delivery.gaps.hear(&dots.difference(self.journal.received()));
+            #[cfg(feature = "drive")]
+            self.calls.note_busy(from);
         }
         if let Some(replica) = member {
             self.roster.heard(replica, dots, now.steady, limits);

@@ -182,7 +182,7 @@ impl<S: Model> Replica<S> {
         let full = self.view().frame_bytes_max(chosen) / 2;
         // As much as fits a frame; from another place on each time, so that each row has its turn.
         rows.rotate_left(start);
-        let rows = self.links.take_untold(chosen, &rows, full);
+        let rows = self.links.take_untold(chosen, &rows, &self.roster, full);
         if !rows.is_empty() {
             self.send(chosen, Message::Known(rows));
         }

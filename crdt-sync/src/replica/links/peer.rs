@@ -105,8 +105,15 @@ pub(crate) struct Peer {
     /// Its questions for rights: each may be a batch for the disk, or go on to somebody else. A link between servers brings
     /// those of many buyers.
     pub(crate) rights: Allowance<256, 10>,
-    /// Digests of the rows that were told to it.
-    pub(crate) told: Few<ReplicaId, (u64, u64)>,
+    pub(crate) told: Few<ReplicaId, ToldRow>,
+}
+
+/// The last row about one replica that a peer was sent.
+#[derive(Clone, Copy)]
+pub(crate) struct ToldRow {
+    pub(crate) digests: (u64, u64),
+    /// The hash of the table of retirements, if the row had all dots of that table.
+    pub(crate) retired: Option<u64>,
 }
 
 impl Peer {

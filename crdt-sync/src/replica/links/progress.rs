@@ -6,7 +6,7 @@ use crdt_core::small::Nested as _;
 use crdt_core::{DotSet, ReplicaId};
 
 use super::Links;
-use super::peer::WAYS_MAX;
+use super::peer::{ToldRow, WAYS_MAX};
 use crate::model::Model;
 use crate::replica::journal::LEAF_DELAY;
 use crate::replica::roster::{Known, Roster};
@@ -85,21 +85,33 @@ impl<S: Model> Links<S> {
         &mut self,
         link: PeerId,
         rows: &[(ReplicaId, &Known)],
+        roster: &Roster,
         full: usize,
     ) -> Vec<(ReplicaId, DotSet)> {
         let (mut untold, mut room) = (Vec::new(), full);
         let Some(peer) = self.peers.get_mut(&link) else { return untold };
+        if peer.told.len() > 2 * rows.len() {
+            peer.told.retain(|replica, _| roster.standing(*replica).is_some());
+        }
+        let table = roster.retired_digest().1;
         for &(replica, known) in rows {
             let (told, digests) = (peer.told.get(&replica).copied(), known.digests());
-            if Some(replica) == peer.member() || told == Some(digests) {
+            if Some(replica) == peer.member() || told.is_some_and(|told| told.digests == digests) {
                 continue;
             }
             // The peer unites what it hears, and a stream loses nothing.
-            let has_base = peer.kind == LinkKind::Stream && told.is_some_and(|(base, _)| base == digests.0);
+            let told = told.filter(|_| peer.kind == LinkKind::Stream);
+            let has_base = told.is_some_and(|told| told.digests.0 == digests.0);
+            let has_retired = told.is_some_and(|told| told.retired == Some(table));
             let bytes = 24 + 24 * if has_base { known.rest().run_count() } else { known.run_count() };
             if room == full || bytes <= room {
-                peer.told.insert(replica, digests);
-                untold.push((replica, if has_base { known.rest().clone() } else { known.to_dot_set() }));
+                let retired = known.has(roster.retired_dots()).then_some(table);
+                peer.told.insert(replica, ToldRow { digests, retired });
+                let mut row = if has_base { known.rest().clone() } else { known.to_dot_set() };
+                if has_retired {
+                    row.subtract(roster.retired_dots());
+                }
+                untold.push((replica, row));
             }
             room = room.saturating_sub(bytes);
         }

@@ -1,29 +1,25 @@
 //! Membership by gossip: each peer starts with one known address, and connects to all members of the group.
+//!
+//! `swim` finds out who is up, `table` decides which links follow from that, and `group` does the I/O.
 
-mod directory;
+mod group;
+mod links;
+mod table;
 
-use std::collections::BTreeMap;
-use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::sync::Arc;
+use std::time::Duration;
 
-use tokio::net::{TcpStream, lookup_host};
-use tokio::sync::mpsc::{Receiver, Sender, channel};
-use tokio::time::{Instant, sleep, sleep_until};
-
-use super::{Data, Node, Security, Service, Side, pause, serve};
-use crate::drive::core::Driver;
-use crate::drive::core::observer::Observer;
-use crate::drive::core::watch::Watch;
-use crate::drive::net::backoff::Backoff;
-use crate::drive::net::swim::{BYTES_MAX, Change, Swim};
-use crate::terms::{PeerId, Steady};
 use crdt_core::ReplicaId;
-use directory::Directory;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::broadcast::{Receiver, Sender};
 
-/// Notes that wait for the membership; it is a protocol for messages that are lost.
-const NOTES_MAX: usize = 4_096;
+use super::{Data, Node, Security, Service};
+use crate::drive::core::watch::Watch;
+use group::{Group, Notes};
+
+/// Events that wait for one subscriber. The oldest make room for new ones.
+const EVENTS_MAX: usize = 1_024;
 
 /// How a node takes part in a group whose members find each other by gossip.
 #[derive(Clone, Debug)]
@@ -31,61 +27,92 @@ const NOTES_MAX: usize = 4_096;
 pub struct Membership {
     /// The address at which other members can reach this node's listener.
     pub advertise: SocketAddr,
-    /// Members to contact first, as `host:port`, each as that member advertises it. One is enough. The node tries to
-    /// contact them again whenever they are unreachable, so that a group that was split by a network failure reunites.
+    /// Members to contact first, as `host:port`. One is enough. A name may have many addresses, as that of a headless service
+    /// in Kubernetes, and each must be one that a member advertises. The node resolves the names every five
+    /// [intervals](Self::probe_every), and dials all addresses to which it has no link.
     pub seeds: Vec<String>,
     /// The interval at which the node probes a random member. A member that does not answer is suspected for about
-    /// eight intervals, and then removed.
+    /// eight intervals, and then removed. The node keeps dialling it, ever more slowly, so that a group that was split reunites.
     pub probe_every: Duration,
-    /// The number of members to remember, including former ones. The node connects to each member, so
-    /// [`links_max`](crate::Limits::links_max) applies as well.
+    /// The number of members. As many former ones are remembered, the oldest of which make room for new ones. The node connects
+    /// to each member, so [`links_max`](crate::Limits::links_max) applies as well.
     pub members_max: usize,
+    /// A node that has found no member after this time counts as the first one, and so as
+    /// [caught up](crate::Health::has_caught_up). It does so at once if its seeds lead only to itself, or if it has none.
+    pub first_after: Duration,
+    /// [Retires](Node::retire) each replica that is no member, has no link here, and has been silent for this long. Set it if
+    /// stores go with their processes, so that a killed node does not hold the others up. Voters are never retired.
+    pub retire_after: Option<Duration>,
 }
 
 impl Membership {
-    /// The default membership: one probe each second, and up to 200 members.
+    /// The default membership: one probe each second, up to 200 members, ten seconds to find one, and no retirements.
     #[must_use]
     pub fn new(advertise: SocketAddr, seeds: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        let seeds = seeds.into_iter().map(Into::into).collect();
-        Self { advertise, seeds, probe_every: Duration::from_secs(1), members_max: 200 }
-    }
-}
-
-/// What the membership of a node is told.
-enum Note {
-    /// A link that was dialled is up; who was dialled.
-    Dialled(PeerId, SocketAddr),
-    /// The other end has said who it is.
-    Opened(PeerId),
-    /// Bytes of the protocol.
-    Heard(PeerId, Vec<u8>),
-    /// A link is down.
-    Closed(PeerId),
-    /// The node is closed, or its store failed.
-    Stopped,
-}
-
-/// Too much at once is left out: it is a protocol for messages that are lost.
-impl Observer for Sender<Note> {
-    fn link_opened(&mut self, peer: PeerId, _: Steady) {
-        let _ = self.try_send(Note::Opened(peer));
-    }
-
-    fn link_down(&mut self, peer: PeerId, _: &dyn Fn(ReplicaId) -> bool) {
-        let _ = self.try_send(Note::Closed(peer));
-    }
-
-    fn hear(&mut self, from: PeerId, bytes: &[u8], _: Steady) -> Option<bool> {
-        // A frame may hold far more than a message of the membership, and many of them may wait.
-        if bytes.len() <= BYTES_MAX {
-            let _ = self.try_send(Note::Heard(from, bytes.to_vec()));
+        Self {
+            advertise,
+            seeds: seeds.into_iter().map(Into::into).collect(),
+            probe_every: Duration::from_secs(1),
+            members_max: 200,
+            first_after: Duration::from_secs(10),
+            retire_after: None,
         }
-        None
+    }
+}
+
+/// Another member of the group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Member {
+    /// The address that it advertises.
+    pub address: SocketAddr,
+    /// The id under which it writes.
+    pub replica: ReplicaId,
+}
+
+/// A change of [`Members::list`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum MemberEvent {
+    /// A member is up and linked, for the first time or again.
+    Joined(Member),
+    /// A member has called [`Members::leave`].
+    Left(Member),
+    /// A member has stopped answering, or another id answers at its address. It may come back.
+    Lost(Member),
+}
+
+/// The events of a group since [`Members::subscribe`]. At most 1,024 of them wait.
+#[derive(Debug)]
+pub struct MemberEvents {
+    events: Receiver<MemberEvent>,
+    missed: u64,
+}
+
+impl MemberEvents {
+    /// Waits for the next event. Returns `None` once the [`Members`] are dropped.
+    pub async fn next(&mut self) -> Option<MemberEvent> {
+        loop {
+            match self.events.recv().await {
+                Ok(event) => return Some(event),
+                Err(RecvError::Lagged(count)) => self.missed += count,
+                Err(RecvError::Closed) => return None,
+            }
+        }
     }
 
-    fn stopped(&mut self) {
-        let _ = self.try_send(Note::Stopped);
+    /// The number of events that [`next`](Self::next) has skipped since the last call, because too many waited.
+    pub fn missed(&mut self) -> u64 {
+        std::mem::take(&mut self.missed)
     }
+}
+
+/// What the task of a group shows of it.
+#[derive(Debug, Default)]
+struct Published {
+    up: Vec<SocketAddr>,
+    members: Vec<Member>,
+    has_ended: bool,
 }
 
 /// The membership of a node in its group. When this is dropped, the links to the members are closed, and the others
@@ -93,8 +120,9 @@ impl Observer for Sender<Note> {
 #[derive(Debug)]
 #[must_use = "the node leaves the group when this is dropped"]
 pub struct Members {
-    up: Arc<Watch<Vec<SocketAddr>>>,
-    leave: Option<Sender<()>>,
+    published: Arc<Watch<Published>>,
+    events: Sender<MemberEvent>,
+    notes: Notes,
     _service: Service,
 }
 
@@ -102,22 +130,32 @@ impl Members {
     /// The addresses of the other members that are reachable.
     #[must_use]
     pub fn up(&self) -> Vec<SocketAddr> {
-        self.up.read(Clone::clone)
+        self.published.read(|published| published.up.clone())
+    }
+
+    /// The members that are [`up`](Self::up), with their replica ids. A new one is listed once it has been linked.
+    #[must_use]
+    pub fn list(&self) -> Vec<Member> {
+        self.published.read(|published| published.members.clone())
+    }
+
+    /// Subscribes to changes of the [`list`](Self::list) from now on.
+    #[must_use]
+    pub fn subscribe(&self) -> MemberEvents {
+        MemberEvents { events: self.events.subscribe(), missed: 0 }
     }
 
     /// Waits until at least this many other members are reachable.
     pub async fn at_least(&self, count: usize) {
-        self.up.when(|up| (up.len() >= count).then_some(())).await;
+        self.published.when(|published| (published.up.len() >= count).then_some(())).await;
     }
 
-    /// Leaves the group and tells the other members.
-    pub async fn leave(mut self) {
-        if let Some(leave) = self.leave.take() {
-            let _ = leave.send(()).await;
-            // It ends once the farewell is on its way.
-            leave.closed().await;
-            sleep(Duration::from_millis(20)).await;
-        }
+    /// Leaves the group and tells the other members. That takes at most a second.
+    ///
+    /// The others still expect this replica back. If its store goes with the process, call [`Node::leave_for_good`] first.
+    pub async fn leave(self) {
+        self.notes.leave();
+        self.published.when(|published| published.has_ended.then_some(())).await;
     }
 }
 
@@ -128,220 +166,13 @@ impl Members {
 /// # Panics
 /// If it is called outside a tokio runtime.
 pub fn join<S: Data>(node: &Node<S>, membership: Membership, security: Security) -> Members {
-    start(node.core.driver(), membership, security)
-}
-
-fn start(core: Arc<Driver>, membership: Membership, security: Security) -> Members {
-    let (notes, heard) = channel(NOTES_MAX);
-    core.dismiss::<Sender<Note>>();
-    // The group finds out by itself that a node is closed.
-    let _ = core.observe(notes.clone());
-    let up = Arc::new(Watch::default());
-    let (leave, left) = channel(1);
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let since = u64::try_from(since.as_millis()).unwrap_or(u64::MAX / 2);
-    let now = core.now().steady;
-    let swim = Swim::new(
-        membership.advertise,
-        since,
-        membership.probe_every,
-        membership.members_max.min(core.limits.links_max),
-        crate::drive::core::random::random(),
-        now,
-    );
-    let group = Group {
-        dialler: Dialler { core, security, notes, directory: Arc::default() },
-        swim,
-        dialled: BTreeMap::new(),
-        up: Arc::clone(&up),
-        membership,
-    };
-    Members { up, leave: Some(leave), _service: Service::spawn(group.run(heard, left)) }
-}
-
-/// All that one node keeps of its group.
-struct Group {
-    dialler: Dialler,
-    swim: Swim,
-    /// Connections that are kept.
-    dialled: BTreeMap<SocketAddr, Service>,
-    up: Arc<Watch<Vec<SocketAddr>>>,
-    membership: Membership,
-}
-
-impl Group {
-    async fn run(mut self, mut notes: Receiver<Note>, mut left: Receiver<()>) {
-        let seeds: Vec<Service> =
-            self.membership.seeds.iter().map(|seed| self.dialler.keep_seed(seed, self.membership.advertise)).collect();
-        loop {
-            let due = self.swim.poll_timeout().unwrap_or(Steady(u64::MAX));
-            let wait = due.0.saturating_sub(self.now().0).min(60_000);
-            tokio::select! {
-                note = notes.recv() => match note {
-                    Some(note) => self.take(note),
-                    None => break,
-                },
-                () = sleep_until(Instant::now() + Duration::from_millis(wait)) => self.swim.timeout(self.now()),
-                _ = left.recv() => {
-                    self.swim.leave(self.now());
-                    self.send();
-                    break;
-                }
-            }
-            self.send();
-            self.follow();
-            if self.dialler.core.is_closed() {
-                break;
-            }
-        }
-        // The farewell is in the queues of the links; they end when those are dropped.
-        drop(left);
-        sleep(Duration::from_millis(10)).await;
-        drop(seeds);
-    }
-
-    fn now(&self) -> Steady {
-        self.dialler.core.now().steady
-    }
-
-    fn take(&mut self, note: Note) {
-        match note {
-            Note::Dialled(peer, addr) => self.dialler.directory(|directory| directory.reached(peer, addr)),
-            Note::Opened(peer) => {
-                // Whoever was dialled learns at once who it was.
-                if let Some(addr) = self.dialler.directory(|directory| directory.behind(peer)) {
-                    self.swim.announce(addr, self.now());
-                }
-            }
-            Note::Heard(peer, bytes) => {
-                if let Some(addr) = self.swim.hear(&bytes, self.now()) {
-                    self.dialler.directory(|directory| directory.claimed(peer, addr));
-                }
-            }
-            Note::Closed(peer) => self.dialler.directory(|directory| directory.closed(peer)),
-            // Seen where the loop ends.
-            Note::Stopped => {}
-        }
-        // That a link is down is lost where too many notes wait.
-        let core = &self.dialler.core;
-        self.dialler.directory(|directory| {
-            if directory.len() > core.limits.links_max {
-                directory.sweep(|peer| core.has_link(peer));
-            }
-        });
-    }
-
-    fn send(&mut self) {
-        while let Some((to, bytes)) = self.swim.poll_send() {
-            let link = self.dialler.directory(|directory| directory.link_to(to));
-            if let Some(peer) = link {
-                self.dialler.core.gossip(peer, bytes);
-            }
-        }
-    }
-
-    /// Links follow membership.
-    fn follow(&mut self) {
-        let mut changed = false;
-        while let Some(change) = self.swim.poll_change() {
-            changed = true;
-            match change {
-                Change::Up(addr) => {
-                    // One side dials, and the other one if that comes to nothing.
-                    let first = self.membership.advertise < addr;
-                    let wait = if first { Duration::ZERO } else { 3 * self.membership.probe_every };
-                    self.dialled.insert(addr, self.dialler.keep(addr, wait));
-                }
-                Change::Down(addr) => {
-                    self.dialled.remove(&addr);
-                }
-            }
-            #[cfg(feature = "tracing")]
-            tracing::info!(?change, "membership changed");
-        }
-        if changed {
-            let members = self.swim.up().iter().copied().collect();
-            self.up.update(|up| *up = members);
-        }
-    }
-}
-
-/// What it takes to dial somebody.
-struct Dialler {
-    core: Arc<Driver>,
-    security: Security,
-    notes: Sender<Note>,
-    directory: Arc<Mutex<Directory>>,
-}
-
-impl Clone for Dialler {
-    fn clone(&self) -> Self {
-        Self {
-            core: Arc::clone(&self.core),
-            security: self.security.clone(),
-            notes: self.notes.clone(),
-            directory: Arc::clone(&self.directory),
-        }
-    }
-}
-
-impl Dialler {
-    /// Keeps a link to a member, unless that has one to here.
-    fn keep(&self, addr: SocketAddr, wait: Duration) -> Service {
-        let dialler = self.clone();
-        Service::spawn(async move {
-            sleep(wait).await;
-            let mut backoff = Backoff::new();
-            while !dialler.core.is_closed() {
-                backoff.begin();
-                let ended = dialler.dial(addr).await;
-                pause(&dialler.core, backoff.ended(&ended)).await;
-            }
-        })
-    }
-
-    /// The same for a seed, whose address may change.
-    fn keep_seed(&self, seed: &str, me: SocketAddr) -> Service {
-        let (dialler, seed) = (self.clone(), seed.to_owned());
-        Service::spawn(async move {
-            let mut backoff = Backoff::new();
-            while !dialler.core.is_closed() {
-                backoff.begin();
-                let found = lookup_host(&seed).await.ok().and_then(|mut found| found.next());
-                let ended = match found.filter(|addr| *addr != me) {
-                    Some(addr) => dialler.dial(addr).await,
-                    None => Ok(()),
-                };
-                pause(&dialler.core, backoff.ended(&ended)).await;
-            }
-        })
-    }
-
-    fn directory<R>(&self, f: impl FnOnce(&mut Directory) -> R) -> R {
-        f(&mut self.directory.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    async fn dial(&self, addr: SocketAddr) -> io::Result<()> {
-        let link = self.directory(|directory| directory.link_to(addr));
-        if link.is_some_and(|peer| self.core.has_link(peer)) {
-            return Ok(());
-        }
-        let notes = self.notes.clone();
-        let told = move |peer| {
-            let _ = notes.try_send(Note::Dialled(peer, addr));
-        };
-        let ended = match TcpStream::connect(addr).await {
-            Ok(stream) => serve(&self.core, stream, &self.security, Side::Client, told).await,
-            Err(error) => Err(error),
-        };
-        crate::drive::net::trace_link(&addr, &ended);
-        ended
-    }
+    Group::start(node.core.driver(), membership, security)
 }
 
 #[cfg(test)]
 mod tests {
     use crdt_core::OrSet;
+    use tokio::time::sleep;
 
     use super::*;
     use crate::storage::MemoryStorage;

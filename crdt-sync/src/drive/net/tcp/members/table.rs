@@ -1,0 +1,358 @@
+//! The table of members, without I/O. It owns all links of a group: it decides whom to dial, and which links to close.
+//!
+//! | an address is | it is dialled while it has no link | its links are closed |
+//! |---|---|---|
+//! | a member | at once by the lower address, later by the higher one | when it is removed |
+//! | a seed | at most five probes apart | if it does not become a member |
+//! | a lost member | after an eighth of the time since then | if it does not become a member |
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crdt_core::ReplicaId;
+
+use super::links::{Link, Links};
+use super::{Member, MemberEvent, Membership};
+use crate::drive::net::swim::{Change, Swim};
+use crate::terms::schedule::Draw;
+use crate::terms::{PeerId, Steady};
+
+// All of these count intervals between probes.
+/// The longest pause between two attempts to reach a seed or a member.
+pub(super) const SEEDS_EVERY: u32 = 5;
+/// The longest pause between two attempts to reach a lost member.
+const LOST_EVERY_MAX: u32 = 300;
+/// The time that the lower of two addresses has to dial the higher one.
+const HEAD_START: u32 = 3;
+/// The time for which a link is kept without a member behind it. It may be dead.
+const STRANGER_FOR: u32 = 30;
+/// The time without a new member before silent replicas are retired. After a partition, they come back one by one.
+const SETTLED_AFTER: u32 = 10;
+
+#[derive(Debug)]
+pub(super) enum Input {
+    /// The addresses of the seed with this index.
+    Resolved(usize, Vec<SocketAddr>),
+    /// A link to this address is up.
+    Dialled(PeerId, SocketAddr),
+    /// An attempt has failed, or its link has ended. The next one must wait at least this long.
+    DialEnded(SocketAddr, Duration),
+    /// The peer has introduced itself.
+    Opened(PeerId, ReplicaId),
+    Heard(PeerId, Vec<u8>),
+    Closed(PeerId),
+    Leave,
+}
+
+#[derive(Debug)]
+pub(super) enum Action {
+    Dial(SocketAddr),
+    Send(PeerId, Vec<u8>),
+    Close(PeerId),
+    Report(MemberEvent),
+    /// All members that could be found at the start are linked, or there are none.
+    EndSearch {
+        is_first: bool,
+    },
+    /// Silent replicas may be retired now. Each member waits longer than the one before it, so that only one does it.
+    RetireSilent {
+        delay: Duration,
+    },
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+enum Status {
+    /// It was never a member, has left, or was evicted.
+    #[default]
+    Unknown,
+    Lost(Steady),
+    Up,
+}
+
+#[derive(Debug, Default)]
+struct Entry {
+    status: Status,
+    /// The id with which the member was reported.
+    replica: Option<ReplicaId>,
+    is_dialling: bool,
+    /// Attempts that have ended since it last came up.
+    attempts: u32,
+    next_dial: Steady,
+}
+
+pub(super) struct Table {
+    me: SocketAddr,
+    probe: Duration,
+    members_max: usize,
+    swim: Swim,
+    entries: BTreeMap<SocketAddr, Entry>,
+    links: Links,
+    /// The addresses of each seed, once it has been resolved.
+    seeds: Vec<Option<Vec<SocketAddr>>>,
+    /// The end of the first search for members, while it lasts.
+    search_ends: Option<Steady>,
+    next_retirement: Steady,
+    /// The node has said farewell, and waits until then for the others to close their links.
+    leaves_at: Option<Steady>,
+    draw: Draw,
+    actions: VecDeque<Action>,
+}
+
+impl Table {
+    /// `since` must be greater than at any earlier run at this address.
+    pub(super) fn new(membership: &Membership, since: u64, seed: [u8; 32], now: Steady) -> Self {
+        let (me, members_max) = (membership.advertise, membership.members_max);
+        Self {
+            me,
+            probe: membership.probe_every.max(Duration::from_millis(1)),
+            members_max,
+            swim: Swim::new(me, since, membership.probe_every, members_max, seed, now),
+            entries: BTreeMap::new(),
+            links: Links::default(),
+            seeds: vec![None; membership.seeds.len()],
+            search_ends: Some(now + membership.first_after),
+            next_retirement: now,
+            leaves_at: None,
+            draw: Draw::new(seed),
+            actions: VecDeque::new(),
+        }
+    }
+
+    pub(super) fn up(&self) -> Vec<SocketAddr> {
+        self.entries.iter().filter(|(_, entry)| entry.status == Status::Up).map(|(addr, _)| *addr).collect()
+    }
+
+    pub(super) fn members(&self) -> Vec<Member> {
+        let member =
+            |(address, entry): (&SocketAddr, &Entry)| Some(Member { address: *address, replica: entry.replica? });
+        self.entries.iter().filter_map(member).collect()
+    }
+
+    /// The links that belong to the group.
+    pub(super) fn links(&self) -> Vec<PeerId> {
+        self.links.select(|link| link.addr.is_some())
+    }
+
+    pub(super) fn poll_action(&mut self) -> Option<Action> {
+        self.actions.pop_front()
+    }
+
+    /// Takes an input. Call [`review`](Self::review) after the last one that waits.
+    pub(super) fn handle(&mut self, input: Input, now: Steady) {
+        match input {
+            Input::Closed(link) => self.links.remove(link),
+            _ if self.leaves_at.is_some() => {}
+            Input::Resolved(index, mut addresses) => {
+                addresses.truncate(self.members_max.saturating_add(1));
+                self.seeds[index] = Some(addresses);
+            }
+            Input::Dialled(link, addr) => {
+                let link = self.links.entry(link, now);
+                (link.addr, link.was_dialled) = (Some(addr), true);
+            }
+            Input::DialEnded(addr, pause_min) => self.plan_dial(addr, pause_min, now),
+            Input::Opened(link, replica) => self.links.entry(link, now).replica = Some(replica),
+            Input::Heard(link, bytes) => self.hear(link, &bytes, now),
+            Input::Leave => {
+                self.swim.leave();
+                self.leaves_at = Some(now + Duration::from_secs(1));
+            }
+        }
+    }
+
+    fn hear(&mut self, from: PeerId, bytes: &[u8], now: Steady) {
+        // What was under way on a link that has been closed since is dropped.
+        let Some(link) = self.links.get_mut(from) else { return };
+        let Some(addr) = self.swim.hear(bytes, now) else { return };
+        if !link.was_dialled {
+            link.addr = Some(addr);
+            let replica = link.replica;
+            // Both ends have dialled. The link of the lower address stays.
+            if addr < self.me {
+                self.close(|other| other.was_dialled && other.addr == Some(addr) && other.replica == replica);
+            }
+        }
+    }
+
+    /// Does all that follows from the inputs and the time. Returns when to call it again, or `None` once the node has left.
+    pub(super) fn review(&mut self, now: Steady) -> Option<Steady> {
+        if let Some(at) = self.leaves_at {
+            self.send();
+            return (now < at && !self.links().is_empty()).then_some(at);
+        }
+        self.swim.timeout(now);
+        self.announce(now);
+        self.send();
+        self.follow_swim(now);
+        self.close_strangers(now);
+        let routes = self.links.routes();
+        self.identify(&routes);
+        let seeds = self.update_entries();
+        let next_dial = self.dial(&routes, &seeds, now);
+        self.end_search(&seeds, now);
+        self.retire(now);
+        // The timers of links, of the search and of retirements need not be exact.
+        [next_dial, self.swim.poll_timeout(), Some(now + self.probe)].into_iter().flatten().min()
+    }
+
+    fn probes(&self, count: u32) -> Duration {
+        self.probe.saturating_mul(count)
+    }
+
+    fn is_up(&self, addr: SocketAddr) -> bool {
+        self.entries.get(&addr).is_some_and(|entry| entry.status == Status::Up)
+    }
+
+    /// Introduces this node once on each link that it has dialled, and repeatedly to whoever is no member yet.
+    fn announce(&mut self, now: Steady) {
+        for id in self.links.select(|link| link.replica.is_some()) {
+            let Some(link @ Link { addr: Some(addr), .. }) = self.links.get_mut(id).copied() else { continue };
+            let is_overdue = now - link.announced.unwrap_or(link.since) >= self.probes(SEEDS_EVERY);
+            if link.was_dialled && link.announced.is_none() || is_overdue && !self.is_up(addr) {
+                self.links.entry(id, now).announced = Some(now);
+                self.swim.announce(addr, now);
+            }
+        }
+    }
+
+    fn send(&mut self) {
+        let routes = self.links.routes();
+        while let Some((to, bytes)) = self.swim.poll_send() {
+            self.actions.extend(routes.get(&to).map(|(link, _)| Action::Send(*link, bytes)));
+        }
+    }
+
+    fn close(&mut self, fits: impl Fn(&Link) -> bool) {
+        for link in self.links.select(fits) {
+            self.links.remove(link);
+            self.actions.push_back(Action::Close(link));
+        }
+    }
+
+    fn follow_swim(&mut self, now: Steady) {
+        while let Some(change) = self.swim.poll_change() {
+            match change {
+                Change::Up(addr) => {
+                    let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
+                    self.next_retirement = now + self.probes(SETTLED_AFTER);
+                    let entry = self.entries.entry(addr).or_default();
+                    (entry.status, entry.attempts, entry.next_dial) = (Status::Up, 0, now + wait);
+                }
+                Change::Down(addr) => self.remove(addr, Status::Lost(now), MemberEvent::Lost),
+                Change::Left(addr) => self.remove(addr, Status::Unknown, MemberEvent::Left),
+            }
+        }
+    }
+
+    fn remove(&mut self, address: SocketAddr, status: Status, event: fn(Member) -> MemberEvent) {
+        let entry = self.entries.entry(address).or_default();
+        entry.status = status;
+        let replica = entry.replica.take();
+        self.actions.extend(replica.map(|replica| Action::Report(event(Member { address, replica }))));
+        // The replica may have come back at another address.
+        self.close(|link| link.addr.map_or(replica.is_some() && link.replica == replica, |addr| addr == address));
+    }
+
+    fn close_strangers(&mut self, now: Steady) {
+        let (up, patience) = (BTreeSet::from_iter(self.up()), self.probes(STRANGER_FOR));
+        self.close(|link| link.addr.is_some_and(|addr| !up.contains(&addr)) && now - link.since > patience);
+    }
+
+    /// Reports the members whose ids have become known, or have changed.
+    fn identify(&mut self, routes: &BTreeMap<SocketAddr, (PeerId, Link)>) {
+        for (&address, entry) in self.entries.iter_mut().filter(|(_, entry)| entry.status == Status::Up) {
+            let Some(replica) = routes.get(&address).and_then(|(_, link)| link.replica) else { continue };
+            let before = entry.replica.replace(replica);
+            if before != Some(replica) {
+                self.actions
+                    .extend(before.map(|replica| Action::Report(MemberEvent::Lost(Member { address, replica }))));
+                self.actions.push_back(Action::Report(MemberEvent::Joined(Member { address, replica })));
+            }
+        }
+    }
+
+    /// Adds the addresses of the seeds, evicts the oldest lost members, and drops what is neither. Returns those addresses.
+    fn update_entries(&mut self) -> BTreeSet<SocketAddr> {
+        let seeds = BTreeSet::from_iter(self.seeds.iter().flatten().flatten().copied().filter(|addr| *addr != self.me));
+        let is_lost = |entry: &&mut Entry| matches!(entry.status, Status::Lost(_));
+        let mut lost = Vec::from_iter(self.entries.values_mut().filter(is_lost));
+        lost.sort_unstable_by_key(|entry| entry.status);
+        lost.into_iter().rev().skip(self.members_max).for_each(|entry| entry.status = Status::Unknown);
+        self.entries.retain(|addr, entry| entry.status != Status::Unknown || entry.is_dialling || seeds.contains(addr));
+        for addr in &seeds {
+            self.entries.entry(*addr).or_default();
+        }
+        seeds
+    }
+
+    /// Dials the addresses that are due. Returns when the next one is.
+    fn dial(
+        &mut self,
+        routes: &BTreeMap<SocketAddr, (PeerId, Link)>,
+        seeds: &BTreeSet<SocketAddr>,
+        now: Steady,
+    ) -> Option<Steady> {
+        let mut next: Option<Steady> = None;
+        for (addr, entry) in &mut self.entries {
+            let is_wanted = entry.status != Status::Unknown || seeds.contains(addr);
+            if !is_wanted || entry.is_dialling || routes.contains_key(addr) {
+                continue;
+            }
+            if entry.next_dial <= now {
+                entry.is_dialling = true;
+                self.actions.push_back(Action::Dial(*addr));
+            } else {
+                next = next.into_iter().chain([entry.next_dial]).min();
+            }
+        }
+        next
+    }
+
+    fn plan_dial(&mut self, addr: SocketAddr, pause_min: Duration, now: Steady) {
+        let is_seed = self.seeds.iter().flatten().flatten().any(|seed| *seed == addr);
+        let (probe, soon_max, lost_max) = (self.probe, self.probes(SEEDS_EVERY), self.probes(LOST_EVERY_MAX));
+        let Some(entry) = self.entries.get_mut(&addr) else { return };
+        let pause = match entry.status {
+            Status::Lost(since) if !is_seed => ((now - since) / 8).clamp(probe, lost_max),
+            _ => Duration::from_millis(100 << entry.attempts.min(16)).min(soon_max),
+        };
+        (entry.is_dialling, entry.attempts) = (false, entry.attempts.saturating_add(1));
+        entry.next_dial = now + self.draw.between(pause / 2, pause).max(pause_min);
+    }
+
+    fn end_search(&mut self, seeds: &BTreeSet<SocketAddr>, now: Steady) {
+        let Some(ends) = self.search_ends else { return };
+        let has_members = self.entries.values().any(|entry| entry.replica.is_some());
+        // Two new nodes may meet each other before they meet one that has the data.
+        let is_pending = |entry: &Entry| match entry.status {
+            Status::Up => entry.replica.is_none(),
+            _ => entry.attempts == 0,
+        };
+        let is_resolved = self.seeds.iter().all(Option::is_some);
+        let has_all = has_members && is_resolved && !self.entries.values().any(is_pending);
+        let is_only_seed =
+            seeds.is_empty() && self.seeds.iter().all(|seed| seed.as_ref().is_some_and(|all| !all.is_empty()));
+        if has_all || is_only_seed || now >= ends {
+            self.search_ends = None;
+            // A peer without gossip may be sending its data.
+            let is_first = self.links.select(|link| link.replica.is_some()).is_empty();
+            self.actions.push_back(Action::EndSearch { is_first });
+        }
+    }
+
+    /// A node without members retires nobody, as it may be the one that is cut off.
+    fn retire(&mut self, now: Steady) {
+        if now < self.next_retirement {
+            return;
+        }
+        self.next_retirement = now + self.probe;
+        let up = self.up();
+        let before_me = up.iter().filter(|addr| **addr < self.me).count();
+        let delay = self.probes(u32::try_from(2 * before_me).unwrap_or(u32::MAX));
+        self.actions.extend((!up.is_empty()).then_some(Action::RetireSilent { delay }));
+    }
+}

@@ -1,0 +1,310 @@
+//! Plays stories of a deployment on tables under virtual time. Each new process gets an address that nobody had before.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crdt_core::ReplicaId;
+
+use super::{Action, Input, Table};
+use crate::drive::net::tcp::{Member, MemberEvent, Membership};
+use crate::terms::schedule::Draw;
+use crate::terms::{PeerId, Steady};
+
+const PROBE_MS: u64 = 100;
+const TICK_MS: u64 = 20;
+const MEMBERS_MAX: usize = 8;
+
+struct Process {
+    table: Table,
+    replica: ReplicaId,
+    inputs: Vec<Input>,
+    due: Steady,
+    /// Only processes on the same side reach each other.
+    side: usize,
+    paused_until: u64,
+    /// The members by its events alone.
+    reported: BTreeMap<SocketAddr, ReplicaId>,
+    is_first: Option<bool>,
+    dials: usize,
+}
+
+/// A connection, which has the same name at both ends. One that was cut never carries anything again, and no end is told.
+struct Wire {
+    /// Who has dialled, and who was dialled. An end that has closed it is `None`.
+    ends: [Option<SocketAddr>; 2],
+    target: SocketAddr,
+    is_cut: bool,
+}
+
+struct World {
+    processes: BTreeMap<SocketAddr, Process>,
+    wires: BTreeMap<PeerId, Wire>,
+    /// What the name of the seed resolves to. `None` for all running processes, as a headless service does.
+    seeds: Option<Vec<SocketAddr>>,
+    names: u64,
+    now: u64,
+    draw: Draw,
+}
+
+impl World {
+    fn new(seed: u64, count: usize) -> Self {
+        let mut key = [0; 32];
+        key[..8].copy_from_slice(&seed.to_le_bytes());
+        let (processes, wires) = (BTreeMap::new(), BTreeMap::new());
+        let mut world = Self { processes, wires, seeds: None, names: 0, now: 0, draw: Draw::new(key) };
+        (0..count).for_each(|_| _ = world.start(0));
+        world.reunite("at the start");
+        world
+    }
+
+    fn start(&mut self, side: usize) -> SocketAddr {
+        self.names += 1;
+        // The order of addresses decides who dials, so it must not be that of their age.
+        let addr = SocketAddr::from(([10, self.draw.below(256) as u8, (self.names >> 8) as u8, self.names as u8], 1));
+        let mut membership = Membership::new(addr, ["pods:1"]);
+        (membership.probe_every, membership.members_max) = (Duration::from_millis(PROBE_MS), MEMBERS_MAX);
+        let key = std::array::from_fn(|_| self.draw.next() as u8);
+        let process = Process {
+            table: Table::new(&membership, 1, key, Steady(self.now)),
+            replica: ReplicaId::from_u128(self.names.into()),
+            inputs: Vec::new(),
+            due: Steady(0),
+            side,
+            paused_until: 0,
+            reported: BTreeMap::new(),
+            is_first: None,
+            dials: 0,
+        };
+        self.processes.insert(addr, process);
+        addr
+    }
+
+    fn any(&mut self) -> SocketAddr {
+        *self.processes.keys().nth(self.draw.below(self.processes.len())).unwrap()
+    }
+
+    fn tell(&mut self, addr: SocketAddr, input: Input) {
+        self.processes.get_mut(&addr).into_iter().zip([input]).for_each(|(process, input)| process.inputs.push(input));
+    }
+
+    fn cut_wires(&mut self, fits: impl Fn(&[Option<SocketAddr>; 2]) -> bool) {
+        self.wires.values_mut().for_each(|wire| wire.is_cut |= fits(&wire.ends));
+    }
+
+    /// The machine vanishes, so its connections just fall silent.
+    fn kill(&mut self, addr: SocketAddr) {
+        self.cut_wires(|ends| ends.contains(&Some(addr)));
+        self.processes.remove(&addr);
+    }
+
+    fn split(&mut self) {
+        let sides = BTreeMap::from_iter(self.processes.keys().map(|addr| (*addr, self.draw.below(3))));
+        self.processes.iter_mut().for_each(|(addr, process)| process.side = sides[addr]);
+        self.cut_wires(|ends| matches!(ends, [Some(a), Some(b)] if sides.get(a) != sides.get(b)));
+    }
+
+    fn dial(&mut self, from: SocketAddr, target: SocketAddr) {
+        let reached = self.processes.get(&target).filter(|other| other.side == self.processes[&from].side);
+        let Some(theirs) = reached.map(|other| other.replica) else {
+            return self.tell(from, Input::DialEnded(target, Duration::ZERO));
+        };
+        self.names += 1;
+        let link = PeerId(self.names);
+        self.wires.insert(link, Wire { ends: [Some(from), Some(target)], target, is_cut: false });
+        self.tell(from, Input::Dialled(link, target));
+        self.tell(from, Input::Opened(link, theirs));
+        self.tell(target, Input::Opened(link, self.processes[&from].replica));
+    }
+
+    fn close(&mut self, by: SocketAddr, link: PeerId) {
+        let Some(mut wire) = self.wires.remove(&link) else { return };
+        for index in 0..2 {
+            let Some(end) = wire.ends[index].take_if(|end| *end == by || !wire.is_cut) else { continue };
+            self.tell(end, Input::Closed(link));
+            if index == 0 {
+                self.tell(end, Input::DialEnded(wire.target, Duration::ZERO));
+            }
+        }
+        if wire.ends.iter().flatten().any(|end| self.processes.contains_key(end)) {
+            self.wires.insert(link, wire);
+        }
+    }
+
+    fn step(&mut self, addr: SocketAddr) {
+        let (now, running) = (Steady(self.now), Vec::from_iter(self.processes.keys().copied()));
+        let process = self.processes.get_mut(&addr).unwrap();
+        if process.due == Steady(0) || self.now.is_multiple_of(5 * PROBE_MS) {
+            process.inputs.push(Input::Resolved(0, self.seeds.clone().unwrap_or(running)));
+        }
+        if self.now < process.paused_until || process.inputs.is_empty() && now < process.due {
+            return;
+        }
+        process.inputs.drain(..).for_each(|input| process.table.handle(input, now));
+        let due = process.table.review(now);
+        assert!(process.table.entries.len() <= 4 * MEMBERS_MAX, "the table grows");
+        for action in Vec::from_iter(std::iter::from_fn(|| process.table.poll_action())) {
+            self.act(addr, action);
+        }
+        match due {
+            Some(due) => self.processes.get_mut(&addr).unwrap().due = due,
+            None => self.kill(addr),
+        }
+    }
+
+    fn act(&mut self, addr: SocketAddr, action: Action) {
+        let process = self.processes.get_mut(&addr).unwrap();
+        match action {
+            Action::Dial(target) => {
+                process.dials += 1;
+                self.dial(addr, target);
+            }
+            Action::Send(link, bytes) => {
+                let wire = self.wires.get(&link).filter(|wire| !wire.is_cut);
+                if let Some(to) = wire.and_then(|wire| wire.ends.into_iter().flatten().find(|end| *end != addr)) {
+                    self.tell(to, Input::Heard(link, bytes));
+                }
+            }
+            Action::Close(link) => self.close(addr, link),
+            Action::Report(MemberEvent::Joined(Member { address, replica })) => {
+                assert_eq!(process.reported.insert(address, replica), None, "it joins twice");
+            }
+            Action::Report(MemberEvent::Left(member) | MemberEvent::Lost(member)) => {
+                assert_eq!(process.reported.remove(&member.address), Some(member.replica));
+            }
+            Action::EndSearch { is_first } => assert_eq!(process.is_first.replace(is_first), None),
+            Action::RetireSilent { .. } => {}
+        }
+    }
+
+    fn pass(&mut self, probes: u64) {
+        for _ in 0..probes * PROBE_MS / TICK_MS {
+            self.now += TICK_MS;
+            Vec::from_iter(self.processes.keys().copied()).into_iter().for_each(|addr| self.step(addr));
+        }
+    }
+
+    /// Whether each process has reported exactly the others, and has one working link to each and no other link.
+    fn is_whole(&self) -> bool {
+        self.processes.iter().all(|(addr, process)| {
+            let others = self.processes.iter().filter(|(other, _)| *other != addr);
+            let others = BTreeMap::from_iter(others.map(|(addr, other)| (*addr, other.replica)));
+            // A dead link that never carried gossip looks like that of any client. The replica's probes close it.
+            let is_ours = |(link, wire): &(&PeerId, &Wire)| {
+                wire.ends.contains(&Some(*addr)) && (!wire.is_cut || process.table.links().contains(link))
+            };
+            let wires = Vec::from_iter(self.wires.iter().filter(is_ours).map(|(_, wire)| wire));
+            let ends = wires.iter().filter(|wire| !wire.is_cut).flat_map(|wire| wire.ends.into_iter().flatten());
+            process.reported == others
+                && process.table.up().iter().eq(others.keys())
+                && wires.len() == others.len()
+                && BTreeSet::from_iter(ends.filter(|end| end != addr)).iter().eq(others.keys())
+        })
+    }
+
+    fn reunite(&mut self, story: &str) {
+        self.processes.values_mut().for_each(|process| process.side = 0);
+        let is_whole = (0..200).any(|_| {
+            self.pass(5);
+            self.is_whole()
+        });
+        let views = Vec::from_iter(self.processes.iter().map(|(addr, process)| (addr, process.table.up())));
+        let wires = Vec::from_iter(self.wires.values().map(|wire| (wire.ends, wire.is_cut)));
+        assert!(is_whole, "{story}: the group does not reunite: {views:?}\n{wires:?}");
+    }
+
+    fn replace(&mut self, is_clean: bool) -> SocketAddr {
+        let old = self.any();
+        let side = self.processes[&old].side;
+        if is_clean {
+            self.tell(old, Input::Leave);
+        } else {
+            self.kill(old);
+        }
+        while self.processes.contains_key(&old) {
+            self.pass(1);
+        }
+        self.start(side)
+    }
+
+    fn pause(&mut self) {
+        let (addr, until) = (self.any(), self.now + PROBE_MS * self.draw.below(40) as u64);
+        self.processes.get_mut(&addr).unwrap().paused_until = until;
+    }
+}
+
+fn seeds() -> std::ops::Range<u64> {
+    let number = |name, default| std::env::var(name).map_or(default, |text| text.parse().unwrap());
+    let first = number("SEED", 0);
+    first..first + number("MEMBERS_STORIES", 12)
+}
+
+#[test]
+fn a_group_reunites_whatever_is_replaced_killed_paused_and_split() {
+    for seed in seeds() {
+        let mut world = World::new(seed, 2 + seed as usize % 5);
+        for round in 0..6 {
+            for _ in 0..6 {
+                match world.draw.below(5) {
+                    0 | 1 => _ = world.replace(true),
+                    2 => _ = world.replace(false),
+                    3 => world.pause(),
+                    _ => world.split(),
+                }
+                let probes = world.draw.below(40) as u64;
+                world.pass(probes);
+            }
+            world.reunite(&format!("SEED={seed}, round {round}"));
+        }
+    }
+}
+
+#[test]
+fn a_group_reunites_after_its_seed_has_gone_and_many_members_were_lost() {
+    for seed in seeds() {
+        let mut world = World::new(seed, 2 + seed as usize % 5);
+        for _ in 0..MEMBERS_MAX + 2 {
+            world.replace(false);
+            world.reunite(&format!("SEED={seed}, replacing"));
+        }
+        world.seeds = Some(Vec::new());
+        for round in 0..3 {
+            world.pause();
+            world.split();
+            let probes = world.draw.below(300) as u64;
+            world.pass(probes);
+            world.reunite(&format!("SEED={seed}, split {round}"));
+        }
+    }
+}
+
+#[test]
+fn nobody_dials_a_member_that_has_left_and_a_lost_one_is_dialled_ever_more_rarely() {
+    let mut world = World::new(1, 4);
+    let dials_in = |world: &mut World, probes| {
+        world.processes.values_mut().for_each(|process| process.dials = 0);
+        world.pass(probes);
+        world.processes.values().map(|process| process.dials).sum::<usize>()
+    };
+    for _ in 0..3 * MEMBERS_MAX {
+        world.replace(true);
+        world.reunite("clean replacements");
+    }
+    world.pass(10);
+    assert_eq!(dials_in(&mut world, 100), 0);
+    let lost = world.any();
+    world.kill(lost);
+    let [early, _, late] = [300, 900, 300].map(|probes| dials_in(&mut world, probes));
+    assert!(0 < late && 4 * late < early, "{early} and {late} attempts");
+}
+
+#[test]
+fn a_new_node_is_the_first_only_if_nobody_answers() {
+    let mut world = World::new(1, 1);
+    assert_eq!(world.processes.values().next().unwrap().is_first, Some(true), "its seed is itself");
+    let [linked, cut_off] = [world.start(0), world.start(1)];
+    world.pass(5);
+    assert_eq!([linked, cut_off].map(|addr| world.processes[&addr].is_first), [Some(false), None]);
+    world.pass(100);
+    assert_eq!(world.processes[&cut_off].is_first, Some(true));
+}

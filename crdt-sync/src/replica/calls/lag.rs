@@ -1,0 +1,224 @@
+//! Measures how far this replica is behind its linked peers, and whether it has caught up since it was opened.
+//!
+//! A probe is a question that needs nothing. Its answer queues behind all that the peer has pushed or announced before. The
+//! probe is complete once the answer and those edits are here, so its duration bounds the delay of the link. No clocks are
+//! compared. Only links that bring edits are probed, so an idle group sends no probes.
+//!
+//! A link that stays silent after a probe is closed, as TCP may take a quarter of an hour to notice that its peer is gone.
+
+use core::time::Duration;
+
+use crdt_core::DotSet;
+
+use super::{Action, Aim, Calls, Context};
+use crate::replica::links::peer::Peer;
+use crate::replica::view::View;
+use crate::terms::few::Few;
+use crate::terms::{Call, LinkKind, Now, PeerId, Steady};
+use crate::wire::Ask;
+
+/// The shortest interval between two probes of a busy link.
+const PROBE_EVERY: Duration = Duration::from_secs(1);
+/// A probe that took longer is repeated, so that a link which has become idle does not keep a high reading.
+const SLOW: Duration = Duration::from_millis(500);
+
+#[derive(Default)]
+pub(super) struct Lag {
+    /// `None` until somebody asks for measurements.
+    links: Option<Few<PeerId, LinkLag>>,
+    /// Counts the calls that wait for a fresh probe of each link.
+    round: u64,
+    /// The earliest time at which a probe or its answer is due.
+    due: Option<Steady>,
+    /// The driver is still looking for peers, so those that are linked may not be all.
+    is_searching: bool,
+    has_caught_up: bool,
+    /// When the last link to a peer ended.
+    unlinked_since: Option<Steady>,
+}
+
+#[derive(Default)]
+struct LinkLag {
+    probe: Option<Probe>,
+    /// Edits have come since the last probe began.
+    is_busy: bool,
+    not_before: Steady,
+    /// When the last frame came.
+    heard: Steady,
+    /// The duration and the round of the last complete probe.
+    took: Duration,
+    round: Option<u64>,
+}
+
+struct Probe {
+    call: u64,
+    asked: Steady,
+    round: u64,
+    /// The edits that were missing when the answer came.
+    missing: Option<DotSet>,
+}
+
+impl Lag {
+    pub(super) fn due(&self) -> Option<Steady> {
+        self.due
+    }
+
+    /// Whether each linked peer has completed a probe of this round or a later one.
+    pub(super) fn is_synced(&self, view: &View<'_>, round: u64) -> bool {
+        let is_fresh = |link| self.links.as_ref().and_then(|links| links.get(&link)?.round) >= Some(round);
+        let is_reachable = sources(view).next().is_some() || is_alone(view);
+        self.has_caught_up
+            && is_reachable
+            && sources(view).all(|(link, peer)| if answers(peer) { is_fresh(link) } else { peer.is_repaired })
+    }
+}
+
+/// The links that bring edits.
+fn sources<'a>(view: &View<'a>) -> impl Iterator<Item = (PeerId, &'a Peer)> + use<'a> {
+    let is_source = |peer: &Peer| peer.is_open() && peer.member().is_some() && !peer.only_reads();
+    view.peers.iter().filter(move |(_, peer)| is_source(peer)).map(|(link, peer)| (*link, peer))
+}
+
+fn answers(peer: &Peer) -> bool {
+    let knows_asks = peer.open.as_ref().is_some_and(|open| open.features & crate::terms::Open::ASKS != 0);
+    peer.kind == LinkKind::Stream && knows_asks
+}
+
+fn is_alone(view: &View<'_>) -> bool {
+    !view.roster.active().any(|(id, _)| view.identity.is_another(id, view.roster))
+}
+
+impl Calls {
+    pub(crate) fn measure_lag(&mut self) {
+        self.lag.links.get_or_insert_default();
+    }
+
+    #[cfg(feature = "foca")]
+    pub(crate) fn set_searching(&mut self, is_searching: bool) {
+        self.lag.is_searching = is_searching;
+    }
+
+    /// Counts this replica as caught up, as nobody else was found.
+    #[cfg(feature = "foca")]
+    pub(crate) fn note_first(&mut self) {
+        self.lag.has_caught_up = true;
+    }
+
+    pub(crate) fn has_caught_up(&self) -> bool {
+        self.lag.has_caught_up
+    }
+
+    /// The delay of the slowest link. Without links, it is the time since the last one ended.
+    pub(crate) fn lag(&self, view: &View<'_>, now: Now) -> Option<Duration> {
+        let links = self.lag.links.as_ref().filter(|_| self.lag.has_caught_up)?;
+        let delay = |lag: &LinkLag| lag.probe.as_ref().map_or(lag.took, |probe| lag.took.max(now.steady - probe.asked));
+        let slowest = sources(view).map(|(link, _)| links.get(&link).map_or(Duration::ZERO, delay)).max();
+        slowest.or(if is_alone(view) {
+            Some(Duration::ZERO)
+        } else {
+            self.lag.unlinked_since.map(|since| now.steady - since)
+        })
+    }
+
+    /// Begins a call that is answered once all links have been probed anew.
+    pub(crate) fn begin_sync(&mut self, cx: &mut Context<'_>, by: Steady, now: Now) -> Call {
+        self.measure_lag();
+        self.lag.round += 1;
+        self.call(cx, DotSet::new(), Aim::Synced { round: self.lag.round }, by, now)
+    }
+
+    /// Notes that a peer has edits which were not here.
+    pub(crate) fn note_busy(&mut self, link: PeerId) {
+        if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
+            lag.is_busy = true;
+        }
+    }
+
+    pub(crate) fn note_heard(&mut self, link: PeerId, now: Now) {
+        if let Some(lag) = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)) {
+            lag.heard = now.steady;
+        }
+    }
+
+    /// Takes an answer, and returns whether it is that of a probe.
+    pub(crate) fn take_probe(&mut self, view: &View<'_>, link: PeerId, call: u64) -> bool {
+        let probe = self.lag.links.as_mut().and_then(|links| links.get_mut(&link)?.probe.as_mut());
+        let (Some(probe), Some(peer)) = (probe.filter(|probe| probe.call == call), view.peers.get(&link)) else {
+            return false;
+        };
+        probe.missing = Some(peer.acked.difference(view.received));
+        true
+    }
+
+    /// Notes that the replica has caught up, once each link has been repaired.
+    pub(crate) fn review_catch_up(&mut self, view: &View<'_>) {
+        let may = !self.lag.has_caught_up && !self.lag.is_searching && sources(view).next().is_some();
+        if may && sources(view).all(|(_, peer)| peer.is_repaired) {
+            self.lag.has_caught_up = true;
+            self.wake_synced();
+        }
+    }
+
+    fn wake_synced(&mut self) {
+        let waiting = self.waiting.iter().filter(|(_, waiting)| matches!(waiting.aim, Aim::Synced { .. }));
+        self.woken.extend(waiting.map(|(call, _)| *call));
+    }
+
+    /// Stops waiting for a link that has ended.
+    pub(crate) fn unlink_lag(&mut self, cx: &mut Context<'_>, now: Now) {
+        self.review_catch_up(cx.view);
+        if self.lag.links.is_some() && !cx.view.has_failed {
+            self.look_at_lag(cx, now);
+            self.look_at_woken(cx, now);
+        }
+    }
+
+    /// Completes probes, and sends those that are due.
+    pub(crate) fn look_at_lag(&mut self, cx: &mut Context<'_>, now: Now) {
+        let Some(mut links) = self.lag.links.take() else { return };
+        let (view, before, mut linked) = (cx.view, links.len(), 0);
+        links.retain(|link, _| view.peers.get(link).is_some_and(Peer::is_open));
+        let mut has_news = links.len() < before;
+        self.lag.due = None;
+        for (link, peer) in sources(view) {
+            linked += 1;
+            let lag = links.get_or_insert_with(link, LinkLag::default);
+            if !answers(peer) {
+                has_news = true;
+                continue;
+            }
+            let is_here = |probe: &mut Probe| probe.missing.as_ref().is_some_and(|dots| dots.is_subset(view.received));
+            if let Some(probe) = lag.probe.take_if(|probe| peer.is_repaired && is_here(probe)) {
+                (lag.took, lag.round) = (now.steady - probe.asked, Some(probe.round));
+                lag.is_busy |= lag.took > SLOW;
+                has_news = true;
+            }
+            let is_awaited = lag.round < Some(self.lag.round);
+            if lag.probe.is_none() && (is_awaited || lag.is_busy && lag.not_before <= now.steady) {
+                let call = self.next_call().0;
+                lag.probe = Some(Probe { call, asked: now.steady, round: self.lag.round, missing: None });
+                (lag.is_busy, lag.not_before) = (false, now.steady + PROBE_EVERY);
+                let (need, pass_to) = (DotSet::new(), Vec::new());
+                let ask = Ask { call, voters: None, within_ms: 0, need, tell: false, slot: false, pass_to };
+                cx.actions.push(Action::Ask(link, ask));
+            }
+            let patience = view.config.timing.repair_idle_max.saturating_mul(2);
+            let due = match &lag.probe {
+                Some(probe) => probe.missing.is_none().then(|| probe.asked.max(lag.heard) + patience),
+                None => lag.is_busy.then_some(lag.not_before),
+            };
+            if due.is_some_and(|due| due <= now.steady) {
+                cx.actions.push(Action::Close(link));
+            } else {
+                self.lag.due = self.lag.due.into_iter().chain(due).min();
+            }
+        }
+        if before > 0 && linked == 0 {
+            self.lag.unlinked_since = Some(now.steady);
+        }
+        self.lag.links = Some(links);
+        if has_news || linked == 0 {
+            self.wake_synced();
+        }
+    }
+}

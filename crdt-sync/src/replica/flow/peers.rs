@@ -1,0 +1,81 @@
+//! What a driver asks about the other replicas: who they are, who lacks edits, and how far this one is behind them.
+
+use core::time::Duration;
+
+use crdt_core::{DotSet, ReplicaId};
+
+use crate::model::Model;
+#[cfg(feature = "foca")]
+use crate::model::StateOps as _;
+use crate::replica::{Replica, Standing};
+use crate::terms::{Ack, Call, Now, Receipt, Steady};
+
+/// Another replica of the scope, as a node knows it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ReplicaStatus {
+    /// Its id.
+    pub id: ReplicaId,
+    /// Whether stable reads, [`Ack::Active`] and the [`window`](crate::Config::window) wait for it.
+    pub standing: Standing,
+    /// Whether this node has a link to it.
+    pub is_linked: bool,
+    /// The time since its last sign of life, or since this node was opened.
+    pub silent_for: Duration,
+    /// The number of edits made here that it is not known to have on disk.
+    pub lacks: u64,
+}
+
+impl<S: Model> Replica<S> {
+    pub(crate) fn replicas(&self, now: Now) -> Vec<ReplicaStatus> {
+        let (view, own) = (self.view(), self.written());
+        let linked = Vec::from_iter(view.linked_replicas());
+        let others = self.roster.known().filter(|(id, _)| self.identity.is_another(*id, &self.roster));
+        let status = |id, lacking: DotSet| {
+            Some(ReplicaStatus {
+                id,
+                standing: self.roster.standing(id)?,
+                is_linked: linked.contains(&id),
+                silent_for: now.steady - self.roster.heard_at(id)?,
+                lacks: lacking.len(),
+            })
+        };
+        others.filter_map(|(id, known)| status(id, known.lacking(&own))).collect()
+    }
+
+    /// The replicas that could have confirmed these edits, and have not.
+    pub(crate) fn unconfirmed(&self, receipt: &Receipt) -> Vec<ReplicaId> {
+        let view = self.view();
+        let mut asked = match (receipt.ack, &self.config.voters) {
+            (Ack::Majority | Ack::All, Some(voters)) => voters.ids().to_vec(),
+            _ => self.roster.active().map(|(id, _)| id).chain(view.linked_replicas()).collect(),
+        };
+        asked.retain(|id| !receipt.by.contains(id) && !self.roster.retired().contains_key(id));
+        asked.sort_unstable();
+        asked.dedup();
+        asked
+    }
+
+    /// Begins a call that is answered once all that the linked peers have sent or announced by now is here.
+    pub(crate) fn sync(&mut self, by: Steady, now: Now) -> Call {
+        let call = self.with_calls(|calls, cx| calls.begin_sync(cx, by, now));
+        self.look_at_calls(now);
+        call
+    }
+
+    /// Reports that the driver looks for peers, or has stopped. Meanwhile the replica does not count as caught up.
+    #[cfg(feature = "foca")]
+    pub(crate) fn set_searching(&mut self, is_searching: bool, now: Now) {
+        self.calls.measure_lag();
+        self.calls.set_searching(is_searching);
+        self.calls.review_catch_up(&view!(self));
+        self.look_at_calls(now);
+    }
+
+    /// Reports that the driver has found no peer, so there is nobody to catch up with.
+    #[cfg(feature = "foca")]
+    pub(crate) fn note_first(&mut self, now: Now) {
+        self.calls.note_first();
+        self.set_searching(false, now);
+    }
+}
