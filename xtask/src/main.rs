@@ -30,6 +30,7 @@ mod quick;
 mod release;
 mod run;
 mod scripts;
+mod service;
 mod setup;
 mod ship;
 mod soak;
@@ -53,6 +54,7 @@ usage: cargo xtask COMMAND
   demo --headless | --endless    replicas in processes of their own, with durable stores, over loopback TCP; headless: a
                                  script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
+  service                        five processes of a service that share a rate limiter, sessions and flags by gossip
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
   quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
                                  with a word, the Rust tests whose names contain it
@@ -107,6 +109,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
     };
     match command.as_str() {
         "demo" => demo::demo(rest),
+        "service" => service::service(rest),
         "history" => history::history(rest),
         "quick" => quick::quick(rest),
         "format" => scripts::format(rest),

@@ -1,0 +1,110 @@
+//! Five real processes are replaced one by one, while clients use them.
+#![cfg(unix)]
+
+use std::io::{Read as _, Write as _};
+use std::net::TcpStream;
+use std::process::Command;
+use std::sync::RwLock;
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use service::{Launcher, Process};
+
+/// Returns the status and the body.
+fn call(process: &Process, request: &str, token: &str, body: &str) -> (u16, String) {
+    let (mut stream, mut reply) = (TcpStream::connect(&process.http).unwrap(), String::new());
+    let head = format!("{request} HTTP/1.0\r\ntoken: {token}\r\ncontent-length: {}", body.len());
+    stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).unwrap();
+    stream.read_to_string(&mut reply).unwrap();
+    (reply[9..12].parse().unwrap(), reply.split_once("\r\n\r\n").unwrap().1.to_owned())
+}
+
+fn soon(what: &str, mut is_done: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !is_done() {
+        assert!(start.elapsed() < Duration::from_secs(60), "never happened: {what}");
+        thread::sleep(Duration::from_millis(10));
+    }
+}
+
+/// Repeats a request that a busy machine may let time out.
+fn answer(process: &Process, request: &str, token: &str, body: &str) -> String {
+    let mut reply = (0, String::new());
+    soon(request, || {
+        reply = call(process, request, token, body);
+        reply.0 != 503
+    });
+    assert_eq!(reply.0, 200, "{request}: {}", reply.1);
+    reply.1
+}
+
+fn total(process: &Process) -> u64 {
+    answer(process, "GET /total", "", "").parse().unwrap()
+}
+
+#[test]
+fn processes_are_replaced_one_by_one_under_load_and_nothing_is_lost() {
+    let folder = tempfile::tempdir().unwrap();
+    let launcher = Launcher::new(env!("CARGO_BIN_EXE_service").as_ref(), folder.path()).unwrap();
+    let mut all = Vec::new();
+    (0..5).for_each(|number| all.push(launcher.start(number, &all).unwrap()));
+    all.iter().for_each(|process| drop(answer(process, "GET /ready", "", "")));
+    // The processes that the load balancer sends requests to.
+    let (serving, counted) = (RwLock::new(all), AtomicU64::new(0));
+
+    thread::scope(|scope| {
+        let replacing = scope.spawn(|| {
+            for number in 0..5 {
+                let before = counted.load(SeqCst);
+                soon("more requests", || counted.load(SeqCst) >= before + 20);
+                replace(&launcher, &serving, number);
+            }
+        });
+        let mut turn = 0;
+        while !replacing.is_finished() {
+            let serving = serving.read().unwrap();
+            turn += 1;
+            let (status, body) = call(&serving[turn % serving.len()], "POST /hit/ada", "", "");
+            assert!(matches!(status, 200 | 429), "{status}: {body}");
+            counted.fetch_add(1, SeqCst);
+        }
+    });
+
+    let all = serving.into_inner().unwrap();
+    soon("all have counted each request once", || all.iter().all(|process| total(process) == counted.load(SeqCst)));
+    for number in 0..5 {
+        assert_eq!(answer(&all[0], &format!("GET /session/{number}"), "", ""), "ada");
+    }
+    assert_eq!(call(&all[0], "GET /session/other", "", "").0, 401);
+    let lag = |process| answer(process, "GET /metrics", "", "").contains("\ncrdt_sync_lag_dots 0\n");
+    soon("nobody waits for a process that has left", || all.iter().all(lag));
+}
+
+/// Stops the oldest process, which has this number, and starts its successor. A voter keeps its store.
+fn replace(launcher: &Launcher, serving: &RwLock<Vec<Process>>, number: usize) {
+    let mut old = serving.write().unwrap().remove(0);
+    let (flag, session) = (format!("before {number}"), format!("/session/{number}"));
+    answer(&old, "POST /flag/dark", "", &flag);
+    let token = answer(&old, &format!("POST {session}"), "", "ada");
+    assert!(Command::new("kill").arg(old.child.id().to_string()).status().unwrap().success());
+    assert!(old.child.wait().unwrap().success());
+
+    let new = launcher.start(number, &serving.read().unwrap()).unwrap();
+    assert_eq!(answer(&new, &format!("GET {session}"), &token, ""), "ada");
+    assert_eq!(answer(&new, "GET /flag/dark", "", ""), flag);
+    assert_eq!(answer(&new, "POST /watch/dark", "", "an older value"), flag);
+    answer(&new, "GET /ready", "", "");
+    serving.write().unwrap().push(new);
+}
+
+#[test]
+fn the_guide_quotes_the_program() {
+    let words = |text: &str| Vec::from_iter(text.split_whitespace()).join(" ");
+    let program = words(include_str!("../src/main.rs"));
+    let blocks = Vec::from_iter(include_str!("../../../docs/service.md").split("```rust\n").skip(1));
+    assert!(blocks.len() > 5);
+    for block in blocks.iter().map(|block| block.split_once("```").unwrap().0) {
+        assert!(program.contains(&words(block)), "the program has no\n{block}");
+    }
+}
