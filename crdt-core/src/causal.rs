@@ -1,6 +1,7 @@
 //! The replicated state. This module alone decides what a merge keeps.
 
 mod changes;
+mod constructors;
 mod rights;
 
 use alloc::vec::Vec;

@@ -37,6 +37,8 @@
 //! | you need | take |
 //! |---|---|
 //! | the usual names | the [`prelude`] |
+//! | vector clocks, counters, sets and registers as the literature has them | the module [`textbook`] |
+//! | a field of your own type that has [`Merge`] | `Merged` (feature `serde`) |
 //! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
@@ -89,6 +91,7 @@ mod error;
 #[doc(hidden)]
 pub mod estimate;
 mod hash;
+mod hints;
 mod indexed;
 mod keyed;
 #[cfg(feature = "laws")]
@@ -113,6 +116,7 @@ mod sort;
 #[cfg(test)]
 mod steps;
 mod store;
+pub mod textbook;
 mod twins;
 pub mod types;
 mod value;
@@ -192,6 +196,8 @@ pub use types::flag::{DwFlag, EwFlag};
 pub use types::list::{Items, List, WholeList};
 pub use types::map::{GMap, LwwMap, OrMap, SlotMap, WholeMap};
 pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
+#[cfg(feature = "serde")]
+pub use types::register::Merged;
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
 pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};

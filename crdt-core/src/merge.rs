@@ -6,7 +6,8 @@
 /// once, and the result is the same. So replicas that have seen the same edits agree (Shapiro et al., *Conflict-free
 /// Replicated Data Types*, 2011). Merging valid values cannot fail.
 ///
-/// The module `laws` (feature `laws`) tests these properties for any type.
+/// The module `laws` (feature `laws`) tests these properties for any type. To store and sync a type of your own, make it a
+/// field with `Merged` (feature `serde`).
 ///
 /// ```
 /// use crdt_core::{Max, Merge};
@@ -19,7 +20,8 @@
 #[diagnostic::on_unimplemented(
     message = "`{Rhs}` cannot be merged into `{Self}`",
     label = "cannot be merged",
-    note = "only values of one type merge: a state with states and deltas of that type, by value or by reference"
+    note = "only values of one type merge: a state with states and deltas of that type, by value or by reference",
+    note = "a type of your own, as in a `Merged`, needs `impl Merge` with `fn merge(&mut self, other: Self) -> bool`"
 )]
 pub trait Merge<Rhs = Self> {
     /// Merges `rhs` into `self`. Returns true if and only if `self` grew, that is, if `rhs` contained something new.

@@ -26,11 +26,13 @@
 //! | list, set | a list |
 //! | counter, flag, text | an integer, a boolean, a string |
 //! | `LwwRegister`; `MvRegister` | the value; a list of the values |
+//! | `Merged` | a list of the concurrent values. Assigning `[value]` merges that value |
 //! | tree | `root`, `bin` and `strays`, each an outline of `{ id, depth, data }` |
 //! | rich text | its [blocks](crate::RichText::to_value). What is empty may be left out, and a string stands for plain text |
 //!
 //! ```text
 //! shape.rs       the types that a caller expects
+//! resolve.rs     whether a shape has a path
 //! snapshot.rs    plain data, with the ids of its items
 //! view.rs        what a shape shows of a store
 //! survey.rs      whether a store holds other types than its shape
@@ -60,6 +62,7 @@ mod json;
 mod matching;
 mod patch;
 mod plan;
+mod resolve;
 mod shape;
 mod snapshot;
 #[cfg(feature = "serde")]

@@ -33,7 +33,8 @@ use crate::{BoundedCounter, Dot, DotRun, Edit, EditError, Undoing};
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a store, so it cannot be edited and merged inside `Causal`",
     label = "not a store",
-    note = "a plain value lives in a register, such as `MvRegister<{Self}>` or `LwwRegister<{Self}>`; see the table in `crdt_core::types`"
+    note = "a type with its own `Merge` and serde's traits lives in `Merged<{Self}>` (feature `serde` of crdt-core), which keeps that merge",
+    note = "a plain value lives in a register, such as `MvRegister<{Self}>`; see the table in `crdt_core::types`"
 )]
 pub trait DotStore: Default + Clone + 'static {
     /// The effect of one write, with the path to it. Deltas carry entries.

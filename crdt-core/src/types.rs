@@ -8,6 +8,7 @@
 //! | [`Counter`](crate::Counter) | a number | changes add up; a removal takes back only those it has seen | yes |
 //! | [`LwwRegister`](crate::LwwRegister) | a value | one write wins | yes |
 //! | [`MvRegister`](crate::MvRegister) | a value | all written values stay, side by side | yes |
+//! | `Merged` (feature `serde`) | a type of your own that has [`Merge`](crate::Merge) | the merge of the written values | yes |
 //! | [`EwFlag`](crate::EwFlag) | a boolean | enable wins | yes |
 //! | [`DwFlag`](crate::DwFlag) | a boolean | disable wins | no |
 //! | [`GSet`](crate::GSet) | elements that are never removed | all elements stay | no |

@@ -24,6 +24,7 @@ use crate::{Merge, ReplicaId};
 /// assert_eq!(left.compare(&left), Causality::Equal);             // equal is not "before"
 /// ```
 #[derive(Clone, Default)]
+#[doc(alias = "VClock", alias = "VectorClock")]
 pub struct VersionVector {
     // By replica. Never holds a 0, so equal versions have equal entries.
     entries: Ordered<Entry>,
@@ -64,6 +65,25 @@ impl VersionVector {
             Some((found, _)) if *found == replica => self.recent,
             _ => self.entries.find(|(other, _)| *other < replica),
         }
+    }
+
+    /// Counts one more event of a replica. Returns its new count.
+    ///
+    /// ```
+    /// use crdt_core::{ReplicaId, VersionVector};
+    ///
+    /// let (me, mut clock) = (ReplicaId::from_u128(1), VersionVector::new());
+    /// let before = clock.clone();
+    /// assert_eq!([clock.increment(me), clock.increment(me)], [1, 2]);
+    /// assert!(before < clock);
+    /// ```
+    ///
+    /// # Panics
+    /// If the count is [`COUNTER_MAX`] already.
+    pub fn increment(&mut self, replica: ReplicaId) -> u64 {
+        let count = self.get(replica) + 1;
+        self.raise(replica, count);
+        count
     }
 
     /// Raises a replica's entry to `count`. Returns true if it was lower; otherwise nothing changes.

@@ -37,6 +37,7 @@ pub(crate) use self::state::{StateOf, StateOps};
 /// The types of a replica's data. Every [`DotStore`] is a model.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a store, so it cannot be replicated",
+    note = "a type with its own `Merge` and serde's traits lives in `Merged<{Self}>` (feature `serde` of crdt-core), which keeps that merge",
     note = "a plain value lives in a register, such as `MvRegister<{Self}>`; see the table in `crdt_core::types`"
 )]
 pub trait Model: Clone + 'static {

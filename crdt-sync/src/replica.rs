@@ -94,6 +94,9 @@ pub struct Replica<S: Model> {
     quota: Quota,
     conflicts: Option<Box<crdt_core::ConflictWatch>>,
     outline: crdt_core::Outline,
+    /// The paths that were written to, if somebody follows one.
+    #[cfg(feature = "drive")]
+    touched: Option<Vec<crdt_core::Path>>,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

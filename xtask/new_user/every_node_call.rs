@@ -31,6 +31,9 @@ fn edits_and_reads(node: &Node<Office>) -> Result<(), Box<dyn Error>> {
     node.migrate("second", |_, _| Ok::<_, EditError>(()))?;
     node.read_twice(Level::quorum(), WITHIN, |_| ()).1.wait()?;
     node.until(WITHIN, |_| Some(())).wait()?;
+    let mut visits = node.follow(["visits"], |office| office.visits().value())?;
+    visits.wait(WITHIN)?;
+    visits.until(WITHIN, |visits| *visits > 0).wait()?;
     node.rights(|office| Some(&office.stock), 1, WITHIN).wait()?;
     node.lease(|office| office.jobs(), "post", WITHIN, WITHIN).wait()?;
     let ((), cursor) = node.feed_start(|_| ()).wait()?;

@@ -299,6 +299,24 @@ impl<S: DotStore> Causal<S> {
         places
     }
 
+    /// Returns the paths of the entries that merging this delta would add or remove, in any order and with repeats. An item
+    /// or node that comes, goes or moves counts for its whole list or tree.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn paths_of(&self, delta: &Delta<S>) -> Vec<Path> {
+        let mut paths = Vec::new();
+        self.for_each_touched(delta, |_, entry, mut path| {
+            if matches!(path.last(), Some(Step::Item { .. })) && matches!(key_of::<S>(entry).1, Kind::List | Kind::Tree)
+            {
+                path.pop();
+            }
+            if paths.last() != Some(&path) {
+                paths.push(path);
+            }
+        });
+        paths
+    }
+
     /// Visits what merging would put in or take out: dots that share a place, the entry of one of them, and the way there.
     fn for_each_touched(&self, delta: &Delta<S>, mut touch: impl FnMut(Turn, &S::Entry, Path)) {
         // What is observed in an empty store is nothing, at the price of the way there.

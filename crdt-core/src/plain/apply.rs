@@ -100,6 +100,22 @@ leaves! {
 
 impl Plain for BoundedCounter {}
 
+#[cfg(feature = "serde")]
+impl<T: crate::Merge + serde::Serialize + serde::de::DeserializeOwned + 'static> Plain for crate::Merged<T> {
+    fn shape() -> Shape {
+        Shape { values: Elements::merged::<T>(), ..Shape::new(Type::Of(Self::KIND)) }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        match at.op {
+            Op::Write(Some(value)) => _ = edit.merge(crate::types::register::merged::decode(value).ok_or(UNFIT)?),
+            Op::Write(None) => _ = edit.clear(),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
+
 impl Plain for RichText {
     #[cfg(not(crdt_small))]
     fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {

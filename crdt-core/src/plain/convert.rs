@@ -40,6 +40,12 @@ impl Elements {
         if is_any { Self::ANY } else { Self(Some(|value| Some(element::<T>(value)?.to_value()))) }
     }
 
+    /// Takes the values that a [`Merged`](crate::Merged) can read, as they are spelled.
+    #[cfg(feature = "serde")]
+    pub(super) fn merged<T: serde::de::DeserializeOwned>() -> Self {
+        Self(Some(|value| crate::types::register::merged::decode::<T>(value).map(|_| value.clone())))
+    }
+
     /// A page has no Rust types.
     pub(super) fn is_any(self) -> bool {
         cfg!(crdt_small) || self.0.is_none()

@@ -69,7 +69,8 @@ pub(crate) mod spell;
     message = "`{Self}` is not a type that sets, registers and keys may hold",
     label = "not an `Element`",
     note = "for a type of your own, derive serde's `Serialize` and `Deserialize`, and write `impl crdt_core::Custom for {Self} {{}}`",
-    note = "for a float, use `crdt_core::Float`, which has an order"
+    note = "for a float, use `crdt_core::Float`, which has an order",
+    note = "for a type with its own `Merge`, use `crdt_core::Merged<{Self}>` instead of a register"
 )]
 pub trait Custom: Serialize + DeserializeOwned + Clone + Ord + Hash + Debug + 'static {
     /// Writes each [`Float`](crate::Float) in it as a text. Set this while Rust programs of the release `aa4dc88` share the data:

@@ -225,7 +225,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "write": f.write(time(n), n),
             Edit "clear": f.clear(),
         }
-        MvRegister, register, ["register/mv_register", "register/resolver"] {
+        MvRegister, register, ["register/mv_register", "register/resolver", "register/merged"] {
             fill: f.write(n),
             churn: f.write(n),
             Read "values": f.values(),
@@ -234,6 +234,7 @@ pub(super) fn types() -> Vec<Type> {
             Read "siblings": f.siblings(),
             Read "resolved": f.resolved(&first),
             Edit "write": f.write(n),
+            Typed "get/merge/update": typed::merged,
             Edit "settle": f.settle(&first),
             Edit "write_over": f.write_over(&f.view().unwrap().siblings().dots, n),
             Edit "clear": f.clear(),

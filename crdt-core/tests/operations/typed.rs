@@ -3,8 +3,8 @@
 
 use crdt_core::plain::{Op, Sweep, Writing};
 use crdt_core::{
-    Causal, Counter, DocumentMap, DotStore, GMap, Json, List, OrMap, Parent, Step, Timestamp, Tree, Value, WholeJson,
-    WholeList, WholeMap, Writer,
+    Causal, Counter, DocumentMap, DotStore, GMap, Json, List, Max, Merged, OrMap, Parent, Step, Timestamp, Tree, Value,
+    WholeJson, WholeList, WholeMap, Writer,
 };
 
 use super::field::id;
@@ -16,6 +16,15 @@ pub(super) fn or_map(size: u64) -> Call {
     Box::new(move |n| {
         assert!(map.get(&n).is_some() && map.contains_key(&n) && map.len() as u64 == size && !map.is_empty());
         let _ = map.edit(&mut writer, |map| (map.remove(&n), map.entry(n).add(1)));
+    })
+}
+
+pub(super) fn merged(size: u64) -> Call {
+    let (mut highest, mut writer) = (Causal::<Merged<Max<u64>>>::new(), Writer::new(id(0)));
+    (0..size).for_each(|n| _ = highest.edit(&mut writer, |highest| highest.merge(Max(n))));
+    Box::new(move |_| {
+        let Max(last) = highest.get().unwrap();
+        let _ = highest.edit(&mut writer, |highest| (highest.merge(Max(last + 1)), highest.update(|max| max.0 += 1)));
     })
 }
 

@@ -8,6 +8,7 @@ pub(crate) mod calls;
 mod clock;
 pub(crate) mod disk;
 mod events;
+pub(crate) mod followers;
 #[cfg(feature = "websocket")]
 pub(crate) mod home;
 mod inputs;
@@ -44,6 +45,7 @@ use self::clock::Clock;
 pub(crate) use self::clock::now_since;
 use self::disk::{Disk, Store, Task};
 pub(crate) use self::events::Events;
+use self::followers::Followers;
 use self::link::Outgoing;
 use self::mailbox::Mailbox;
 use self::observer::Observer;
@@ -89,6 +91,7 @@ struct Machine {
     ends: BTreeMap<PeerId, ReplicaId>,
     next_peer: u64,
     subscribers: Vec<Weak<Watch<Events>>>,
+    followers: Followers,
     calls: Calls,
     /// When the machine wants to be called next.
     clock: Clock,
@@ -125,6 +128,7 @@ impl Driver {
                 ends: BTreeMap::new(),
                 next_peer: 0,
                 subscribers: Vec::new(),
+                followers: Followers::default(),
                 calls: Calls::default(),
                 clock: Clock::default(),
                 observers: Vec::new(),
@@ -190,6 +194,7 @@ impl Driver {
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
+        machine.followers.wake_touched(&mut machine.replica);
         let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
         let due = machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).min();
         #[cfg(feature = "tracing")]

@@ -8,6 +8,7 @@ pub(crate) mod commit;
 pub(crate) mod error;
 #[cfg(feature = "feed")]
 mod feed;
+pub(crate) mod follow;
 pub(crate) mod lease;
 #[cfg(feature = "metrics")]
 mod meter;
@@ -271,6 +272,8 @@ impl<S: Data> Node<S> {
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
     /// caused it.
     /// It also receives each earlier [`Event::Reissued`] and [`Event::Contested`].
+    ///
+    /// To hear of one key or path, own edits included, use [`follow`](Self::follow).
     #[must_use]
     pub fn subscribe(&self) -> Subscription {
         self.core.subscription()

@@ -38,6 +38,8 @@ pub trait StateOps<M: Model>: Any {
     fn moves_of(&self, delta: &M::Delta) -> Moves;
     fn equivocations(&self, delta: &M::Delta) -> Vec<Dot>;
     fn places_of(&self, delta: &M::Delta) -> Vec<Path>;
+    #[cfg(feature = "drive")]
+    fn paths_of(&self, delta: &M::Delta) -> Vec<Path>;
     /// Merges a delta, and may take over its entries without a copy.
     fn merge_owned(&mut self, delta: M::Delta) -> bool;
     /// Merges a delta.
@@ -131,6 +133,11 @@ impl<S: DotStore, M: Holds<S>> StateOps<M> for Causal<S> {
 
     fn places_of(&self, delta: &M::Delta) -> Vec<Path> {
         self.places_of(M::as_delta(delta))
+    }
+
+    #[cfg(feature = "drive")]
+    fn paths_of(&self, delta: &M::Delta) -> Vec<Path> {
+        self.paths_of(M::as_delta(delta))
     }
 
     fn merge_owned(&mut self, delta: M::Delta) -> bool {

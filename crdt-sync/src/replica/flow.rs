@@ -57,6 +57,8 @@ mod screen;
 mod sequenced;
 mod spread;
 mod timers;
+#[cfg(feature = "drive")]
+mod touched;
 mod typed;
 
 use super::Replica;

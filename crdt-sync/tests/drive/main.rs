@@ -35,6 +35,7 @@ mod endpoint;
 mod engine;
 #[cfg(all(feature = "feed", feature = "redb"))]
 mod feed;
+mod follow;
 mod hidden;
 mod kill;
 mod leases;

@@ -1,4 +1,5 @@
-// says: no method named `insert` found
+// says: `OrSet<u64>` is changed only inside an edit
+// says: write `let (delta, _) = state.edit(&mut writer, |data| ...)`
 use crdt_core::{Causal, OrSet};
 
 fn main() {

@@ -53,6 +53,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Merge, Removable, ReplicaId, T
 ///
 /// **Choose** [`MvRegister`](crate::MvRegister) if no write may be lost.
 #[derive(Clone)]
+#[doc(alias = "LWWReg")]
 pub struct LwwRegister<T: Element> {
     // Alone there is at most one, under its replica's dot 1, which then names the replica only.
     siblings: Siblings<(Timestamp, T)>,

@@ -48,6 +48,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, Element, Removable, Undoing};
 /// **Choose** [`LwwRegister`](crate::LwwRegister) if nobody will look at a conflict. If a rule can settle conflicts,
 /// use this register with a [`Resolver`](crate::Resolver).
 #[derive(Clone)]
+#[doc(alias = "MVReg")]
 pub struct MvRegister<T: Element> {
     siblings: Entries<T>,
 }

@@ -53,6 +53,7 @@ use crate::{Dot, DotRun, DotStore, Edit, Element, Removable, Undoing};
 /// **Choose** [`RwSet`](crate::RwSet) if a removal must win, as with revoked rights, and [`GSet`](crate::GSet) if
 /// nothing is ever removed.
 #[derive(Clone)]
+#[doc(alias = "Orswot")]
 pub struct OrSet<T: Element> {
     pub(crate) elements: Keyed<T, Dots>,
 }

@@ -84,6 +84,7 @@ impl Machine {
 
     pub(super) fn tell_stopped(&mut self) {
         self.observers.iter_mut().for_each(|observer| observer.stopped());
+        self.followers.wake_all();
     }
 
     fn tell_links(&mut self, bytes: &[u8], except: Option<PeerId>) {

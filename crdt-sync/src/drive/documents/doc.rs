@@ -16,6 +16,7 @@ use crate::drive::core::later::Later;
 use crate::drive::core::{Data, Driver};
 use crate::drive::node::Node;
 use crate::drive::node::error::Error;
+use crate::drive::node::follow::Follower;
 use crate::drive::node::presence::Presence;
 use crate::model::{DeltaOps as _, Erased, ErasedDelta, Holds as _, data_type, with_editor};
 use crate::terms::{ErrorKind, NodeError, Ticket};
@@ -178,6 +179,18 @@ impl<S: Schema> Doc<S> {
             replica.report_changes(true);
             (f(replica.data::<S>()), self.0.running.tracker.update(|tracker| tracker.subscribers.add(tracker.status)))
         })
+    }
+
+    /// Follows one key or path, with own edits and undo; see [`Node::follow`].
+    ///
+    /// # Errors
+    /// [`InvalidData`](ErrorKind::InvalidData) if the type has no such place.
+    pub fn follow<'a, R>(
+        &self,
+        path: impl IntoIterator<Item: Into<crdt_core::Value>>,
+        read: impl FnMut(&S) -> R + Send + 'a,
+    ) -> Result<Follower<'a, R>, Error> {
+        self.node().follow(path, read)
     }
 
     /// Returns the edits that concurrent ones have hidden, and tells subscribers of later ones. Call it before you edit.

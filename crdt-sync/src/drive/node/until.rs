@@ -17,7 +17,8 @@ impl<S: Data> Node<S> {
     /// Waits until the closure returns `Some` for the data. Resolves to that value, or to `None` on timeout. A crash of
     /// this node can't take back what it returns.
     ///
-    /// The closure runs at once, and again after each change, made here or elsewhere. So keep it short.
+    /// The closure runs at once, and again after each change, made here or elsewhere. So keep it short. To wait for one
+    /// key or path, use [`follow`](Self::follow).
     ///
     /// ```
     /// use std::time::Duration;

@@ -17,6 +17,11 @@ impl<S: Model> Replica<S> {
         if self.journal.feed().is_some() {
             return Ok(self.try_out_and_merge(editor, now)?.map(|(_, ticket)| ticket));
         }
+        // The paths of removed entries are known only before they go.
+        #[cfg(feature = "drive")]
+        if self.touched.is_some() {
+            return Ok(self.try_out(editor, Self::merge_unreported, now)?.map(|(_, ticket)| ticket));
+        }
         self.check_editable()?;
         self.check_window()?;
         let effect = Effect::Apply { bytes_max: self.entry_bytes_max() };
@@ -26,11 +31,23 @@ impl<S: Model> Replica<S> {
 
     /// The body of [`try_edit_changes`](Self::try_edit_changes).
     pub(crate) fn try_out_and_merge(&mut self, editor: &mut Editor<'_, S>, now: Now) -> Edited<(Vec<Change>, Ticket)> {
+        self.try_out(editor, Self::merge_changes, now)
+    }
+
+    /// Runs an edit, rolls it back, and has `merge` apply its delta.
+    fn try_out(
+        &mut self,
+        editor: &mut Editor<'_, S>,
+        merge: fn(&mut Self, &S::Delta) -> Vec<Change>,
+        now: Now,
+    ) -> Edited<(Vec<Change>, Ticket)> {
         self.check_editable()?;
         self.check_window()?;
         let effect = Effect::RollBack { bytes_max: self.entry_bytes_max() };
         let Some(delta) = editor(&mut self.state, self.identity.writer_mut(), effect)? else { return Ok(None) };
-        let changes = self.merge_changes(&delta);
+        #[cfg(feature = "drive")]
+        self.note_touched(&delta);
+        let changes = merge(self, &delta);
         if let Some(own) = own_of::<S>(&delta) {
             *self.identity.writer_mut() = Writer::resume(own.replica, own.last);
         }
@@ -234,6 +251,8 @@ impl<S: Model> Replica<S> {
             _ => return false,
         };
         self.rights.note_granted(&ask.entry, granted.unwrap_or(0));
+        #[cfg(feature = "drive")]
+        self.note_written(&delta);
         let received = delta.own().clone();
         self.take_in(delta, now);
         self.commit(now);

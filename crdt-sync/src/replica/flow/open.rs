@@ -130,6 +130,8 @@ impl<S: Model> Replica<S> {
             outline: crdt_core::Outline::Nothing,
             quota: Quota::default(),
             conflicts: None,
+            #[cfg(feature = "drive")]
+            touched: None,
             events: VecDeque::new(),
             stats: Stats::default(),
             config,

@@ -286,6 +286,8 @@ impl<S: Model> Replica<S> {
     }
 
     fn merge_into_state(&mut self, delta: Cow<'_, S::Delta>) -> (Moves, Vec<Change>) {
+        #[cfg(feature = "drive")]
+        self.note_touched(&delta);
         let moves = self.state.moves_of(&delta);
         self.quota.note_merge::<S>(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);

@@ -1,0 +1,81 @@
+//! The followers of a node, indexed by their paths.
+
+use std::collections::BTreeMap;
+use std::ops::Bound::{Excluded, Unbounded};
+use std::sync::{Arc, Weak};
+
+use crdt_core::{Step, Value};
+
+use super::Driver;
+use super::any::AnyReplica;
+use super::watch::Watch;
+use crate::terms::NodeError;
+
+/// Counts the writes at the path of one follower, and the end of its node.
+pub(crate) struct Signal {
+    pub(crate) writes: Watch<u64>,
+    _alive: Arc<()>,
+}
+
+#[derive(Default)]
+pub(super) struct Followers {
+    by_path: BTreeMap<Vec<Value>, Vec<Weak<Signal>>>,
+    /// The number of signals in the index, dropped ones included.
+    indexed: usize,
+    /// Each signal holds a clone. It cannot remove itself, as its thread may hold the node's lock when it is dropped.
+    alive: Arc<()>,
+}
+
+impl Followers {
+    /// Wakes the followers at, above and below each path that the replica has written to.
+    pub(super) fn wake_touched(&mut self, replica: &mut AnyReplica) {
+        if self.indexed == 0 {
+            return;
+        }
+        self.remove_dropped();
+        let mut touched = replica.take_touched(self.indexed > 0);
+        touched.dedup();
+        for path in touched {
+            let path = Vec::from_iter(path.into_iter().map(Step::into_value));
+            let at_or_above = (0..=path.len()).filter_map(|len| self.by_path.get(&path[..len]));
+            let later = self.by_path.range::<[Value], _>((Excluded(&path[..]), Unbounded));
+            let below = later.take_while(|(followed, _)| followed.starts_with(&path)).map(|(_, signals)| signals);
+            at_or_above.chain(below).flatten().for_each(wake);
+        }
+    }
+
+    pub(super) fn wake_all(&self) {
+        self.by_path.values().flatten().for_each(wake);
+    }
+
+    /// Passes over the index only when most of it is dropped, so a follower costs amortised constant time here.
+    fn remove_dropped(&mut self) {
+        if self.indexed > 2 * (Arc::strong_count(&self.alive) - 1) {
+            self.by_path.retain(|_, signals| {
+                signals.retain(|signal| signal.strong_count() > 0);
+                !signals.is_empty()
+            });
+            self.indexed = self.by_path.values().map(Vec::len).sum();
+        }
+    }
+}
+
+fn wake(signal: &Weak<Signal>) {
+    if let Some(signal) = signal.upgrade() {
+        signal.writes.update(|count| *count += 1);
+    }
+}
+
+impl Driver {
+    /// Adds a follower, which lasts as long as its signal.
+    pub(crate) fn add_follower(&self, path: Vec<Value>) -> Result<Arc<Signal>, NodeError> {
+        self.input(|machine, _| {
+            self.check_open()?;
+            let followers = &mut machine.followers;
+            let signal = Arc::new(Signal { writes: Watch::default(), _alive: Arc::clone(&followers.alive) });
+            followers.by_path.entry(path).or_default().push(Arc::downgrade(&signal));
+            followers.indexed += 1;
+            Ok(signal)
+        })
+    }
+}

@@ -1,0 +1,33 @@
+//! Collects the paths that edits and merges write to, while somebody follows one.
+
+use crdt_core::{Change, Path};
+
+use crate::model::{Model, StateOps as _};
+use crate::replica::Replica;
+
+impl<S: Model> Replica<S> {
+    /// Returns the paths since the last call, and sets whether further ones are collected.
+    pub(crate) fn take_touched(&mut self, is_wanted: bool) -> Vec<Path> {
+        std::mem::replace(&mut self.touched, is_wanted.then(Vec::new)).unwrap_or_default()
+    }
+
+    /// Notes the paths of a delta that the state does not have yet.
+    pub(super) fn note_touched(&mut self, delta: &S::Delta) {
+        if let Some(touched) = &mut self.touched {
+            touched.append(&mut self.state.paths_of(delta));
+        }
+    }
+
+    /// Notes the paths of the entries of a delta that the state has already.
+    pub(super) fn note_written(&mut self, delta: &S::Delta) {
+        if let Some(touched) = &mut self.touched {
+            touched.append(&mut self.state.data_type().state_with_seed(0).paths_of(delta));
+        }
+    }
+
+    /// Merges an own edit that was rolled back, and reports no changes.
+    pub(super) fn merge_unreported(&mut self, delta: &S::Delta) -> Vec<Change> {
+        self.state.merge_borrowed(delta);
+        Vec::new()
+    }
+}

@@ -1,0 +1,32 @@
+// says: `VersionVector` counts for a replica, with `increment`
+// says: `PnCounter` counts for a replica, with `increment`
+// says: write `clock.increment(id)`, `counter.increment(id, 1)?`
+// says: versions are compared with `compare`
+// says: `GCounter` has no operations to apply
+// says: other replicas call `merge` with the delta
+// says: `GCounter` is read without a context
+// says: `MvRegister<u8>` is read without a context
+// says: a counter has `value()`
+// says: `OrSet<u8>` is edited and merged as part of a `Causal`
+// says: make the state with `new()` instead of `default()`, and write its type as `Causal<OrSet<u8>>`
+// says: `OrSet<u8>` is changed only inside an edit
+// says: `MvRegister<u8>` is changed only inside an edit
+// says: `OrMap<u8, Counter>` is changed only inside an edit
+// says: a write to `LwwRegister<u8>` needs a time and a writer
+// says: write `register.write_alone(clock.tick(now_ms), id, value)`
+use crdt_core::textbook::*;
+
+fn main() {
+    let id = ReplicaId::from_u128(1);
+    VersionVector::new().inc(id);
+    VersionVector::new().concurrent(&VersionVector::new());
+    PnCounter::new().dec(id);
+    GCounter::new().apply(GCounter::new());
+    GCounter::new().read();
+    OrSet::<u8>::default().merge(OrSet::<u8>::default());
+    OrSet::<u8>::new().add(1);
+    MvRegister::<u8>::new().write(1);
+    MvRegister::<u8>::new().read();
+    OrMap::<u8, Counter>::new().update(1, |count| count);
+    LwwRegister::<u8>::new().set(1);
+}

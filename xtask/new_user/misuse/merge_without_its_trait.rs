@@ -1,0 +1,6 @@
+// says: import `Merge`
+use crdt_core::OrSet;
+
+fn main() {
+    OrSet::<u8>::new().merge(OrSet::<u8>::new());
+}
