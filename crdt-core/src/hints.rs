@@ -2,6 +2,10 @@
 //!
 //! Each such method is declared under a bound that no type meets, and the bound's trait carries the advice. The bound stands
 //! on the `impl` and not on the method: then method lookup skips it, and a user's own trait with that name keeps working.
+//!
+//! The compiler prints the advice only if the bound is on the very type of the receiver. So [`Causal`] repeats the methods of
+//! its stores. For a reference it prints just the trait's name, which therefore is advice, too.
+//!
 //! `xtask/new_user/misuse` has a program for each message.
 
 use crate::{
@@ -32,7 +36,8 @@ hints! {
         note = "with a `Causal` state and `let mut writer = Writer::new(id)`, write `let (delta, _) = state.edit(&mut writer, |data| ...)`; on a node, `node.edit(|data| ...)`",
         note = "there, a set has `insert(x)` and `remove(&x)`, a register `write(x)`, a counter `add(1)`, a flag `enable()`, and a map of CRDTs `entry(key)`"
     )]
-    InsideAnEdit {
+    CallThisInsideEdit {
+        [S: DotStore] Causal<S>: insert add remove rm clear write set entry update increment inc decrement dec enable disable push;
         [T: Element] OrSet<T>: insert add remove rm clear;
         [T: Element] RwSet<T>: insert add remove;
         [T: Element] MvRegister<T>: write set clear;
@@ -46,11 +51,10 @@ hints! {
 
     #[diagnostic::on_unimplemented(
         message = "`{Self}` is edited and merged as part of a `Causal`, which knows what it has seen",
-        label = "needs a `Causal`, and the trait `Merge` in scope",
-        note = "make the state with `new()` instead of `default()`, and write its type as `Causal<{Self}>`",
-        note = "if it is a `Causal` already, import `Merge`: `use crdt_core::textbook::*;`"
+        label = "needs a `Causal`",
+        note = "make the state with `new()` instead of `default()`, and write its type as `Causal<{Self}>`"
     )]
-    InsideACausal {
+    WrapItInCausal {
         [T: Element] OrSet<T>: merge edit;
         [T: Element] RwSet<T>: merge edit;
         [T: Element] MvRegister<T>: merge edit;
@@ -68,7 +72,7 @@ hints! {
         label = "write `merge`",
         note = "an edit takes effect at once; other replicas call `merge` with the delta that it returns, or with the whole state"
     )]
-    AppliesOperations {
+    UseMerge {
         [S: DotStore] Causal<S>: apply;
         [] VersionVector: apply;
         [] GCounter: apply;
@@ -82,7 +86,9 @@ hints! {
         label = "no such method",
         note = "a counter has `value()`, a set `contains(&x)` and `iter()`, an `LwwRegister` `get()`, and an `MvRegister` `values()`"
     )]
-    ReadWithContext {
+    UseValueValuesGetOrIter {
+        [S: DotStore] Causal<S>: read read_ctx;
+        [T: Element] Causal<MvRegister<T>>: get value;
         [] GCounter: read;
         [] PnCounter: read;
         [] Counter: read;
@@ -97,7 +103,7 @@ hints! {
         label = "no such method",
         note = "write `clock.increment(id)`, `counter.increment(id, 1)?` or `counter.decrement(id, 1)?`, where `id` is a `ReplicaId`"
     )]
-    CountsByOtherNames {
+    UseIncrementOrDecrement {
         [] VersionVector: inc tick;
         [] GCounter: inc inc_many add;
         [] PnCounter: inc inc_many dec dec_many add;
@@ -108,7 +114,7 @@ hints! {
         label = "no such method outside an edit",
         note = "write `register.write_alone(clock.tick(now_ms), id, value)` with a `HybridClock`; inside an edit, `register.write(stamp, value)`"
     )]
-    WrittenWithoutTime {
+    UseWriteAlone {
         [T: Element] LwwRegister<T>: write set update;
     }
 
@@ -117,7 +123,7 @@ hints! {
         label = "no such method",
         note = "`a.compare(&b)` is `Causality::Before`, `After`, `Equal` or `Concurrent`; `a < b` works, too"
     )]
-    ComparedByOtherNames {
+    UseCompare {
         [] VersionVector: concurrent is_concurrent happened_before happens_before dominates;
     }
 }

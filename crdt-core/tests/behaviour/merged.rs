@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use crdt_core::laws::op::Put;
-use crdt_core::laws::{Enrolled, Refused, Store, spec};
+use crdt_core::laws::{Enrolled, Plan, Refused, Store, search, spec};
 use crdt_core::textbook::*;
 use crdt_core::{Document, History, Value, plain};
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,13 @@ impl Enrolled for Bag {
     }
 }
 
-crdt_core::law_suite! { laws: Store<Bag>; }
+/// The register under it has the whole suite.
+#[test]
+fn it_keeps_the_laws() {
+    if let Err(counterexample) = search::<Store<Bag>>(&Plan { histories: 200, fresh: 0, steps: 30, seed: 1 }) {
+        panic!("{counterexample}");
+    }
+}
 
 #[test]
 fn a_replica_reads_the_merge_of_all_writes_that_reached_it_through_a_document() {

@@ -1,4 +1,4 @@
-// says: `OrSet<u64>` is changed only inside an edit
+// says: OrSet<u64>>` is changed only inside an edit
 // says: write `let (delta, _) = state.edit(&mut writer, |data| ...)`
 use crdt_core::{Causal, OrSet};
 

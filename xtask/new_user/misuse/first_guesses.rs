@@ -1,20 +1,25 @@
-// says: `VersionVector` counts for a replica, with `increment`
-// says: `PnCounter` counts for a replica, with `increment`
+// says: VersionVector` counts for a replica, with `increment`
+// says: PnCounter` counts for a replica, with `increment`
 // says: write `clock.increment(id)`, `counter.increment(id, 1)?`
 // says: versions are compared with `compare`
-// says: `GCounter` has no operations to apply
+// says: GCounter` has no operations to apply
 // says: other replicas call `merge` with the delta
-// says: `GCounter` is read without a context
-// says: `MvRegister<u8>` is read without a context
+// says: GCounter` is read without a context
+// says: MvRegister<u8>>` is read without a context
 // says: a counter has `value()`
-// says: `OrSet<u8>` is edited and merged as part of a `Causal`
-// says: make the state with `new()` instead of `default()`, and write its type as `Causal<OrSet<u8>>`
-// says: `OrSet<u8>` is changed only inside an edit
-// says: `MvRegister<u8>` is changed only inside an edit
-// says: `OrMap<u8, Counter>` is changed only inside an edit
-// says: a write to `LwwRegister<u8>` needs a time and a writer
+// says: OrSet<u8>` is edited and merged as part of a `Causal`
+// says: make the state with `new()` instead of `default()`, and write its type as `Causal<
+// says: OrSet<u8>>` is changed only inside an edit
+// says: MvRegister<u8>>` is changed only inside an edit
+// says: Counter>>` is changed only inside an edit
+// says: LwwRegister<u8>` needs a time and a writer
 // says: write `register.write_alone(clock.tick(now_ms), id, value)`
+// says: hints::CallThisInsideEdit
 use crdt_core::textbook::*;
+
+fn through_a_reference(set: &mut Causal<OrSet<u8>>) {
+    set.insert(1);
+}
 
 fn main() {
     let id = ReplicaId::from_u128(1);

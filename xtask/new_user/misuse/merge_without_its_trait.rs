@@ -1,4 +1,4 @@
-// says: import `Merge`
+// says: use crdt_core::Merge;
 use crdt_core::OrSet;
 
 fn main() {
