@@ -2,6 +2,7 @@
 
 pub(crate) mod checkpoint;
 pub(crate) mod draft;
+mod expired;
 pub(crate) mod history;
 mod keeping;
 #[cfg(not(crdt_small))]

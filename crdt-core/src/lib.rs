@@ -39,6 +39,7 @@
 //! | the usual names | the [`prelude`] |
 //! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
+//! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
 //! | your data as JSON, or as a serde struct | [`plain`] |
 //! | undo; saved versions; edits that have lost | [`History`]; [`Archive`]; [`Conflict`] |
@@ -190,7 +191,7 @@ pub use store::{DotStore, Place, Removable};
 pub use types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
 pub use types::flag::{DwFlag, EwFlag};
 pub use types::list::{Items, List, WholeList};
-pub use types::map::{GMap, LwwMap, OrMap, SlotMap, WholeMap};
+pub use types::map::{ExpiringMap, GMap, LwwMap, OrMap, SlotMap, WholeMap};
 pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
 pub use types::rich_text::RichText;

@@ -10,7 +10,7 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Moves;
 use crate::plain::{Shape, Type, Writing};
 use crate::types::counter::Rights;
-use crate::{BoundedCounter, Dot, DotRun, Edit, EditError, Undoing};
+use crate::{BoundedCounter, Dot, DotRun, DotSet, Edit, EditError, Timestamp, Undoing};
 
 /// A data type that can be edited and merged inside a [`Causal`](crate::Causal) (Almeida, Shoker, Baquero 2018, section
 /// 7). You need this trait only to write a type of your own.
@@ -122,6 +122,15 @@ pub trait DotStore: Default + Clone + 'static {
     fn untyped(&self) -> Option<&crate::Document> {
         None
     }
+
+    /// Whether it is or contains an [`ExpiringMap`](crate::ExpiringMap). A store that holds others passes on what they say,
+    /// here and in `find_expired`.
+    #[doc(hidden)]
+    const HAS_DEADLINES: bool = false;
+
+    /// Adds the dots under expired keys to `dots`, and counts `keys_left` down for each key. It stops at 0.
+    #[doc(hidden)]
+    fn find_expired(&self, _now: Timestamp, _keys_left: &mut usize, _dots: &mut DotSet) {}
 
     /// Removes the entry of a dot.
     fn prune(&mut self, dot: Dot, place: &Self::Place);

@@ -90,6 +90,7 @@ pub use self::node::acking::AckError;
 pub use self::node::backup::Backup;
 pub use self::node::commit::CommitError;
 pub use self::node::error::Error;
+pub use self::node::expiry::Expiry;
 pub use self::node::lease::{Holder, Lease, LeaseError, Leases};
 pub use self::node::presence::{Presence, PresenceChanges, PresenceError};
 pub use self::node::reading::{Answer, ReadError};

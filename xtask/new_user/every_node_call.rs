@@ -5,12 +5,12 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use crdt_core::prelude::*;
-use crdt_core::{BoundedCounter, DotStore, EditError, Red};
+use crdt_core::{BoundedCounter, DotStore, EditError, ExpiringMap, Red};
 use crdt_sync::drive::{Leases, Node, blocking, hint, websocket};
 use crdt_sync::prelude::*;
 use crdt_sync::{Config, MemoryStorage, ScopeId, Voters};
 
-crdt_core::fields! { struct Office { visits: Counter, stock: BoundedCounter, jobs: Red<Leases> } }
+crdt_core::fields! { struct Office { visits: Counter, stock: BoundedCounter, jobs: Red<Leases>, hits: ExpiringMap<u64, Counter> } }
 
 const WITHIN: Duration = Duration::from_secs(1);
 
@@ -38,6 +38,7 @@ fn edits_and_reads(node: &Node<Office>) -> Result<(), Box<dyn Error>> {
     node.feed_acknowledge(cursor).wait()?;
     let voters = Voters::new([node.id()])?;
     node.change_voters(&voters, &voters, WITHIN).wait()?;
+    let _expiry = (node.expire_keys(), node.now());
     node.take_former_id();
     node.watch_conflicts(Office::plain_shape());
     let _ = (node.stamp(), node.received(), node.stats(), node.health(), node.behind(), node.electorate());

@@ -28,7 +28,7 @@ const MISUSE: &str = "xtask/new_user/misuse";
 /// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
 const PAGES: [&[&str]; 2] = [
     &["README.md", "docs/rust.md", "crdt-core/README.md"],
-    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md"],
+    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md", "docs/types.md"],
 ];
 
 const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }

@@ -45,7 +45,7 @@ macro_rules! plain_methods {
 }
 pub(crate) use plain_methods;
 
-fn element<T: Element>(value: &Value) -> Result<T, EditError> {
+pub(crate) fn element<T: Element>(value: &Value) -> Result<T, EditError> {
     super::convert::element(value).ok_or(UNFIT)
 }
 

@@ -86,7 +86,7 @@ impl<'w> Writing<'w> {
     }
 
     /// The next name or key, and the rest of the way.
-    pub(super) fn below(self) -> Option<(Value, Self)> {
+    pub(crate) fn below(self) -> Option<(Value, Self)> {
         if self.is_at_item {
             return Some((Value::Null, Self { is_at_item: false, ..self }));
         }

@@ -1,11 +1,13 @@
 //! Maps.
 
+mod expiring_map;
 mod grow_map;
 mod lww_map;
 mod or_map;
 mod slot_map;
 mod whole_map;
 
+pub use expiring_map::ExpiringMap;
 pub use grow_map::GMap;
 pub use lww_map::LwwMap;
 pub use or_map::OrMap;

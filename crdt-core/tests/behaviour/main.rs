@@ -5,6 +5,7 @@ mod codec;
 mod converge;
 mod custom;
 mod derive;
+mod expiry;
 mod golden;
 mod grants;
 mod hidden;

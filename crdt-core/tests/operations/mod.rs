@@ -8,6 +8,7 @@
 
 mod counted;
 mod coverage;
+mod expiring;
 mod field;
 mod pasts;
 mod rich;

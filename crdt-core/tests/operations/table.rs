@@ -10,7 +10,7 @@ use crdt_core::{
 };
 
 use super::field::id;
-use super::{pasts, rich, typed};
+use super::{expiring, pasts, rich, typed};
 
 pub(super) type Change = fn(&mut Edit<'_, Document>, u64);
 pub(super) type Call = Box<dyn FnMut(u64)>;
@@ -283,7 +283,7 @@ pub(super) fn types() -> Vec<Type> {
             Edit "remove": f.remove(n),
             ReadAll "iter": f.iter().count(),
         }
-        OrMap, map, ["map/or_map", "json"] {
+        OrMap, map, ["map/or_map", "map/expiring_map", "json"] {
             fill: f.register(n).write(n),
             churn: f.register(n % 100).write(n),
             Read "a register": f.register(n),
@@ -293,6 +293,9 @@ pub(super) fn types() -> Vec<Type> {
             Typed "get/contains_key/len/is_empty/entry/remove typed": typed::or_map,
             Typed "get/set/insert/remove of JSON": typed::json,
             Typed "get/set/insert/remove of whole JSON": typed::whole_json,
+            Typed "get/contains_key/deadline/len/is_empty/stored_len/entry/insert/refresh/remove of expiring keys": expiring::calls,
+            Typed "remove_expired": expiring::removal,
+            TypedAll "iter/keys/clear of expiring keys": expiring::all,
             Typed "write_json": typed::planned_json,
             Edit "a new register": f.register(NEW + n).write(n),
             Edit "remove": assert_eq!(f.remove(n), 1),

@@ -6,6 +6,7 @@ pub(crate) mod backup;
 mod carry;
 pub(crate) mod commit;
 pub(crate) mod error;
+pub(crate) mod expiry;
 #[cfg(feature = "feed")]
 mod feed;
 pub(crate) mod lease;

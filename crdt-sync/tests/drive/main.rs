@@ -33,6 +33,7 @@ mod elected;
 mod endpoint;
 #[cfg(all(feature = "engine-nats", feature = "relay"))]
 mod engine;
+mod expiry;
 #[cfg(all(feature = "feed", feature = "redb"))]
 mod feed;
 mod hidden;

@@ -116,7 +116,12 @@ pub(super) struct Recorder<'a, S: DotStore> {
 
 impl<'a, S: DotStore> Recorder<'a, S> {
     pub(super) fn new(root: &'a mut dyn Scope<S>) -> Self {
-        let [removed, written] = [(); 2].map(|()| Indexed::with_seed(whole(root).live.seed()));
+        Self::with_seed(whole(root).live.seed(), root)
+    }
+
+    /// Also takes a part of the state. Such a recorder can only put back entries that are undone by dot.
+    pub(super) fn with_seed(seed: u64, root: &'a mut dyn Scope<S>) -> Self {
+        let [removed, written] = [(); 2].map(|()| Indexed::with_seed(seed));
         Self { root, record: Record::default(), stamp: None, writers: &[], step: Step::new(), removed, written }
     }
 

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::copies::Copies;
 use super::origin::equals_of;
-use super::record::{Recorder, Way, runs_among, way_of};
+use super::record::{Recorder, Way, first_entry, runs_among, way_of};
 use crate::indexed::Indexed;
 use crate::plain::view::{self, TOO_LARGE};
 use crate::plain::{Shape, View};
@@ -120,6 +120,18 @@ impl<S: DotStore> Edit<'_, S> {
         recorder.stamp = stamp;
         recorder.put_back(dots, from, &mut copies)?;
         Ok(recorder.added().clone())
+    }
+
+    /// Writes copies of a whole value that this edit has removed from this place. If several replicas do so concurrently,
+    /// each increment, character and item still counts once.
+    pub(crate) fn put_value_back(&mut self, removed: &Indexed<S>) {
+        let mut runs = runs_among(removed, &removed.live.to_dot_set());
+        // A faulty peer can hide a running total among the unknown fields of a struct.
+        runs.retain(|dots| way_of::<S>(&first_entry(removed, *dots)) == Way::ByDot);
+        let mut recorder = Recorder::with_seed(removed.live.seed(), self.scope_mut());
+        if let Err(error) = recorder.put_back(&DotSet::from_iter(runs), removed, &mut Copies::default()) {
+            self.refuse(error);
+        }
     }
 }
 

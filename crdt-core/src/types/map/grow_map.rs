@@ -11,7 +11,7 @@ use crate::codec::{DecodeError, DecodeErrorKind, Decoder, Encoder, Kind, read_st
 use crate::keyed::Keyed;
 use crate::twins::Twins;
 use crate::types::counter::Rights;
-use crate::{BoundedCounter, Dot, DotRun, DotStore, Edit, Element, Undoing};
+use crate::{BoundedCounter, Dot, DotRun, DotSet, DotStore, Edit, Element, Timestamp, Undoing};
 
 /// A map whose keys cannot be removed, so that its values may be of any data type: also counters that never fall below
 /// zero, and other types that an [`OrMap`](crate::OrMap) cannot hold.
@@ -148,6 +148,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
 
     const KIND: Kind = Kind::GMap;
     const HAS_RED: bool = V::HAS_RED;
+    const HAS_DEADLINES: bool = V::HAS_DEADLINES;
 
     crate::plain::apply::plain_methods!();
 
@@ -222,6 +223,12 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
         self.values.get(&*key)?.rights_at(entry)
     }
 
+    fn find_expired(&self, now: Timestamp, keys_left: &mut usize, dots: &mut DotSet) {
+        if V::HAS_DEADLINES {
+            self.values.slots().for_each(|(_, (_, value))| value.find_expired(now, keys_left, dots));
+        }
+    }
+
     fn entry(&self, dot: Dot, (slot, place): &Self::Place) -> Self::Entry {
         let (key, value) = self.values.at(*slot);
         (key.clone(), value.entry(dot, place))
@@ -261,11 +268,7 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
             keys.extend(pairs.iter().map(|(key, _)| *key));
             values.extend(pairs.iter().map(|(_, value)| *value));
         }
-        to.column(&keys);
-        // One stretch of values of one kind; a map without types may have several.
-        to.varint(values.len() as u64);
-        to.kind(V::KIND);
-        V::encode_many(&values, to);
+        encode_pairs(&keys, &values, to);
     }
 
     fn decode_many(count: usize, from: &mut Decoder<'_>) -> Result<Vec<Self>, DecodeError> {
@@ -298,6 +301,15 @@ impl<K: Element, V: DotStore> DotStore for GMap<K, V> {
     fn heap_bytes(&self) -> usize {
         self.values.heap_bytes() + self.values.slots().map(|(_, (_, value))| value.heap_bytes()).sum::<usize>()
     }
+}
+
+/// Encodes the keys and values of several maps, after their sizes.
+pub(super) fn encode_pairs<K: Element, V: DotStore>(keys: &[&K], values: &[&V], to: &mut Encoder<'_>) {
+    to.column(keys);
+    // One stretch of values of one kind; a map without types may have several.
+    to.varint(values.len() as u64);
+    to.kind(V::KIND);
+    V::encode_many(values, to);
 }
 
 /// Maps are equal if they have equal values under equal keys.

@@ -377,6 +377,12 @@ macro_rules! fields {
                     }
                 }
 
+                const HAS_DEADLINES: bool = false $(|| <$store as $crate::DotStore>::HAS_DEADLINES)*;
+
+                fn find_expired(&self, _now: $crate::Timestamp, _keys_left: &mut usize, _dots: &mut $crate::DotSet) {
+                    $($crate::DotStore::find_expired(&self.$field, _now, _keys_left, _dots);)*
+                }
+
                 fn untyped(&self) -> ::core::option::Option<&$crate::Document> {
                     ::core::option::Option::Some(&self.$unknown)
                 }

@@ -281,6 +281,7 @@ impl<S: DotStore> DotStore for Box<S> {
 
     const KIND: Kind = S::KIND;
     const HAS_RED: bool = S::HAS_RED;
+    const HAS_DEADLINES: bool = S::HAS_DEADLINES;
 
     crate::plain::apply::plain_methods!();
 
@@ -290,6 +291,10 @@ impl<S: DotStore> DotStore for Box<S> {
 
     fn untyped(&self) -> Option<&crate::Document> {
         (**self).untyped()
+    }
+
+    fn find_expired(&self, now: crate::Timestamp, keys_left: &mut usize, dots: &mut crate::DotSet) {
+        (**self).find_expired(now, keys_left, dots);
     }
 
     fn with_seed(seed: u64) -> Self {

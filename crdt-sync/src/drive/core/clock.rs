@@ -33,6 +33,16 @@ impl Driver {
         }
     }
 
+    /// Runs a job on a worker after a delay, in turn with the node's inputs. It is dropped if the node is gone by then.
+    pub(crate) fn run_after(&self, delay: Duration, job: impl FnOnce() + Send + 'static) {
+        let core = self.this.clone();
+        self.workers.at(Instant::now() + delay, move || {
+            if let Some(core) = core.upgrade() {
+                core.post_and_work(|_| job());
+            }
+        });
+    }
+
     fn wake(&self) {
         self.input(|machine, now| {
             self.set_clock(&mut machine.clock, None);
