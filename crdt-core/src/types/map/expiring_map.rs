@@ -74,7 +74,7 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// | edit the value under k ∥ remove k | k stays until its old deadline, with that edit alone |
 ///
 /// Each write carries the deadline that its key had for the writer. Expiry never removes a write before that deadline, in
-/// whatever order deltas arrive. As a refresh also wins over [`remove`](Edit::remove), end a session for certain by
+/// whatever order deltas arrive. As a refresh also wins over `remove`, end a session for certain by
 /// writing a value that says so.
 ///
 /// **Wrong clocks** never make replicas diverge, but they move deadlines:
@@ -92,6 +92,9 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// **Encoded** it is an `OrMap<K, OrMap<u64, V>>`, whose inner keys are deadlines in milliseconds. A
 /// [`Document`](crate::Document), JavaScript, [plain data](crate::plain) and the path of a [`Change`](crate::Change) show it
 /// in that form, with the expired keys that nobody has removed yet.
+///
+/// A refresh writes values as this program's types read them, so it drops the fields of a serde value that those do not know.
+/// Values that [do not fit](crate::Causal::mismatches) at all expire only at replicas whose types they fit.
 ///
 /// **Choose** [`OrMap`] if keys stay until they are removed. An `ExpiringMap` cannot be the value of an `OrMap` or a list,
 /// as finding expired keys would then take a scan. Use a tuple as the key instead.
@@ -214,7 +217,7 @@ fn deadline_after(now: Timestamp, ttl: Duration) -> u64 {
 
 impl<K: Element, V: Removable> Edit<'_, ExpiringMap<K, V>> {
     /// Returns a cursor to edit the value under a key, which keeps its deadline. If the key is missing or has expired, this
-    /// is [`insert`](Self::insert).
+    /// is `insert`.
     pub fn entry(&mut self, key: impl Into<K>, now: Timestamp, ttl: Duration) -> V::Cursor<'_> {
         let key = key.into();
         match self.view().and_then(|map| map.unexpired(&key, now)).map(|(_, dated)| dated.deadline_ms()) {
