@@ -14,8 +14,11 @@
 //!
 //! # Testing a type
 //!
-//! The tests need to know how to edit a type and read its value ([`Enrolled`], or [`EnrolledPlain`] for a plain
-//! lattice), and what the value should be ([`Specification`](spec::Specification)). For the types of this crate all of
+//! For a type that has only a [`Merge`](crate::Merge), implement [`EnrolledState`] and test [`StateBased`]. [`fuzz_subject`] runs
+//! the same checks in a fuzz target. `docs/own-types.md` shows both.
+//!
+//! For any other type, the tests need to know how to edit it and read its value ([`Enrolled`], or [`EnrolledPlain`] for a
+//! plain lattice), and what the value should be ([`Specification`](spec::Specification)). For the types of this crate all of
 //! this exists. A struct made of them needs one more line. Then one line per type makes the tests:
 //!
 //! ```
@@ -124,6 +127,7 @@ mod enrol;
 mod erased;
 pub mod execution;
 pub mod exhaustive;
+mod fuzz;
 pub mod history;
 mod lattice;
 pub mod law;
@@ -131,6 +135,7 @@ pub mod op;
 pub mod plain;
 pub mod resolver;
 pub mod spec;
+mod state_based;
 pub mod store;
 pub mod subject;
 pub mod tally;
@@ -143,10 +148,12 @@ mod bite;
 pub use check::{
     Counterexample, Plan, Report, check_short_histories, check_subject, replay_subject, search, search_reporting,
 };
+pub use fuzz::fuzz_subject;
 pub use history::{History, Step};
 pub use law::{Broken, Law};
 pub use plain::{EnrolledPlain, Plain, PlainOp};
 pub use resolver::check_resolver;
+pub use state_based::{EnrolledState, StateBased};
 pub use store::{Enrolled, Store, StoreOp, StoreValue};
 pub use subject::{Refused, Subject};
 pub use tally::Tally;

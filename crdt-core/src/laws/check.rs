@@ -124,7 +124,10 @@ pub fn search_reporting<T: Subject>(plan: &Plan) -> Result<Report, Box<Counterex
         }
         match outcome {
             Ok(met) => report.tally.add(&met),
-            Err(broken) => return Err(Box::new(shrink::<T>(seed, history, broken))),
+            Err(broken) => {
+                let (history, broken) = shrink::<T>(history, broken);
+                return Err(Box::new(Counterexample { seed, broken, history }));
+            }
         }
     }
     Ok(report)
@@ -137,7 +140,7 @@ fn history_of<Op: Operation>(seed: u64, steps: usize) -> History<Op> {
     if seed % 3 != 2 {
         return History::arbitrary(g);
     }
-    super::op::widely([24, 100, 1_000, u64::MAX][(seed / 3 % 4) as usize], || {
+    super::op::widely(WIDE_BOUNDS[(seed / 3 % 4) as usize], || {
         let mut history = History::arbitrary(g);
         while seed / 3 % 17 == 6 && history.steps.len() < (4 * steps).min(steps + LONGER_MAX) {
             history.steps.push(Arbitrary::arbitrary(g));
@@ -145,6 +148,9 @@ fn history_of<Op: Operation>(seed: u64, steps: usize) -> History<Op> {
         history
     })
 }
+
+/// How many values a history with many values draws from.
+pub(super) const WIDE_BOUNDS: [u64; 4] = [24, 100, 1_000, u64::MAX];
 
 /// So many more steps a long history has, at most.
 const LONGER_MAX: usize = 120;
@@ -158,7 +164,7 @@ pub fn attempt<T: Subject>(history: &History<OpOf<T>>) -> Result<Tally, Broken> 
     })
 }
 
-fn shrink<T: Subject>(seed: u64, mut history: History<OpOf<T>>, mut broken: Broken) -> Counterexample<OpOf<T>> {
+pub(super) fn shrink<T: Subject>(mut history: History<OpOf<T>>, mut broken: Broken) -> (History<OpOf<T>>, Broken) {
     // A smaller history must break the same law: another one would be another story.
     let mut attempts = 20_000;
     'smaller: loop {
@@ -177,7 +183,7 @@ fn shrink<T: Subject>(seed: u64, mut history: History<OpOf<T>>, mut broken: Brok
         }
         break;
     }
-    Counterexample { seed, broken, history }
+    (history, broken)
 }
 
 /// Runs the histories that the environment asks for; see [`Plan`]. Panics with the shrunk history if one breaks a law.
@@ -188,7 +194,11 @@ pub fn check_subject<T: Subject>() -> Tally {
     let mut tally = search(Plan { fresh: 0, ..plan });
     // Fresh histories would miss a floor now and then by chance. So would a few, as in the replay of a single seed.
     if tally.histories >= 1_000 {
-        let floors = tally.check_floors(OpOf::<T>::can_remove(), OpOf::<T>::can_remove_nested());
+        let floors = if T::sends_whole_states() {
+            Law::Floor.holds(tally.edits > tally.idle_edits, || std::format!("no edit changed the state in {tally}"))
+        } else {
+            tally.check_floors(OpOf::<T>::can_remove(), OpOf::<T>::can_remove_nested())
+        };
         floors.unwrap_or_else(|broken| panic!("{name}: {broken}"));
     }
     tally.add(&search(Plan { histories: 0, ..plan }));
@@ -218,7 +228,7 @@ pub fn check_short_histories<T: Subject>() {
         covered = depth(steps);
     }
     std::eprintln!("{name}: every history of {steps} steps of {replicas} replicas: {covered}");
-    if steps >= 4 {
+    if steps >= 4 && !T::sends_whole_states() {
         // A plain maximum has no more states than that.
         let enough =
             covered.configurations >= 200 && covered.states >= 3 && covered.pairs >= 6 && covered.triples >= 12;

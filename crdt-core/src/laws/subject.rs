@@ -77,6 +77,12 @@ pub trait Subject: 'static {
         None
     }
 
+    /// Returns whether each delta is the whole state. Such a delta carries its causes, and the type may be as small as a flag. So a
+    /// run need not contain gaps or many states, but only edits that have an effect.
+    fn sends_whole_states() -> bool {
+        false
+    }
+
     /// Checks further laws of an edit that led from `before` to `after`.
     fn check_edit(_before: &Self::State, _delta: &Self::Delta, _after: &Self::State) -> Result<(), Broken> {
         Ok(())

@@ -31,6 +31,7 @@ mod scenarios;
 mod sequences;
 mod serde;
 mod specification;
+mod state_based;
 mod traps;
 mod trees;
 mod values;
