@@ -5,12 +5,14 @@
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
 //! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
 //! * The programs compile with only the dependencies and features that their README names.
+//! * The page on types of one's own works as a crate; see [`own_type`].
 //!
 //! The first three use the libraries that were built for the tests.
 
 mod compiled_once;
 mod markdown;
 mod misuse;
+pub(crate) mod own_type;
 mod two_processes;
 
 use std::path::{Path, PathBuf};

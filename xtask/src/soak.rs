@@ -16,7 +16,7 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, engine, page, release, test, workspace};
+use crate::{builds, engine, new_user, page, release, test, workspace};
 use rounds::{CORE, Suite};
 use schedule::Task;
 
@@ -83,6 +83,7 @@ fn fixed() -> Vec<Task> {
         Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::fixed("the whole demo page", 60, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 120, BUILDS, || workspace::long(Programs::Tested)),
+        Task::fixed("new user: own type under cargo-fuzz", 360, &[], new_user::own_type::fuzz),
         Task::fixed("each feature alone", 300, &[], builds::each_feature),
     ]
 }

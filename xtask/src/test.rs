@@ -34,6 +34,7 @@ fn steps() -> Vec<Step> {
         Step::new("storm", 90, storm).needs(&[TESTS]).beside(),
         Step::new("doctests", 45, doctests).needs(&[TESTS]),
         Step::new("new user: programs", 45, new_user::run_programs).needs(&[TESTS]),
+        Step::new("new user: own type", 30, new_user::own_type::run_samples).needs(&[TESTS]),
         Step::new("new user: compiled once", 20, new_user::compiled_once).needs(&[TESTS]),
         Step::new("new user: misuse", 10, new_user::misuse).needs(&[TESTS]),
         Step::new("tests", 180, || passed(Tests::of(Profile::Test)?.oversubscribed().run())).needs(&[TESTS]),
