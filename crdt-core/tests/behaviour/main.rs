@@ -33,6 +33,7 @@ mod scenarios;
 mod sequences;
 mod serde;
 mod specification;
+mod state_based;
 mod textbook;
 mod traps;
 mod trees;
