@@ -173,6 +173,7 @@ impl Driver {
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
+                machine.observers.iter_mut().for_each(|observer| observer.storing(&machine.replica));
                 self.disk.push(Task::Commit(Box::new(persist)));
                 self.expect_disk(machine);
             }

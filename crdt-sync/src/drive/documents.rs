@@ -120,7 +120,8 @@ impl Documents {
         self.registry().store.names()
     }
 
-    /// Returns the names of the documents with edits that the server has not confirmed.
+    /// Returns the names of the documents with edits that the server has not confirmed. That includes edits which came from
+    /// other links of a document's [node](Doc::node). What came from the server is never unsent, also after a crash.
     #[must_use]
     pub fn unsent(&self) -> Vec<String> {
         self.registry().state.read(|state| state.unsent.keys().cloned().collect())

@@ -31,6 +31,9 @@ pub(crate) trait Observer: Any + Send {
         None
     }
 
+    /// A batch is about to go to the store. The events of its input follow later.
+    fn storing(&mut self, _replica: &AnyReplica) {}
+
     /// An input was handled, with all that came out of it. Returns when the observer wants to speak.
     fn settled(&mut self, _replica: &AnyReplica) -> Option<Steady> {
         None

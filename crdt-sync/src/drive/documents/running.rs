@@ -36,7 +36,9 @@ pub(super) struct Tracker {
     registry: Arc<Registry>,
     name: String,
     sent: Arc<Watch<Sent>>,
-    /// The open link. One that was replaced may still end.
+    /// The links to the server. Those that the application adds to the node confirm nothing, and do not count for the status.
+    server_links: Vec<PeerId>,
+    /// The open one among them. One that was replaced may still end.
     peer: Option<PeerId>,
     /// The status if all were sent.
     link: Status,
@@ -56,6 +58,7 @@ impl Running {
             registry: Arc::clone(&registry),
             name: name.clone(),
             sent: Arc::clone(&storage.sent),
+            server_links: Vec::new(),
             peer: None,
             link: Status::Connecting,
             sending: Status::Syncing,
@@ -93,13 +96,14 @@ impl Running {
                 .update(|tracker| tracker.unlink(if server.is_some() { Status::Connecting } else { Status::Offline }));
             let (tracker, _runtime) = (Arc::clone(&self.tracker), self.registry.runtime.enter());
             *link = server.map(|server| {
-                websocket::dial_endpoint(
-                    node.core.driver(),
-                    server.document(&self.name).on_error(move |error| {
-                        tracker.update(|tracker| tracker.unlink(Status::of_link(kind_of_link(error))));
-                        server.failed(error);
-                    }),
-                )
+                let mut endpoint = server.document(&self.name).on_error(move |error| {
+                    tracker.update(|tracker| tracker.unlink(Status::of_link(kind_of_link(error))));
+                    server.failed(error);
+                });
+                let tracker = Arc::clone(&self.tracker);
+                endpoint.on_link =
+                    Some(Arc::new(move |peer| tracker.update(|tracker| tracker.server_links.push(peer))));
+                websocket::dial_endpoint(node.core.driver(), endpoint)
             });
         });
     }
@@ -175,6 +179,14 @@ impl Tracker {
             | Event::Diverged { .. } => {
                 return self.subscribers.tell(DocEvent::Notice(event.clone()));
             }
+            Event::ReadOnly { peer, .. }
+            | Event::OverQuota { peer, .. }
+            | Event::PeerOpened { peer, .. }
+            | Event::TooLarge { peer, .. }
+                if !self.server_links.contains(peer) =>
+            {
+                return;
+            }
             Event::ReadOnly { .. } => return self.sending = Status::ReadOnly,
             Event::OverQuota { .. } => return self.sending = Status::OverQuota,
             Event::PeerOpened { peer, .. } => {
@@ -197,6 +209,8 @@ impl Observer for Arc<Watch<Tracker>> {
 
     fn link_down(&mut self, peer: PeerId, _: &dyn Fn(ReplicaId) -> bool) {
         self.update(|tracker| {
+            let Some(at) = tracker.server_links.iter().position(|link| *link == peer) else { return };
+            tracker.server_links.remove(at);
             tracker.sending = Status::Syncing;
             if tracker.peer == Some(peer) {
                 tracker.unlink(Status::Offline);
@@ -204,15 +218,19 @@ impl Observer for Arc<Watch<Tracker>> {
         });
     }
 
+    fn storing(&mut self, replica: &AnyReplica) {
+        self.read(|tracker| tracker.sent.update(|sent| sent.catch_up(replica, &tracker.server_links)));
+    }
+
     fn settled(&mut self, replica: &AnyReplica) -> Option<Steady> {
         self.update(|tracker| {
+            let is_sent = tracker.sent.update(|sent| sent.catch_up(replica, &tracker.server_links));
             if tracker.status == Status::Closed {
                 return;
             }
-            let is_sent = tracker.sent.update(|sent| {
-                let new = replica.received().difference(&sent.dots);
-                (new.is_empty() || replica.holders(&new) > 0).then(|| sent.confirm(&new)).is_some()
-            });
+            if is_sent {
+                tracker.sent.update(Sent::unmark);
+            }
             if is_sent && tracker.sending == Status::OverQuota {
                 tracker.sending = Status::Syncing;
             }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crdt_core::DotSet;
 
 use super::registry::Claim;
+use crate::drive::core::any::AnyReplica;
 use crate::drive::core::disk::{self, Committed};
 use crate::drive::core::watch::Watch;
 use crate::drive::node::error::Error;
@@ -14,7 +15,7 @@ use crate::drive::store::document::DocumentStorage;
 use crate::drive::store::sqlite::{Host, Sqlite, file};
 use crate::drive::store::{Backend as _, Done, Stored, WriteMetadata, wait};
 use crate::storage::{Batch, Loaded, LogRecord, Snapshot, Storage};
-use crate::terms::{ScopeId, StorageError};
+use crate::terms::{PeerId, ScopeId, StorageError};
 
 /// It has no content, as a damaged one reads.
 const MARK: Vec<u8> = Vec::new();
@@ -68,16 +69,21 @@ impl Store {
 pub(super) struct Sent {
     sqlite: Arc<Sqlite>,
     id: ScopeId,
-    pub(super) dots: DotSet,
+    dots: DotSet,
     /// Whether the store has the mark. A commit under way may add it.
     is_marked: bool,
 }
 
 impl Sent {
-    /// The server has these dots, which are all that the replica has. The caller holds the replica, so the mark of any later edit is
-    /// written after this one has gone.
-    pub(super) fn confirm(&mut self, all: &DotSet) {
-        self.dots.union_with(all);
+    /// Adds the dots that the server has sent or acknowledged on these links. Returns whether it has all that the replica has.
+    pub(super) fn catch_up(&mut self, replica: &AnyReplica, links: &[PeerId]) -> bool {
+        let unsent = replica.received().difference(&self.dots);
+        links.iter().for_each(|link| _ = self.dots.union_with(&replica.held_by(*link, &unsent)));
+        unsent.is_subset(&self.dots)
+    }
+
+    /// Removes the mark. The caller holds the replica, so the mark of any later edit is written after this one has gone.
+    pub(super) fn unmark(&mut self) {
         if std::mem::take(&mut self.is_marked) {
             self.sqlite.delivered(self.id, MARK, Box::new(drop));
         }
@@ -112,7 +118,7 @@ impl MarkingStorage {
         Ok(Self { storage, sent: Arc::new(Watch::new(Sent { sqlite, id, dots: DotSet::new(), is_marked })), claim })
     }
 
-    /// An edit and its mark are one transaction.
+    /// An edit and its mark are one transaction. What the server has supplied needs no mark.
     fn write(&mut self, batches: Vec<Batch>, done: Done<()>) {
         let marks = self.sent.read(|sent| batches.iter().any(|batch| !batch.received.is_subset(&sent.dots)));
         let sent = Arc::clone(&self.sent);

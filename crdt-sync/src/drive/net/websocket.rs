@@ -29,7 +29,7 @@ pub use endpoint::Endpoint;
 pub(crate) use route::Route;
 pub(crate) use shared::SharedSocket;
 
-use self::endpoint::GetToken;
+use self::endpoint::{GetToken, OnLink};
 use self::mux::Label;
 use super::GREETING_WITHIN;
 use super::backoff::Backoff;
@@ -68,7 +68,7 @@ fn keep_listening(core: Arc<Driver>, listener: TcpListener) -> Service {
             stream.set_nodelay(true)?;
             let greeting = accept_hdr_async_with_config(Ear::new(stream), echo_protocol, Some(bounds(&core.limits)));
             let socket = timeout(GREETING_WITHIN, greeting).await?.map_err(io_error)?;
-            frames(&core, Box::new(Alive::new(socket, PACE)), false, false).await
+            frames(&core, Box::new(Alive::new(socket, PACE)), false, false, None).await
         }
     }))
 }
@@ -146,6 +146,11 @@ pub(crate) trait Greeting: Send + Sync + 'static {
 
     fn failed(&self, _: &io::Error) {}
 
+    /// The callback for each link that comes up.
+    fn link_callback(&self) -> Option<Arc<OnLink>> {
+        None
+    }
+
     /// Whether no attempt follows one that has ended like this.
     fn gives_up(&self, _: &Error) -> bool {
         false
@@ -191,7 +196,8 @@ async fn connect_once(core: &Arc<Driver>, route: &Route, greeting: &dyn Greeting
     // In a box, so that a link does not keep the memory of its handshake.
     let link = Box::pin(open(route, greeting, &core.limits)).await?;
     // Between relays it says nothing of who else can be reached there.
-    frames(core, link, greeting.is_to_home(), greeting.is_to_home() && greeting.channel().is_some()).await
+    let may_rest = greeting.is_to_home() && greeting.channel().is_some();
+    frames(core, link, greeting.is_to_home(), may_rest, greeting.link_callback()).await
 }
 
 /// Opens a link, and shows the token.
@@ -232,7 +238,13 @@ pub(crate) fn bounds(limits: &Limits) -> WebSocketConfig {
         .max_write_buffer_size(limits.link_bytes_max.max(2 * most))
 }
 
-async fn frames(core: &Arc<Driver>, socket: Link, is_to_home: bool, may_rest: bool) -> io::Result<()> {
+async fn frames(
+    core: &Arc<Driver>,
+    socket: Link,
+    is_to_home: bool,
+    may_rest: bool,
+    on_link: Option<Arc<OnLink>>,
+) -> io::Result<()> {
     let (outgoing, incoming) = socket.split();
     let prepare: Prepare = Box::new(move |replica, peer, _| {
         replica.limit_frames(peer, FRAME_BYTES);
@@ -241,6 +253,9 @@ async fn frames(core: &Arc<Driver>, socket: Link, is_to_home: bool, may_rest: bo
         }
         if is_to_home {
             replica.set_home(peer);
+        }
+        if let Some(on_link) = on_link {
+            on_link(peer);
         }
     });
     run(core, frames_in(incoming), frames_out(outgoing), prepare, &()).await

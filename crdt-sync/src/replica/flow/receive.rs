@@ -413,6 +413,12 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Returns those of these dots that the peer of a link has sent or acknowledged on it.
+    #[cfg(feature = "documents")]
+    pub(crate) fn held_by(&self, link: PeerId, dots: &DotSet) -> DotSet {
+        self.links.get(link).map(|peer| dots.intersection(&peer.acked)).unwrap_or_default()
+    }
+
     /// A peer has these durably: it said so, or it showed them.
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
         // Edits that are not taken are no gap to be filled.

@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use super::mux::Label;
 use super::route::Route;
 use super::{Greeting, SharedSocket};
+use crate::terms::PeerId;
 
 /// Where a server is, and how to get in: for [`connect_to`](super::connect_to).
 ///
@@ -28,7 +29,11 @@ pub struct Endpoint {
     document: Option<String>,
     token: Option<Arc<GetToken>>,
     on_error: Arc<dyn Fn(&io::Error) + Send + Sync>,
+    pub(crate) on_link: Option<Arc<OnLink>>,
 }
+
+/// Hears the id of a new link before its first frame. It is called under the node's lock.
+pub(crate) type OnLink = dyn Fn(PeerId) + Send + Sync;
 
 pub(super) type GetToken = dyn Fn() -> BoxFuture<'static, io::Result<String>> + Send + Sync;
 
@@ -41,7 +46,14 @@ impl Endpoint {
     pub fn new(url: &str) -> io::Result<Self> {
         let route = Route::from(url.to_owned());
         route.address()?;
-        Ok(Self { route, socket: Arc::default(), document: None, token: None, on_error: Arc::new(|_| ()) })
+        Ok(Self {
+            route,
+            socket: Arc::default(),
+            document: None,
+            token: None,
+            on_error: Arc::new(|_| ()),
+            on_link: None,
+        })
     }
 
     /// The endpoint of one document at this relay. All documents of an endpoint and its clones share one socket, on which
@@ -105,6 +117,10 @@ impl Greeting for Endpoint {
 
     fn failed(&self, error: &io::Error) {
         (self.on_error)(error);
+    }
+
+    fn link_callback(&self) -> Option<Arc<OnLink>> {
+        self.on_link.clone()
     }
 }
 
