@@ -35,13 +35,14 @@
 //! view.rs        what a shape shows of a store
 //! survey.rs      whether a store holds other types than its shape
 //! plan.rs        which edits lead to some data
-//! matching.rs    which item is which
+//! matching.rs    which item is which; `resemblance.rs` for items whose strings were edited
 //! diff.rs        what differs between two texts
 //! align.rs       common subsequences, for both
 //! graphemes.rs   where a text may be cut
 //! patch.rs       the planned edits
 //! convert.rs     values for Rust types; `structs.rs` for serde, `json.rs` for JSON, `ids.rs` for ids
 //! base.rs        what a serde type shows of a snapshot
+//! item_ids.rs    the ids of items in the rows of a serde type
 //! text.rs        whole texts, and UTF-16
 //! apply.rs       each type's shape, and its part in a patch
 //! ```
@@ -55,11 +56,14 @@ mod diff;
 mod error;
 mod graphemes;
 mod ids;
+#[cfg(feature = "serde")]
+pub(crate) mod item_ids;
 #[cfg(feature = "json")]
 mod json;
 mod matching;
 mod patch;
 mod plan;
+mod resemblance;
 mod shape;
 mod snapshot;
 #[cfg(feature = "serde")]
@@ -78,7 +82,7 @@ pub use shape::{Keys, Shape, Type};
 pub use snapshot::Snapshot;
 pub(crate) use snapshot::integer;
 #[cfg(feature = "serde")]
-pub use structs::{ConvertError, assign_serde, read_as};
+pub use structs::{ConvertError, assign_serde, assign_serde_from, read_as};
 #[doc(hidden)]
 pub use {
     crate::types::json::array::packed_id,
@@ -105,6 +109,9 @@ pub fn read<S: DotStore>(store: &S) -> Snapshot {
 }
 
 /// Makes the edits after which [`read`] gives this data. It writes only what differs, so concurrent edits of the rest stay.
+///
+/// Items of a list are recognised by their content, and last by their position. After a wrong guess, concurrent edits and fields
+/// that the type does not know are lost, or belong to another item. An [`id_key`](Shape::id_key) rules that out.
 ///
 /// # Errors
 /// If the data does not fit. Then nothing was written.
@@ -141,7 +148,7 @@ impl Shape {
         view::with(self, Some(store), |view| view.read()).expect("the bytes of a store are those of its kind")
     }
 
-    /// Assigns data of this shape, as [`assign`] and [`assign_from`] do. What the shape does not show stays.
+    /// Assigns data of this shape, as [`assign`] and [`assign_from`] do. What the shape does not show stays in its item.
     ///
     /// # Errors
     /// As [`assign`].
@@ -167,8 +174,17 @@ impl Shape {
         base: Option<&Snapshot>,
         data: impl Into<Snapshot>,
     ) -> Result<Vec<Conflict>, PlainError> {
-        let (edit, data) = (cursor.as_mut(), data.into());
-        let patch = self.plan(edit, &|planner, view| planner.assign(view, base, &data))?;
+        let data = data.into();
+        self.write(cursor.as_mut(), stamp, &|planner, view| planner.assign(view, base, &data))
+    }
+
+    fn write<S: DotStore>(
+        &self,
+        edit: &mut Edit<'_, S>,
+        stamp: Timestamp,
+        plan: &dyn Fn(&mut Planner, View<'_>) -> Result<(), PlainError>,
+    ) -> Result<Vec<Conflict>, PlainError> {
+        let patch = self.plan(edit, plan)?;
         let dropped = patch.writes.iter().filter_map(|write| Conflict::dropped(write, edit.next_dot(1)?)).collect();
         patch.apply(edit, self, stamp, Sweep::Witnessed)?;
         Ok(dropped)

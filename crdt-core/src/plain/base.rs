@@ -5,23 +5,26 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, Error as _};
 
 use super::matching::sources;
+use super::plan::indexes_of;
 use super::{ConvertError, Snapshot};
 use crate::Value;
 use crate::value::custom::spell::{STRUCT, Spell};
+
+const NO_ID: &str = "serde cannot read `$itemId` within `flatten`, or within an enum that is untagged or has a `tag`";
 
 impl Snapshot {
     /// Returns the [base](super::assign_from) for a value of your own type: what that type shows of this snapshot, with the ids of
     /// its items. The snapshot need not fit the type, as before the first write of a register.
     ///
     /// # Errors
-    /// Those of its `Serialize`.
+    /// Those of its `Serialize`, and if its rows have an [`$itemId`](super::assign_serde) that serde cannot fill.
     pub fn base_for<T: Serialize + DeserializeOwned>(&self, data: &T) -> Result<Self, ConvertError> {
         if let Ok(read) = self.deserialize::<T>() {
             let mut seen = Self::of(&read)?;
-            seen.take_ids(self);
+            seen.take_ids(self)?;
             return Ok(seen);
         }
         let (mut known, mut seen) = (Known::default(), self.clone());
@@ -44,22 +47,46 @@ impl Snapshot {
         self
     }
 
-    fn take_ids(&mut self, from: &Self) {
+    fn take_ids(&mut self, from: &Self) -> Result<(), ConvertError> {
         match (self, from) {
+            (Self::List(items, ids), Self::List(others, theirs)) if !ids.is_empty() && !theirs.is_empty() => {
+                for (index, (item, at)) in items.iter_mut().zip(indexes_of(ids, theirs)).enumerate() {
+                    let taken = at.and_then(|at| others.get(at)).ok_or_else(|| ConvertError::custom(NO_ID));
+                    taken.and_then(|other| item.take_ids(other)).map_err(|error| error.under(index.into()))?;
+                }
+            }
             (Self::List(items, ids), Self::List(others, theirs)) if items.len() == others.len() => {
                 let order = order_of(items, others);
                 *ids = order.iter().filter_map(|at| theirs.get(*at).copied()).collect();
-                items.iter_mut().zip(order).for_each(|(item, at)| item.take_ids(&others[at]));
+                for (index, (item, at)) in items.iter_mut().zip(order).enumerate() {
+                    item.take_ids(&others[at]).map_err(|error| error.under(index.into()))?;
+                }
             }
-            (Self::Map(entries), _) => entries.retain_mut(|(key, data)| {
-                let as_number =
-                    || if let Value::Text(name) = &*key { from.under(&Value::Int(name.parse().ok()?)) } else { None };
+            // A map whose keys are no strings is a list of pairs.
+            (Self::List(pairs, _), Self::Map(_)) => {
+                for pair in pairs {
+                    let Self::List(pair, _) = pair else { continue };
+                    let [key, data] = &mut pair[..] else { continue };
+                    let Some(other) = from.under(&key.to_value()) else { continue };
+                    data.take_ids(other).map_err(|error| error.under(key.to_value()))?;
+                }
+            }
+            (Self::Map(entries), _) => {
+                let stored = |key: &Value| {
+                    let as_number =
+                        || if let Value::Text(name) = key { from.under(&Value::Int(name.parse().ok()?)) } else { None };
+                    from.under(key).or_else(as_number)
+                };
                 // A container that is only a default must not look as if somebody had removed it.
-                from.under(key).or_else(as_number).map(|other| data.take_ids(other)).is_some()
-                    || matches!(data, Self::Scalar(_))
-            }),
+                entries.retain(|(key, data)| stored(key).is_some() || matches!(data, Self::Scalar(_)));
+                for (key, data) in entries {
+                    let Some(other) = stored(key) else { continue };
+                    data.take_ids(other).map_err(|error| error.under(key.clone()))?;
+                }
+            }
             _ => {}
         }
+        Ok(())
     }
 
     /// Whether both have the same, apart from fields that one of them lacks.

@@ -1,10 +1,12 @@
-//! Which item of a list is which of an earlier one. A wrong guess costs concurrent edits their place, and never changes the result.
+//! Which item of a list is which of an earlier one. A wrong guess never changes what the caller reads afterwards. But concurrent
+//! edits, and fields that the caller does not know, are lost or end up in another item.
 
 use alloc::vec;
 use alloc::vec::Vec;
 
 use super::Snapshot;
 use super::align::{Index, Token, align, rising};
+use super::resemblance::resembling;
 use super::snapshot::integer;
 use crate::nested::Nested as _;
 use crate::{Value, hash};
@@ -58,6 +60,21 @@ impl<'a> Matching<'a> {
         matching.pair_equal(&matching.open(&|item| id_of(item, "id").map(print)));
         matching.pair_similar(left_out);
         matching
+    }
+
+    /// Also pairs items whose strings were edited, wherever they stand.
+    pub(super) fn by_resemblance(mut self) -> Self {
+        for (was, is) in resembling(self.before, self.after, &self.unpaired()) {
+            if !have_other_ids(&self.before[was], &self.after[is]) {
+                self.pair(was, is);
+            }
+        }
+        self
+    }
+
+    /// The old and new items that may still be paired.
+    pub(super) fn unpaired(&self) -> [Vec<usize>; 2] {
+        [0, 1].map(|side| (0..self.is_done[side].len()).filter(|at| !self.is_done[side][*at]).into_vec())
     }
 
     /// Also pairs items that have only their place in common.
@@ -210,7 +227,7 @@ impl<'a> Matching<'a> {
     }
 }
 
-fn id_of<'s>(item: &'s Snapshot, key: &str) -> Option<&'s Snapshot> {
+pub(super) fn id_of<'s>(item: &'s Snapshot, key: &str) -> Option<&'s Snapshot> {
     item.get(key).filter(|id| !matches!(id, Snapshot::Absent | Snapshot::Scalar(Value::Null)))
 }
 
@@ -233,7 +250,7 @@ fn is_numeric(item: &Snapshot) -> bool {
 }
 
 /// Equal data has equal prints, also if it leaves empty fields out. That of empty data is 0.
-fn print(data: &Snapshot) -> u64 {
+pub(super) fn print(data: &Snapshot) -> u64 {
     match data {
         Snapshot::Absent | Snapshot::Same(_) | Snapshot::Scalar(Value::Bool(false)) => 0,
         Snapshot::Scalar(Value::Text(text)) if text.is_empty() => 0,
@@ -247,7 +264,7 @@ fn print(data: &Snapshot) -> u64 {
     }
 }
 
-fn mix(one: u64, other: u64) -> u64 {
+pub(super) fn mix(one: u64, other: u64) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&(u128::from(one) << 64 | u128::from(other)).to_le_bytes())
 }
 

@@ -5,11 +5,15 @@
 mod json;
 mod leaves;
 mod list;
+#[cfg(feature = "serde")]
+mod rows;
 mod tree;
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
 
+#[cfg(feature = "serde")]
+pub(super) use self::list::indexes_of;
 use super::PlainErrorKind::{BadValue, Missing, OtherType, Schema, TooDeep};
 use super::snapshot::{ABSENT, name_of};
 use super::view::item;
@@ -29,6 +33,9 @@ pub struct Planner {
     patch: Patch,
     created: u64,
     is_commit: bool,
+    /// Only while a value of a serde type is planned.
+    #[cfg(feature = "serde")]
+    rows: Option<rows::Rows>,
 }
 
 impl Planner {
@@ -106,8 +113,17 @@ impl Planner {
         Ok(id)
     }
 
+    /// Rows of equal content may still be other items.
+    fn is_unchanged(&self, base: &Snapshot, next: &Snapshot) -> bool {
+        #[cfg(feature = "serde")]
+        if self.rows.is_some() {
+            return base == next && !rows::ids_differ(base, next);
+        }
+        base == next
+    }
+
     fn plan(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
-        if base == next {
+        if self.is_unchanged(base, next) {
             return Ok(());
         }
         if now.levels + now.shape.levels() > DEPTH_MAX {
@@ -185,6 +201,8 @@ impl Planner {
         let (base, next) = (with_stored_keys(now, base)?, with_stored_keys(now, next)?);
         for (key, data) in base.entries() {
             if !data.is_absent() && next.under(key).is_none_or(Snapshot::is_absent) {
+                #[cfg(feature = "serde")]
+                self.note_removed(now, &Step::Key(key.clone()), data);
                 self.remove(now, Step::Key(key.clone())).map_err(|error| error.under(key.clone()))?;
             }
         }
@@ -204,8 +222,12 @@ impl Planner {
     }
 
     fn key(&mut self, now: View<'_>, key: &Value, base: Option<&Snapshot>, next: &Snapshot) -> Planned {
-        if base == Some(next) {
+        if base.is_some_and(|base| self.is_unchanged(base, next)) {
             return Ok(());
+        }
+        #[cfg(feature = "serde")]
+        if base.is_none() {
+            self.note_added(next, None);
         }
         if !now.shape.shows_key(key) {
             return Err(BadValue.because("the keys of this map have another type"));

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use super::{PlainError, PlainErrorKind, Snapshot};
 use crate::value::custom::read::Read;
 use crate::value::custom::spell::Spell;
-use crate::{DotStore, Edit, EditError, Timestamp, Value};
+use crate::{Conflict, DotStore, Edit, EditError, Timestamp, Value};
 
 /// Reads a data type into a type of your own.
 ///
@@ -36,34 +36,91 @@ pub fn read_as<T: DeserializeOwned>(store: &impl DotStore) -> Result<T, ConvertE
     super::read(store).deserialize()
 }
 
-/// [Assigns](super::assign) a value of your own type. What that type does not know stays, also in items and in JSON.
+/// [Assigns](super::assign) a value of your own type. Fields that the type does not know stay in each item that stays, also in
+/// JSON. The value of a register is written as a whole.
+///
+/// A row says which item of its list it is by a field that serde calls `$itemId`. Reading fills that field, and it is not stored.
+/// A row without an id becomes a new item, and so does a second row with the same id.
+///
+/// ```
+/// use crdt_core::{Causal, Dot, ReplicaId, Text, Timestamp, WholeList, Writer, plain};
+/// use serde_json::json;
+///
+/// crdt_core::fields! { pub struct Task { label: Text, owner: Text } }
+///
+/// #[derive(serde::Serialize, serde::Deserialize)]
+/// struct Row {
+///     #[serde(rename = "$itemId")]
+///     id: Option<Dot>,
+///     label: String,
+/// }
+///
+/// let (mut tasks, mut me) = (Causal::<WholeList<Task>>::new(), Writer::new(ReplicaId::from_u128(1)));
+/// let now = Timestamp::new(1, 0);
+/// let _ = tasks.try_edit(&mut me, |tasks| plain::assign_serde(tasks, now, &json!([{ "label": "Tea", "owner": "Ada" }])))?;
+///
+/// let mut rows: Vec<Row> = plain::read_as(&*tasks)?;
+/// rows[0].label = "Coffee".into();
+/// rows.insert(0, Row { id: None, label: "Tea".into() });
+/// let _ = tasks.try_edit(&mut me, |tasks| plain::assign_serde(tasks, now, &rows))?;
+/// assert_eq!(
+///     plain::read_as::<serde_json::Value>(&*tasks)?,
+///     json!([{ "label": "Tea", "owner": "" }, { "label": "Coffee", "owner": "Ada" }]),
+/// );
+/// # Ok::<(), plain::ConvertError>(())
+/// ```
+///
+/// Rows that lack the field are recognised by their content. That is a guess: a new row that resembles a removed one is taken for it.
 ///
 /// # Errors
-/// If it does not fit. Then nothing was written.
+/// If the value does not fit. If an item has data that the type does not know, and
+/// - its row is gone while an unrecognised row has come, so that it may have been either rewritten or replaced;
+/// - one of two equal rows next to each other is gone; or
+/// - its row has moved to another list or key, where it would be a new item without that data.
+///
+/// Then nothing was written. Ids prevent the first two. To accept the loss, remove the row in one call and add it in another.
 pub fn assign_serde<'a, S: DotStore, T: Serialize + DeserializeOwned>(
     cursor: &mut impl AsMut<Edit<'a, S>>,
     stamp: Timestamp,
     data: &T,
 ) -> Result<(), ConvertError> {
-    let base = cursor.as_mut().view().map_or_else(|| super::read(&S::default()), super::read).base_for(data)?;
-    Ok(super::assign_from(cursor, stamp, &base, Snapshot::of(data)?)?)
+    let now = cursor.as_mut().view().map_or_else(|| super::read(&S::default()), super::read);
+    assign_serde_from(cursor, stamp, &now, data).map(drop)
+}
+
+/// Like [`assign_serde`], for a value that was made from an earlier [snapshot](super::read), as in a form. Edits since then stay.
+/// Returns the value's changes of items that were removed since, for [`Conflict::write_again`].
+///
+/// # Errors
+/// As [`assign_serde`].
+pub fn assign_serde_from<'a, S: DotStore, T: Serialize + DeserializeOwned>(
+    cursor: &mut impl AsMut<Edit<'a, S>>,
+    stamp: Timestamp,
+    snapshot: &Snapshot,
+    data: &T,
+) -> Result<Vec<Conflict>, ConvertError> {
+    let (base, next) = (snapshot.base_for(data)?, Snapshot::of(data)?);
+    Ok(S::plain_shape().write(cursor.as_mut(), stamp, &|planner, view| planner.assign_rows(view, &base, &next))?)
 }
 
 impl Snapshot {
-    /// Converts a value of your own type.
+    /// Converts a value of your own type. Each [`$itemId`](assign_serde) becomes an id of its list, which only [`assign_serde`] and
+    /// [`assign_serde_from`] go by.
     ///
     /// # Errors
     /// Those of its `Serialize`.
     pub fn of(data: &(impl Serialize + ?Sized)) -> Result<Self, ConvertError> {
-        data.serialize(Spell::default()).map(Self::from)
+        let mut data = Self::from(data.serialize(Spell::default())?);
+        data.lift_ids();
+        Ok(data)
     }
 
-    /// Converts the data to a type of your own.
+    /// Converts the data to a type of your own. Rows get their [`$itemId`](assign_serde), if they have one.
     ///
     /// # Errors
     /// If it does not fit.
     pub fn deserialize<T: DeserializeOwned>(&self) -> Result<T, ConvertError> {
-        T::deserialize(Read(self.to_value())).map_err(|error| {
+        T::deserialize(Read(self.clone().with_offered_ids().to_value())).map_err(|error| {
             let below = |around: Value, step: &Value| match (around, step) {
                 (Value::Record(fields), Value::Text(name)) => fields.get(name).cloned(),
                 (Value::List(items), Value::Int(index)) => items.into_iter().nth(*index as usize),

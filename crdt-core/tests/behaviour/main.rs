@@ -33,6 +33,7 @@ mod serde;
 mod specification;
 mod traps;
 mod trees;
+mod unknown_fields;
 mod values;
 mod versions;
 mod whole;

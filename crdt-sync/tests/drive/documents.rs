@@ -80,11 +80,7 @@ fn whatever_a_user_does_each_edit_reaches_the_relay_or_is_named_as_unsent() {
     let seeds = std::env::var("DOCUMENTS_SEEDS").map_or(4, |count| count.parse().unwrap());
     let first: u64 = std::env::var("SEED").map_or(0, |seed| seed.parse().unwrap());
     for seed in first..first + seeds {
-        let (world, mut state) = (World::new(""), seed);
-        let mut below = |bound: u64| {
-            state = u64::wrapping_mul(state, 6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (state >> 33) % bound
-        };
+        let (world, mut below) = (World::new(""), dice(seed));
         let (mut device, mut documents, colleague) = (0, world.device("0"), world.device("colleague"));
         let (mut open, mut written) = (BTreeMap::new(), BTreeMap::<String, BTreeSet<u64>>::new());
         for step in 1..80 {
@@ -165,6 +161,148 @@ fn a_crash_forgets_no_unsent_edit_and_a_logout_leaves_no_trace() {
         files(&world.at("after"))
             .all(|file| !std::fs::read(file).unwrap().windows(9).any(|bytes| bytes == b"code-4711"))
     );
+}
+
+/// The unsent documents after a crash now. The copy is that of one transaction.
+fn unsent_after_a_crash(world: &World, device: &str) -> Vec<String> {
+    let copy = tempfile::tempdir().unwrap();
+    let store = rusqlite::Connection::open_with_flags(
+        world.at(device).join("documents.sqlite"),
+        rusqlite::OpenFlags::SQLITE_OPEN_READ_ONLY,
+    )
+    .unwrap();
+    store.execute("VACUUM INTO ?", [copy.path().join("documents.sqlite").to_str()]).unwrap();
+    Documents::new(copy.path(), None).unwrap().unsent()
+}
+
+fn dice(mut state: u64) -> impl FnMut(u64) -> u64 {
+    move |bound| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) % bound
+    }
+}
+
+fn has_mark(doc: &Doc<Note>, mark: u64) -> bool {
+    doc.read(|note| note.marks().contains(&mark))
+}
+
+#[test]
+fn a_reader_has_no_unsent_edits_at_any_moment() {
+    for (seed, token) in [(0, "reader"), (1, "writer")] {
+        let (world, mut below) = (World::new(""), dice(seed));
+        let writer = synced(&world.device("writer"), "a");
+        for run in 0..5 {
+            let documents = Documents::new(world.at("reader"), world.server(token)).unwrap();
+            assert_eq!(documents.unsent(), [""; 0], "seed {seed}, after run {run}");
+            let doc = documents.open::<Note>("a").wait().unwrap();
+            for step in 0..=below(6) {
+                let mark = 10 * run + step;
+                // What is written in a pause comes in a repair, and the rest is pushed.
+                let pauses = below(4) == 0;
+                if pauses {
+                    documents.pause();
+                }
+                writer.edit(|note, _| note.marks().insert(mark)).wait().unwrap();
+                if pauses {
+                    writer.synced(LONG).wait().unwrap();
+                    documents.resume();
+                }
+                if below(4) > 0 {
+                    until(|| has_mark(&doc, mark));
+                }
+                assert_eq!(documents.unsent(), [""; 0], "seed {seed}, mark {mark}");
+                assert_eq!(unsent_after_a_crash(&world, "reader"), [""; 0], "seed {seed}, mark {mark}");
+            }
+        }
+        assert_eq!(Documents::new(world.at("reader"), None).unwrap().logout().wait().unwrap(), Removal::Done);
+    }
+}
+
+#[test]
+fn what_the_relay_lacks_is_unsent_whatever_other_links_confirm() {
+    use crdt_sync::drive::{Node, websocket};
+    for seed in 0..2 {
+        let (world, mut below) = (World::new(""), dice(seed));
+        let colleague = synced(&world.device("colleague"), "a");
+        let config = crdt_sync::Config::new(crdt_sync::ScopeId::named("a"));
+        let neighbour = Node::<Note>::open(crdt_sync::MemoryStorage::new(), config).unwrap();
+        let listener = world.runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+        let address = listener.local_addr().unwrap().to_string();
+        let _service = world.runtime.block_on(async { websocket::listen(&neighbour, listener) });
+        let mut lacked = Vec::new();
+        for run in 0..8 {
+            // The relay takes edits only in the last run of each four. Before, it is out of reach, or the token only reads.
+            let (writes, reads) = (run % 4 == 3, below(2) == 0);
+            let server = (writes || reads).then(|| world.server(if writes { "writer" } else { "reader" }));
+            if run > 0 {
+                assert_eq!(
+                    unsent_after_a_crash(&world, "laptop").is_empty(),
+                    lacked.is_empty(),
+                    "seed {seed}, run {run}"
+                );
+            }
+            let documents = Documents::new(world.at("laptop"), server).unwrap();
+            let doc = documents.open::<Note>("a").wait().unwrap();
+            let _link = world.runtime.block_on(async { websocket::connect(doc.node(), &address) });
+            for mark in 10 * run..=10 * run + below(3) {
+                match below(3) {
+                    0 => drop(doc.edit(|note, _| note.marks().insert(mark)).wait().unwrap()),
+                    1 => drop(neighbour.edit(|note| note.marks().insert(mark)).wait().unwrap()),
+                    _ => {
+                        colleague.edit(|note, _| note.marks().insert(mark)).wait().unwrap();
+                        until(|| !(writes || reads) || has_mark(&doc, mark));
+                        continue;
+                    }
+                }
+                lacked.push(mark);
+                until(|| has_mark(&doc, mark) && neighbour.read(|note| note.marks().contains(&mark)));
+                assert!(doc.node().spread(1, LONG).wait());
+                if !writes {
+                    assert_eq!(documents.unsent(), ["a"], "seed {seed}, mark {mark}");
+                    assert_ne!(doc.status(), Status::Synced, "seed {seed}, mark {mark}");
+                    until(|| unsent_after_a_crash(&world, "laptop") == ["a"]);
+                }
+            }
+            if writes {
+                documents.synced(LONG).wait().unwrap();
+                lacked.drain(..).for_each(|mark| until(|| has_mark(&colleague, mark)));
+            }
+        }
+    }
+}
+
+#[test]
+fn update_keeps_unknown_fields_with_their_rows() {
+    crdt_core::fields! { struct Task { label: Text, owner: Text } }
+    crdt_core::fields! { struct Plan { tasks: WholeList<Task> } }
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Row {
+        #[serde(rename = "$itemId")]
+        id: Option<Dot>,
+        label: String,
+    }
+    type Form = BTreeMap<String, Vec<Row>>;
+    let folder = tempfile::tempdir().unwrap();
+    let doc = Documents::new(folder.path(), None).unwrap().open::<Plan>("a").wait().unwrap();
+    let new = |label: &str| Row { id: None, label: label.into() };
+    doc.plant(&seed(&Form::from([("tasks".into(), vec![new("room")])])).unwrap()).wait().unwrap();
+    doc.edit(|plan, _| plan.tasks().at(0).owner().push("Ada")).wait().unwrap();
+    doc.update(|form: &mut Form| {
+        let tasks = form.get_mut("tasks").unwrap();
+        tasks[0].label = "venue".into();
+        tasks.insert(0, new("room"));
+    })
+    .wait()
+    .unwrap();
+    assert_eq!(doc.to_json()["tasks"], json!([{ "label": "room", "owner": "" }, { "label": "venue", "owner": "Ada" }]));
+
+    #[derive(serde::Serialize, serde::Deserialize)]
+    struct Bare {
+        label: String,
+    }
+    let unclear =
+        doc.update(|form: &mut BTreeMap<String, Vec<Bare>>| form.get_mut("tasks").unwrap()[1].label = "cake".into());
+    assert_eq!(unclear.wait().unwrap_err().kind(), ErrorKind::InvalidData);
 }
 
 #[test]

@@ -31,7 +31,7 @@ impl Planner {
     ) -> Planned {
         let (kind, stays) = (container_of(next), container_of(base) == container_of(next));
         match (kind, there.filter(|there| there.kind() == kind)) {
-            _ if base == next => Ok(()),
+            _ if self.is_unchanged(base, next) => Ok(()),
             // So JSON shows a large integer.
             #[cfg(feature = "json")]
             (Some(_), _) if matches!(base, Snapshot::Scalar(Value::Int(_))) && base.to_json() == next.to_json() => {

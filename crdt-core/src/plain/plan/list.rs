@@ -31,19 +31,34 @@ impl Planner {
             _ => Default::default(),
         };
         let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
-        let sources = Matching::by_content(old, new, id_key, &left_out).by_position(&has_parts, now.shape.is_json());
+        let by_content = || Matching::by_content(old, new, id_key, &left_out).by_resemblance();
+        let by_position = |matching: Matching<'_>| matching.by_position(&has_parts, now.shape.is_json());
+        #[cfg(feature = "serde")]
+        let sources = if self.rows.is_some() {
+            super::rows::sources([base, next], &|was| present[was].map(|is| items[is].1), &by_content, &by_position)?
+        } else {
+            by_position(by_content())
+        };
+        #[cfg(not(feature = "serde"))]
+        let sources = by_position(by_content());
 
         let (mut row, mut is_kept) = (Row::new(items.len()), vec![false; old.len()]);
         sources.iter().flatten().for_each(|was| is_kept[*was] = true);
         for was in (0..old.len()).filter(|was| !is_kept[*was] && certain[*was] == present[*was]) {
             if let Some(is) = present[was].filter(|is| !now.is_foreign(items[*is].0)) {
                 row.take_out(is);
+                #[cfg(feature = "serde")]
+                self.note_removed(now, &item(items[is].0), &old[was]);
                 self.push(now, Op::Remove(item(items[is].0)))?;
             }
         }
         for (index, stays) in rising(&sources).into_iter().enumerate() {
             let planned = match sources[index].map(|was| (was, &old[was], present[was])) {
-                None => self.insert(now, Parent::Root, row.put_in(), &new[index]).map(drop),
+                None => {
+                    #[cfg(feature = "serde")]
+                    self.note_added(&new[index], next.ids().get(index).copied());
+                    self.insert(now, Parent::Root, row.put_in(), &new[index]).map(drop)
+                }
                 Some((was, data, None)) => {
                     let id = if let Snapshot::List(_, ids) = base { ids.get(was).copied() } else { None };
                     self.check(now, item(id.unwrap_or(Dot::known(Patch::NEW, 1))), data, &new[index])
@@ -66,7 +81,7 @@ impl Planner {
 }
 
 /// Where each of some ids stands among others.
-pub(super) fn indexes_of(ids: &[Dot], among: &[Dot]) -> Vec<Option<usize>> {
+pub(in crate::plain) fn indexes_of(ids: &[Dot], among: &[Dot]) -> Vec<Option<usize>> {
     if ids == among {
         return (0..ids.len()).map(Some).into_vec();
     }

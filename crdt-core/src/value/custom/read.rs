@@ -6,9 +6,10 @@ use alloc::vec::Vec;
 use serde::de::{self, DeserializeSeed, Deserializer, Error, Visitor};
 use serde::forward_to_deserialize_any;
 
-use crate::Value;
+use crate::plain::item_ids::{ITEM_ID, OFFERED_ID};
 use crate::plain::{ConvertError, integer};
 use crate::value::unwrap_some;
+use crate::{Fields, Value};
 
 /// Reads one value.
 pub(crate) struct Read(pub(crate) Value);
@@ -47,7 +48,25 @@ impl<'de> Deserializer<'de> for Read {
                 let answer = visitor.visit_seq(&mut items)?;
                 if items.0.len() == 0 { Ok(answer) } else { Err(ConvertError::custom("the list is too long")) }
             }
-            Value::Record(fields) => pairs(fields.into_iter().map(|(name, item)| (Value::Text(name), item)), visitor),
+            Value::Record(fields) => pairs(own_fields(fields).map(|(name, item)| (Value::Text(name), item)), visitor),
+        }
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        names: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, ConvertError> {
+        match self.0 {
+            Value::Record(fields) if names.contains(&ITEM_ID) && fields.get(OFFERED_ID).is_some() => {
+                let key = |name: String| if name == OFFERED_ID { ITEM_ID.into() } else { Value::Text(name) };
+                pairs(
+                    fields.into_iter().filter(|(name, _)| name != ITEM_ID).map(|(name, item)| (key(name), item)),
+                    visitor,
+                )
+            }
+            other => Read(other).deserialize_any(visitor),
         }
     }
 
@@ -121,8 +140,8 @@ impl<'de> Deserializer<'de> for Read {
     ) -> Result<V::Value, ConvertError> {
         match self.0 {
             Value::Text(name) => visitor.visit_enum(Variant { name, content: None }),
-            Value::Record(fields) if fields.len() == 1 => {
-                let only = fields.into_iter().next().map(|(name, content)| Variant { name, content: Some(content) });
+            Value::Record(fields) if fields.len() == 1 + usize::from(fields.get(OFFERED_ID).is_some()) => {
+                let only = own_fields(fields).next().map(|(name, content)| Variant { name, content: Some(content) });
                 visitor.visit_enum(only.expect("there is one"))
             }
             _ => Err(ConvertError::custom("a variant is a name, or a record of one field")),
@@ -134,7 +153,7 @@ impl<'de> Deserializer<'de> for Read {
     }
 
     forward_to_deserialize_any! {
-        bool char str string bytes byte_buf unit unit_struct tuple_struct struct identifier
+        bool char str string bytes byte_buf unit unit_struct tuple_struct identifier
     }
 
     integers!(|value| integer(value));
@@ -148,6 +167,11 @@ impl<'de> Deserializer<'de> for Read {
     fn deserialize_tuple<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, ConvertError> {
         self.deserialize_seq(visitor)
     }
+}
+
+/// Leaves out the id of an item, which only a struct that asks for it gets.
+fn own_fields(fields: Fields) -> impl Iterator<Item = (String, Value)> {
+    fields.into_iter().filter(|(name, _)| name != OFFERED_ID)
 }
 
 struct Items(core::iter::Enumerate<alloc::vec::IntoIter<Value>>);

@@ -9,6 +9,7 @@ use core::fmt;
 use serde::ser::{self, Serialize};
 
 use crate::plain::ConvertError;
+use crate::plain::item_ids::ITEM_ID;
 use crate::serialize::number::Digits;
 use crate::value::wrap_some;
 use crate::{Fields, Float, Value};
@@ -256,7 +257,7 @@ macro_rules! records {
             }
 
             fn skip_field(&mut self, name: &'static str) -> Result<(), ConvertError> {
-                self.pairs.extend(self.spell.marks_structs.then(|| (name.into(), Value::Null)));
+                self.pairs.extend((self.spell.marks_structs || name == ITEM_ID).then(|| (name.into(), Value::Null)));
                 Ok(())
             }
 

@@ -32,32 +32,34 @@ impl<S: Schema> Doc<S> {
         Ok(self.snapshot().deserialize()?)
     }
 
-    /// Edits the document so that it holds this JSON. It writes only what differs. Fields that are left out stay.
+    /// Edits the document so that it holds this JSON. It writes only what differs. Fields that are left out stay, except
+    /// in the items of lists. Those are recognised as by [`plain::assign`].
     pub fn assign_json(&self, json: &serde_json::Value) -> Promise<()> {
         self.try_edit(|root, now| Ok(plain::assign_json(root, now, json)?))
     }
 
-    /// Edits the document so that it reads as this value. What its type does not know stays.
+    /// Edits the document so that it reads as this value. Fields that its type does not know stay in each item that stays.
+    ///
+    /// Give the rows of a list the field `#[serde(rename = "$itemId")] id: Option<Dot>`, which says exactly which item a row is.
+    /// Without it, rows are recognised by their content, and unclear data is refused; see [`plain::assign_serde`].
     pub fn assign<T: Serialize + DeserializeOwned>(&self, data: &T) -> Promise<()> {
         self.try_edit(|root, now| Ok(plain::assign_serde(root, now, data)?))
     }
 
-    /// Reads the data, lets a closure change it, and assigns it. Nothing arrives in between.
+    /// Reads the data, lets a closure change it, and [assigns](Self::assign) it. Nothing arrives in between.
     pub fn update<T: Serialize + DeserializeOwned>(&self, f: impl FnOnce(&mut T)) -> Promise<()> {
         self.try_edit(|root, now| {
             let base = root.as_mut().view().map_or_else(|| snapshot_of(&S::default()), snapshot_of);
             let mut data = base.deserialize()?;
             f(&mut data);
-            Ok(plain::assign_from(root, now, &base.base_for(&data)?, Snapshot::of(&data)?)?)
+            Ok(plain::assign_serde_from(root, now, &base, &data).map(drop)?)
         })
     }
 
     /// Saves a form that was filled from an earlier [snapshot](Self::snapshot). Edits since then stay. Returns the form's changes
     /// of items that were removed since, for [`write_again`](Self::write_again).
     pub fn assign_from<T: Serialize + DeserializeOwned>(&self, base: &Snapshot, data: &T) -> Promise<Vec<Conflict>> {
-        self.try_edit(|root, now| {
-            Ok(S::plain_shape().assign_reporting(root, now, Some(&base.base_for(data)?), Snapshot::of(data)?)?)
-        })
+        self.try_edit(|root, now| Ok(plain::assign_serde_from(root, now, base, data)?))
     }
 }
 

@@ -1,0 +1,166 @@
+//! The rows of a serde type (feature `serde`). They go by their ids if they have some. Data that the type does not know stays with
+//! its item, or the plan is refused.
+
+use alloc::collections::BTreeSet;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::list::indexes_of;
+use super::{Planned, Planner, items_of};
+use crate::plain::PlainErrorKind::BadValue;
+use crate::plain::item_ids::new_row;
+use crate::plain::matching::{Matching, id_of, print};
+use crate::plain::resemblance::Strings;
+use crate::plain::shape::ANY;
+use crate::plain::snapshot::name_of;
+use crate::plain::{PlainError, Snapshot, View};
+use crate::{Dot, Step, Value, hash};
+
+const UNCLEAR: &str = "it is unclear which row is this item, which has fields that the type does not know: give the rows \
+    the field `#[serde(rename = \"$itemId\")] id: Option<Dot>`, or remove and add rows in separate edits";
+const MOVED: &str = "this row has moved to another list or key, and would lose fields that the type does not know: to \
+    accept that, remove it and add it in separate edits";
+
+type Sources = Vec<Option<usize>>;
+
+/// Detects rows that move to another list or key. A row is known by a hash of its id, or else by one of its content.
+#[derive(Default, Debug)]
+pub(super) struct Rows {
+    /// The removed rows that have unknown data, with the path of each removal.
+    removed: Vec<(Vec<u64>, Vec<Value>)>,
+    added: BTreeSet<u64>,
+}
+
+impl Planner {
+    /// Turns a place into the value of a serde type.
+    pub(in crate::plain) fn assign_rows(&mut self, now: View<'_>, base: &Snapshot, next: &Snapshot) -> Planned {
+        self.rows = Some(Rows::default());
+        self.plan(now, base, next)?;
+        let Rows { removed, added } = self.rows.take().unwrap_or_default();
+        let moved = removed.into_iter().find(|(rows, _)| rows.iter().any(|row| *row != 0 && added.contains(row)));
+        moved.map_or(Ok(()), |(_, path)| Err(PlainError { path, ..BadValue.because(MOVED) }))
+    }
+
+    pub(super) fn note_removed(&mut self, now: View<'_>, step: &Step, base: &Snapshot) {
+        let Some((rows, there)) = self.rows.as_mut().and_then(|rows| Some((rows, now.below(step)?))) else { return };
+        let mut lost = Vec::new();
+        if has_unknown(&read_all(there), base, &mut lost) {
+            lost.push(print(base));
+            lost.extend(if let Step::Item { id, .. } = step { Some(hash::of(0, id)) } else { None });
+            rows.removed.push((lost, self.path.iter().chain([step]).cloned().map(Step::into_value).collect()));
+        }
+    }
+
+    pub(super) fn note_added(&mut self, row: &Snapshot, id: Option<Dot>) {
+        let Some(rows) = &mut self.rows else { return };
+        rows.added.insert(id.map_or_else(|| print(row), |id| hash::of(0, &id)));
+        self.note_added_within(row);
+    }
+
+    fn note_added_within(&mut self, data: &Snapshot) {
+        match data {
+            Snapshot::List(rows, ids) => {
+                rows.iter().enumerate().for_each(|(at, row)| self.note_added(row, ids.get(at).copied()));
+            }
+            _ => data.entries().iter().for_each(|(_, data)| self.note_added_within(data)),
+        }
+    }
+}
+
+/// Returns the index in the base for each row. `stored` gives an item of the base, unless it was removed since.
+pub(super) fn sources<'v, 'm>(
+    [base, next]: [&Snapshot; 2],
+    stored: &dyn Fn(usize) -> Option<View<'v>>,
+    by_content: &dyn Fn() -> Matching<'m>,
+    by_position: &dyn Fn(Matching<'m>) -> Sources,
+) -> Planned<Sources> {
+    let (old, new) = (items_of(base)?, items_of(next)?);
+    if !next.ids().is_empty() && base.ids().len() == old.len() {
+        return Ok(by_ids(old, new, &indexes_of(next.ids(), base.ids())));
+    }
+    let matching = by_content();
+    let [gone, come] = matching.unpaired();
+    let (sources, mut is_kept) = (by_position(matching), vec![false; old.len()]);
+    sources.iter().flatten().for_each(|was| is_kept[*was] = true);
+    let is_at_stake = |was: usize| stored(was).is_some_and(|it| has_unknown(&read_all(it), &old[was], &mut Vec::new()));
+    let strings = Strings::new(if come.is_empty() { &[] } else { old });
+    let all_have_ids = come.iter().all(|is| id_of(&new[*is], "id").is_some());
+    let is_unclear = |was: &usize| {
+        let is_twin = |other: &usize| is_kept.get(*other) == Some(&true) && old[*other] == old[*was];
+        if !is_kept[*was]
+            && [was.wrapping_sub(1), was + 1]
+                .into_iter()
+                .filter(is_twin)
+                .any(|twin| is_at_stake(twin) || is_at_stake(*was))
+        {
+            return true;
+        }
+        // A row that has no string of its own is known by its position.
+        let is_guess = || !is_kept[*was] || !strings.trigrams(&old[*was], 1).is_empty();
+        !(come.is_empty() || all_have_ids && id_of(&old[*was], "id").is_some()) && is_guess() && is_at_stake(*was)
+    };
+    gone.into_iter().find(is_unclear).map_or(Ok(sources), |was| Err(BadValue.because(UNCLEAR).under(was.into())))
+}
+
+/// Of several rows with one id, the first that is unchanged is the item, or else the first.
+fn by_ids(old: &[Snapshot], new: &[Snapshot], claims: &[Option<usize>]) -> Sources {
+    let (mut sources, mut is_taken) = (vec![None; new.len()], vec![false; old.len()]);
+    for must_be_equal in [true, false] {
+        for (is, was) in claims.iter().enumerate().filter_map(|(is, was)| Some((is, (*was)?))) {
+            if !is_taken[was] && (!must_be_equal || old[was] == new[is]) {
+                (sources[is], is_taken[was]) = (Some(was), true);
+            }
+        }
+    }
+    sources
+}
+
+/// Whether some row of equal data has another id than its item. Rows in a register have no item.
+pub(super) fn ids_differ(base: &Snapshot, next: &Snapshot) -> bool {
+    match (base, next) {
+        (Snapshot::List(old, were), Snapshot::List(new, are)) => {
+            let has_items = !are.is_empty() && were.iter().any(|id| *id != new_row());
+            has_items && were != are || old.iter().zip(new).any(|(old, new)| ids_differ(old, new))
+        }
+        _ => base.entries().iter().zip(next.entries()).any(|(old, new)| ids_differ(&old.1, &new.1)),
+    }
+}
+
+/// Reads a place with the fields that its shape does not have.
+fn read_all(place: View<'_>) -> Snapshot {
+    View { shape: &ANY, ..place }.read_fields(false)
+}
+
+/// Whether stored data has a field that is not empty, and that the base lacks. Adds the hashes of all rows within that have one.
+fn has_unknown(stored: &Snapshot, base: &Snapshot, rows: &mut Vec<u64>) -> bool {
+    let mut has_any = false;
+    match (stored, base) {
+        (Snapshot::List(items, ids), Snapshot::List(known, known_ids)) => {
+            let indexes = indexes_of(known_ids, ids);
+            for (was, row) in known.iter().enumerate() {
+                let item = indexes.get(was).map_or(Some(was), |is| *is).and_then(|is| items.get(is));
+                if item.is_some_and(|item| has_unknown(item, row, rows)) {
+                    rows.extend(known_ids.get(was).map(|id| hash::of(0, id)).into_iter().chain([print(row)]));
+                    has_any = true;
+                }
+            }
+        }
+        // A map whose keys are no strings is a list of pairs.
+        (Snapshot::Map(_), Snapshot::List(pairs, _)) => {
+            for pair in pairs {
+                let Ok([key, known]) = items_of(pair) else { continue };
+                has_any |= stored.under(&key.to_value()).is_some_and(|data| has_unknown(data, known, rows));
+            }
+        }
+        (Snapshot::Map(entries), Snapshot::Map(_)) => {
+            for (key, data) in entries {
+                has_any |= match base.under(key).or_else(|| base.get(&name_of(key)?)) {
+                    Some(known) => has_unknown(data, known, rows),
+                    None => print(data) != 0 && !matches!(data, Snapshot::Scalar(Value::Null)),
+                };
+            }
+        }
+        _ => {}
+    }
+    has_any
+}
