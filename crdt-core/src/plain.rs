@@ -82,6 +82,9 @@ pub use shape::{Keys, Shape, Type};
 pub use snapshot::Snapshot;
 pub(crate) use snapshot::integer;
 #[cfg(feature = "serde")]
+#[doc(hidden)]
+pub use structs::assign_rows;
+#[cfg(feature = "serde")]
 pub use structs::{ConvertError, assign_serde, assign_serde_from, read_as};
 #[doc(hidden)]
 pub use {

@@ -99,8 +99,18 @@ pub fn assign_serde_from<'a, S: DotStore, T: Serialize + DeserializeOwned>(
     snapshot: &Snapshot,
     data: &T,
 ) -> Result<Vec<Conflict>, ConvertError> {
-    let (base, next) = (snapshot.base_for(data)?, Snapshot::of(data)?);
-    Ok(S::plain_shape().write(cursor.as_mut(), stamp, &|planner, view| planner.assign_rows(view, &base, &next))?)
+    Ok(assign_rows(cursor, stamp, &snapshot.base_for(data)?, &Snapshot::of(data)?)?)
+}
+
+/// The part of [`assign_serde_from`] after the conversions, for crdt-sync, whose errors keep the [`PlainError`].
+#[doc(hidden)]
+pub fn assign_rows<'a, S: DotStore>(
+    cursor: &mut impl AsMut<Edit<'a, S>>,
+    stamp: Timestamp,
+    base: &Snapshot,
+    next: &Snapshot,
+) -> Result<Vec<Conflict>, PlainError> {
+    S::plain_shape().write(cursor.as_mut(), stamp, &|planner, view| planner.assign_rows(view, base, next))
 }
 
 impl Snapshot {

@@ -52,14 +52,14 @@ impl<S: Schema> Doc<S> {
             let base = root.as_mut().view().map_or_else(|| snapshot_of(&S::default()), snapshot_of);
             let mut data = base.deserialize()?;
             f(&mut data);
-            Ok(plain::assign_serde_from(root, now, &base, &data).map(drop)?)
+            Ok(plain::assign_rows(root, now, &base.base_for(&data)?, &Snapshot::of(&data)?).map(drop)?)
         })
     }
 
     /// Saves a form that was filled from an earlier [snapshot](Self::snapshot). Edits since then stay. Returns the form's changes
     /// of items that were removed since, for [`write_again`](Self::write_again).
     pub fn assign_from<T: Serialize + DeserializeOwned>(&self, base: &Snapshot, data: &T) -> Promise<Vec<Conflict>> {
-        self.try_edit(|root, now| Ok(plain::assign_serde_from(root, now, base, data)?))
+        self.try_edit(|root, now| Ok(plain::assign_rows(root, now, &base.base_for(data)?, &Snapshot::of(data)?)?))
     }
 }
 
