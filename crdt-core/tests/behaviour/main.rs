@@ -37,6 +37,7 @@ mod state_based;
 mod textbook;
 mod traps;
 mod trees;
+mod unknown_fields;
 mod values;
 mod versions;
 mod whole;
