@@ -257,3 +257,31 @@ async fn a_node_knows_that_it_is_behind_although_it_has_not_heard_of_the_edits()
     pause.send_replace(false);
     soon("the reading falls again", || !is_behind()).await;
 }
+
+/// One thread runs the link and a thousand tasks that edit, so the order of their turns decides, and no clock.
+#[tokio::test]
+async fn local_edits_do_not_starve_those_of_a_peer() {
+    let open = || Node::<Numbers>::open(MemoryStorage::new(), Config::new(ScopeId::named("busy"))).unwrap();
+    let (busy, peer, listener) = (open(), open(), anywhere().await);
+    let _link = crdt_sync::drive::tcp::connect(&peer, listener.local_addr().unwrap().to_string(), Security::Plain);
+    let _listening = listen(&busy, listener, Security::Plain);
+    assert!(busy.synced(LONG).await && peer.synced(LONG).await);
+
+    // The link does not run meanwhile, so each edit waits as a frame of its own.
+    (0..300).for_each(|number| _ = peer.edit(|set| set.insert(format!("peer {number}"))).wait().unwrap());
+    let tasks = (0..1_000).map(|task| {
+        let node = busy.clone();
+        tokio::spawn(async move {
+            let mut rounds = 0;
+            while !node.read(|set| set.contains("peer 299")) && rounds < 100 {
+                drop(node.edit(|set| set.insert(task.to_string())));
+                rounds += 1;
+                tokio::task::yield_now().await;
+            }
+            rounds
+        })
+    });
+    for task in Vec::from_iter(tasks) {
+        assert!(task.await.unwrap() < 100, "the link got about one frame for each thousand local edits");
+    }
+}

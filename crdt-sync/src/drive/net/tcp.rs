@@ -7,6 +7,7 @@
 mod members;
 #[cfg(feature = "tls")]
 mod tls;
+mod turn;
 
 use std::io;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ pub use tls::Tls;
 #[cfg(feature = "relay")]
 pub(crate) use tls::server as server_tls;
 
+use self::turn::Turn;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
@@ -258,30 +260,6 @@ impl Throttle for () {
     async fn admit(&self, _: &[u8], _: u64) {}
 }
 
-/// The time for which a link may take in frames before it lets other tasks run.
-///
-/// With one frame for each turn, thousands of tasks that edit would starve the link. So a turn lasts as long as the link has
-/// waited for it. On an idle runtime, that is one frame. Shared workers queue the frames themselves.
-struct Turn {
-    ends: Instant,
-    length_max: Duration,
-}
-
-impl Turn {
-    fn new(core: &Driver) -> Self {
-        let length_max = if core.shares_workers { Duration::ZERO } else { Duration::from_millis(250) };
-        Self { ends: Instant::now(), length_max }
-    }
-
-    async fn yield_if_over(&mut self) {
-        let paused = Instant::now();
-        if paused >= self.ends {
-            yield_now().await;
-            self.ends = Instant::now() + paused.elapsed().min(self.length_max);
-        }
-    }
-}
-
 /// Runs one link until it ends, over anything that carries frames.
 pub(crate) async fn run(
     core: &Arc<Driver>,
@@ -299,13 +277,14 @@ pub(crate) async fn run(
         let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core));
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
+            let began = Instant::now();
             let taken = core.call_or_run(crate::wire::frame::is_notice(&frame), move |core| {
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 drop(permit);
                 core.read(|replica| replica.records_from(peer))
             });
-            turn.yield_if_over().await;
+            turn.end_frame(began).await;
             // tokio would end the turn after a fixed number of operations.
             next = unconstrained(incoming.next()).await;
             // By now the worker is mostly done, and need not wake this task.

@@ -20,7 +20,8 @@ pub(super) struct Link {
     /// `None` until the peer has introduced itself.
     pub(super) replica: Option<ReplicaId>,
     pub(super) was_dialled: bool,
-    pub(super) since: Steady,
+    /// When it came up, or last brought gossip.
+    pub(super) heard: Steady,
     /// When this node last announced itself on the link.
     pub(super) announced: Option<Steady>,
 }
@@ -31,7 +32,7 @@ impl Links {
             addr: None,
             replica: None,
             was_dialled: false,
-            since: now,
+            heard: now,
             announced: None,
         })
     }

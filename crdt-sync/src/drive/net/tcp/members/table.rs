@@ -1,10 +1,12 @@
 //! The table of members, without I/O. It owns all links of a group: it decides whom to dial, and which links to close.
 //!
-//! | an address is | it is dialled while it has no link | its links are closed |
-//! |---|---|---|
-//! | a member | at once by the lower address, later by the higher one | when it is removed |
-//! | a seed | at most five probes apart | if it does not become a member |
-//! | a lost member | after an eighth of the time since then | if it does not become a member |
+//! | an address is | it is dialled while it has no link |
+//! |---|---|
+//! | a member | at once by the lower address, later by the higher one |
+//! | a seed | at most five probes apart |
+//! | a lost member | after an eighth of the time since then |
+//!
+//! A link is closed when its member is removed, when both ends have dialled, and when it has long brought no gossip.
 
 #[cfg(test)]
 mod tests;
@@ -28,8 +30,8 @@ pub(super) const SEEDS_EVERY: u32 = 5;
 const LOST_EVERY_MAX: u32 = 300;
 /// The time that the lower of two addresses has to dial the higher one.
 const HEAD_START: u32 = 3;
-/// The time for which a link is kept without a member behind it. It may be dead.
-const STRANGER_FOR: u32 = 30;
+/// The time for which a link is kept without gossip, in a small group.
+const SILENT_FOR: u32 = 30;
 /// The time without a new member before silent replicas are retired. After a partition, they come back one by one.
 const SETTLED_AFTER: u32 = 10;
 
@@ -168,6 +170,7 @@ impl Table {
         // What was under way on a link that has been closed since is dropped.
         let Some(link) = self.links.get_mut(from) else { return };
         let Some(addr) = self.swim.hear(bytes, now) else { return };
+        link.heard = now;
         if !link.was_dialled {
             link.addr = Some(addr);
             let replica = link.replica;
@@ -188,7 +191,7 @@ impl Table {
         self.announce(now);
         self.send();
         self.follow_swim(now);
-        self.close_strangers(now);
+        self.close_silent(now);
         let routes = self.links.routes();
         self.identify(&routes);
         let seeds = self.update_entries();
@@ -211,7 +214,7 @@ impl Table {
     fn announce(&mut self, now: Steady) {
         for id in self.links.select(|link| link.replica.is_some()) {
             let Some(link @ Link { addr: Some(addr), .. }) = self.links.get_mut(id).copied() else { continue };
-            let is_overdue = now - link.announced.unwrap_or(link.since) >= self.probes(SEEDS_EVERY);
+            let is_overdue = now - link.announced.unwrap_or(link.heard) >= self.probes(SEEDS_EVERY);
             if link.was_dialled && link.announced.is_none() || is_overdue && !self.is_up(addr) {
                 self.links.entry(id, now).announced = Some(now);
                 self.swim.announce(addr, now);
@@ -257,9 +260,12 @@ impl Table {
         self.close(|link| link.addr.map_or(replica.is_some() && link.replica == replica, |addr| addr == address));
     }
 
-    fn close_strangers(&mut self, now: Steady) {
-        let (up, patience) = (BTreeSet::from_iter(self.up()), self.probes(STRANGER_FOR));
-        self.close(|link| link.addr.is_some_and(|addr| !up.contains(&addr)) && now - link.since > patience);
+    /// A member with a dead link stays up, as others answer for it. But each member is probed directly in its turn, so a
+    /// working link is never silent for long.
+    fn close_silent(&mut self, now: Steady) {
+        let turns = u32::try_from(4 * self.up().len()).unwrap_or(u32::MAX);
+        let patience = self.probes(SILENT_FOR.max(turns));
+        self.close(|link| link.addr.is_some() && now - link.heard > patience);
     }
 
     /// Reports the members whose ids have become known, or have changed.
