@@ -89,6 +89,6 @@ fn many_replacements_leave_idle_traffic_and_the_cost_of_an_edit_as_they_were() {
     let replica = &net.replicas[0].0;
     assert_eq!(replica.state().items().get("requests").unwrap().value(), count as i128);
     assert_eq!((replica.active().count(), replica.stable()), (2, replica.received()));
-    println!("idle, sent and stored: {before:?} bytes at the start, {after:?} after {count} replacements");
+    eprintln!("idle, sent and stored: {before:?} bytes at the start, {after:?} after {count} replacements");
     assert!(before.iter().zip(after).all(|(before, after)| 4 * after <= 5 * before), "{before:?}, then {after:?}");
 }

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::{JoinHandle, JoinSet, unconstrained, yield_now};
+use tokio::task::{JoinHandle, JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 use tokio_util::bytes::{Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder, Framed};
