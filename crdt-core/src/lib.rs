@@ -37,8 +37,11 @@
 //! | you need | take |
 //! |---|---|
 //! | the usual names | the [`prelude`] |
+//! | vector clocks, counters, sets and registers as the literature has them | the module [`textbook`] |
+//! | a field of your own type that has [`Merge`] | `Merged` (feature `serde`) |
 //! | text, a list, a map, a tree, any JSON | [`Text`], [`RichText`], [`WholeList`], [`WholeMap`], [`Tree`], [`WholeJson`] |
 //! | one value, a flag, a set, a sum | [`LwwRegister`], [`EwFlag`], [`OrSet`], [`Counter`]; see all [types] |
+//! | keys that expire, such as sessions | [`ExpiringMap`] |
 //! | a struct of those | [`fields!`], or `#[derive(Crdt)]` (feature `derive`) |
 //! | your data as JSON, or as a serde struct | [`plain`] |
 //! | undo; saved versions; edits that have lost | [`History`]; [`Archive`]; [`Conflict`] |
@@ -89,6 +92,7 @@ mod error;
 #[doc(hidden)]
 pub mod estimate;
 mod hash;
+mod hints;
 mod indexed;
 mod keyed;
 #[cfg(feature = "laws")]
@@ -113,6 +117,7 @@ mod sort;
 #[cfg(test)]
 mod steps;
 mod store;
+pub mod textbook;
 mod twins;
 pub mod types;
 mod value;
@@ -190,8 +195,10 @@ pub use store::{DotStore, Place, Removable};
 pub use types::counter::{BoundedCounter, Counter, GCounter, PnCounter};
 pub use types::flag::{DwFlag, EwFlag};
 pub use types::list::{Items, List, WholeList};
-pub use types::map::{GMap, LwwMap, OrMap, SlotMap, WholeMap};
+pub use types::map::{ExpiringMap, GMap, LwwMap, OrMap, SlotMap, WholeMap};
 pub use types::record::{Document, DocumentGrowMap, DocumentItem, DocumentList, DocumentMap, Node};
+#[cfg(feature = "serde")]
+pub use types::register::Merged;
 pub use types::register::{LwwRegister, MvRegister, Resolver, Siblings};
 pub use types::rich_text::RichText;
 pub use types::set::{GSet, OrSet, RwSet};

@@ -10,7 +10,7 @@ use crate::codec::{DecodeError, Decoder, Encoder, Kind};
 use crate::edit::history::Moves;
 use crate::plain::{Shape, Type, Writing};
 use crate::types::counter::Rights;
-use crate::{BoundedCounter, Dot, DotRun, Edit, EditError, Undoing};
+use crate::{BoundedCounter, Dot, DotRun, DotSet, Edit, EditError, Timestamp, Undoing};
 
 /// A data type that can be edited and merged inside a [`Causal`](crate::Causal) (Almeida, Shoker, Baquero 2018, section
 /// 7). You need this trait only to write a type of your own.
@@ -33,7 +33,8 @@ use crate::{BoundedCounter, Dot, DotRun, Edit, EditError, Undoing};
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a store, so it cannot be edited and merged inside `Causal`",
     label = "not a store",
-    note = "a plain value lives in a register, such as `MvRegister<{Self}>` or `LwwRegister<{Self}>`; see the table in `crdt_core::types`"
+    note = "a type with its own `Merge` and serde's traits lives in `Merged<{Self}>` (feature `serde` of crdt-core), which keeps that merge",
+    note = "a plain value lives in a register, such as `MvRegister<{Self}>`; see the table in `crdt_core::types`"
 )]
 pub trait DotStore: Default + Clone + 'static {
     /// The effect of one write, with the path to it. Deltas carry entries.
@@ -122,6 +123,15 @@ pub trait DotStore: Default + Clone + 'static {
     fn untyped(&self) -> Option<&crate::Document> {
         None
     }
+
+    /// Whether it is or contains an [`ExpiringMap`](crate::ExpiringMap). A store that holds others passes on what they say,
+    /// here and in `find_expired`.
+    #[doc(hidden)]
+    const HAS_DEADLINES: bool = false;
+
+    /// Adds the dots under expired keys to `dots`, and counts `keys_left` down for each key. It stops at 0.
+    #[doc(hidden)]
+    fn find_expired(&self, _now: Timestamp, _keys_left: &mut usize, _dots: &mut DotSet) {}
 
     /// Removes the entry of a dot.
     fn prune(&mut self, dot: Dot, place: &Self::Place);

@@ -25,6 +25,8 @@ mod voting;
 
 #[cfg(feature = "engine")]
 pub(crate) use delivery::inbox::{Inbox, missing_cause};
+#[cfg(feature = "drive")]
+pub use flow::peers::ReplicaStatus;
 pub use health::{Health, VotersHealth};
 pub use links::Transmit;
 #[cfg(feature = "relay")]
@@ -94,6 +96,9 @@ pub struct Replica<S: Model> {
     quota: Quota,
     conflicts: Option<Box<crdt_core::ConflictWatch>>,
     outline: crdt_core::Outline,
+    /// The paths that were written to, if somebody follows one.
+    #[cfg(feature = "drive")]
+    touched: Option<Vec<crdt_core::Path>>,
     draw: Draw,
     events: VecDeque<Event>,
     stats: Stats,

@@ -30,6 +30,7 @@ mod quick;
 mod release;
 mod run;
 mod scripts;
+mod service;
 mod setup;
 mod ship;
 mod soak;
@@ -53,6 +54,7 @@ usage: cargo xtask COMMAND
   demo --headless | --endless    replicas in processes of their own, with durable stores, over loopback TCP; headless: a
                                  script of edits, an outage, a kill and a rejoin, and nothing lost
   demo --nats                    the stall over NATS; the server is killed, and everything goes on
+  service                        five processes of a service that share a rate limiter, sessions and flags by gossip
   history                        replay this project's own history (and a generated one) as replicas that edit and merge
   quick [word]                   after each edit: format, lints, and the quick tests of the crate that changed;
                                  with a word, the Rust tests whose names contain it
@@ -76,7 +78,7 @@ usage: cargo xtask COMMAND
   costs                          count instructions to show that twice the input costs twice as much (needs valgrind)
   fuzz [target] [--seconds N]    look for inputs that break a target (default: every target, 60 s each)
   soak [filter] [--minutes N] [--seed N]
-                                 the long checks, from a new seed: laws, schedules, models, storms, fuzzing (about 75 minutes)
+                                 the long checks, from a new seed: laws, schedules, models, storms, fuzzing (about 80 minutes)
   mutants [filter]               put in each listed fault and require its named test to fail
   wasm [--fast]                  build the npm package into crdt-wasm/npm/dist; fast: without the optimiser
   wasm --third-party             write down whose code is in it
@@ -107,6 +109,7 @@ fn dispatch(arguments: &[String]) -> Outcome {
     };
     match command.as_str() {
         "demo" => demo::demo(rest),
+        "service" => service::service(rest),
         "history" => history::history(rest),
         "quick" => quick::quick(rest),
         "format" => scripts::format(rest),

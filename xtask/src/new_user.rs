@@ -5,12 +5,14 @@
 //! * Each file of `new_user/misuse` fails to compile, with the words that its first lines ask for.
 //! * An optimised build of `new_user/every_node_call.rs` compiles none of the protocol again.
 //! * The programs compile with only the dependencies and features that their README names.
+//! * The page on types of one's own works as a crate; see [`own_type`].
 //!
 //! The first three use the libraries that were built for the tests.
 
 mod compiled_once;
 mod markdown;
 mod misuse;
+pub(crate) mod own_type;
 mod two_processes;
 
 use std::path::{Path, PathBuf};
@@ -28,7 +30,7 @@ const MISUSE: &str = "xtask/new_user/misuse";
 /// Pages that share dependencies. The first `toml` block that names one of our crates gives them.
 const PAGES: [&[&str]; 2] = [
     &["README.md", "docs/rust.md", "crdt-core/README.md"],
-    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md"],
+    &["crdt-sync/README.md", "docs/consistency.md", "docs/sessions.md", "docs/restores.md", "docs/types.md"],
 ];
 
 const PRODUCT_SURFACE_DEPENDENCIES: &str = r#"crdt-core = { version = "*", features = ["derive", "serde"] }

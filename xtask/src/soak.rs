@@ -16,7 +16,7 @@ use crate::programs::{self, PROGRAMS, Programs, TESTS};
 use crate::run::{self, Failure, Outcome};
 use crate::steps::{Checked, Step, Verdict, is_selected, no_such_step, passed, retain};
 use crate::web::{self, BUILDS, WASM};
-use crate::{builds, engine, page, release, test, workspace};
+use crate::{builds, engine, new_user, page, release, test, workspace};
 use rounds::{CORE, Suite};
 use schedule::Task;
 
@@ -73,6 +73,9 @@ fn fixed() -> Vec<Task> {
         rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
         rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
+        rust("a thousand replacements", 60, || {
+            named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
+        }),
         rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
         rust("relay: greedy and roaming clients", 120, || {
             named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
@@ -83,6 +86,7 @@ fn fixed() -> Vec<Task> {
         Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::fixed("the whole demo page", 60, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 120, BUILDS, || workspace::long(Programs::Tested)),
+        Task::fixed("new user: own type under cargo-fuzz", 360, &[], new_user::own_type::fuzz),
         Task::fixed("each feature alone", 300, &[], builds::each_feature),
     ]
 }

@@ -45,7 +45,7 @@ macro_rules! plain_methods {
 }
 pub(crate) use plain_methods;
 
-fn element<T: Element>(value: &Value) -> Result<T, EditError> {
+pub(crate) fn element<T: Element>(value: &Value) -> Result<T, EditError> {
     super::convert::element(value).ok_or(UNFIT)
 }
 
@@ -99,6 +99,22 @@ leaves! {
 }
 
 impl Plain for BoundedCounter {}
+
+#[cfg(feature = "serde")]
+impl<T: crate::Merge + serde::Serialize + serde::de::DeserializeOwned + 'static> Plain for crate::Merged<T> {
+    fn shape() -> Shape {
+        Shape { values: Elements::merged::<T>(), ..Shape::new(Type::Of(Self::KIND)) }
+    }
+
+    fn write(edit: &mut Edit<'_, Self>, at: Writing<'_>) -> Written {
+        match at.op {
+            Op::Write(Some(value)) => _ = edit.merge(crate::types::register::merged::decode(value).ok_or(UNFIT)?),
+            Op::Write(None) => _ = edit.clear(),
+            _ => return Err(UNFIT),
+        }
+        Ok(None)
+    }
+}
 
 impl Plain for RichText {
     #[cfg(not(crdt_small))]

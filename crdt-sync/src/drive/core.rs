@@ -8,6 +8,7 @@ pub(crate) mod calls;
 mod clock;
 pub(crate) mod disk;
 mod events;
+pub(crate) mod followers;
 #[cfg(feature = "websocket")]
 pub(crate) mod home;
 mod inputs;
@@ -44,6 +45,7 @@ use self::clock::Clock;
 pub(crate) use self::clock::now_since;
 use self::disk::{Disk, Store, Task};
 pub(crate) use self::events::Events;
+use self::followers::Followers;
 use self::link::Outgoing;
 use self::mailbox::Mailbox;
 use self::observer::Observer;
@@ -76,9 +78,12 @@ pub(crate) struct Driver {
     pub(crate) refusal: Watch<Option<crate::terms::ErrorKind>>,
     /// How often the data has changed.
     pub(crate) changes: Watch<u64>,
+    /// The microseconds that all links have spent on their frames.
+    #[cfg(feature = "tcp")]
+    pub(crate) links_busy_micros: std::sync::atomic::AtomicU64,
     this: Weak<Driver>,
     workers: Jobs,
-    shares_workers: bool,
+    pub(crate) shares_workers: bool,
     mailbox: Watch<Mailbox>,
     machine: Mutex<Machine>,
 }
@@ -89,6 +94,7 @@ struct Machine {
     ends: BTreeMap<PeerId, ReplicaId>,
     next_peer: u64,
     subscribers: Vec<Weak<Watch<Events>>>,
+    followers: Followers,
     calls: Calls,
     /// When the machine wants to be called next.
     clock: Clock,
@@ -125,6 +131,7 @@ impl Driver {
                 ends: BTreeMap::new(),
                 next_peer: 0,
                 subscribers: Vec::new(),
+                followers: Followers::default(),
                 calls: Calls::default(),
                 clock: Clock::default(),
                 observers: Vec::new(),
@@ -146,6 +153,8 @@ impl Driver {
             has_ended: Watch::default(),
             refusal: Watch::default(),
             changes: Watch::default(),
+            #[cfg(feature = "tcp")]
+            links_busy_micros: 0.into(),
             this: this.clone(),
             workers: workers.inputs.jobs.clone(),
             shares_workers: workers.are_shared,
@@ -173,6 +182,7 @@ impl Driver {
         loop {
             while let Some(persist) = machine.replica.poll_persist() {
                 machine.given = persist.ticket;
+                machine.observers.iter_mut().for_each(|observer| observer.storing(&machine.replica));
                 self.disk.push(Task::Commit(Box::new(persist)));
                 self.expect_disk(machine);
             }
@@ -190,6 +200,7 @@ impl Driver {
             let Some(event) = machine.replica.poll_event() else { break };
             self.hear(machine, event);
         }
+        machine.followers.wake_touched(&mut machine.replica);
         let beat = machine.observers.iter_mut().filter_map(|observer| observer.settled(&machine.replica)).min();
         let due = machine.replica.poll_timeout().into_iter().chain(machine.stalls_at).chain(beat).min();
         #[cfg(feature = "tracing")]

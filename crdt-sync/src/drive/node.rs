@@ -6,13 +6,16 @@ pub(crate) mod backup;
 mod carry;
 pub(crate) mod commit;
 pub(crate) mod error;
+pub(crate) mod expiry;
 #[cfg(feature = "feed")]
 mod feed;
+pub(crate) mod follow;
 pub(crate) mod lease;
 #[cfg(feature = "metrics")]
 mod meter;
 pub(crate) mod presence;
 pub(crate) mod reading;
+mod replicas;
 pub(crate) mod rights;
 pub(crate) mod session;
 pub(crate) mod shared;
@@ -256,7 +259,7 @@ impl<S: Data> Node<S> {
     }
 
     /// Returns the node's health: whether it accepts edits, which peers are linked, and which voters are reachable.
-    /// [`Health::is_well`] sums it up for a load balancer.
+    /// [`Health::is_ready`] sums it up for a load balancer.
     #[must_use]
     pub fn health(&self) -> Health {
         self.core.health()
@@ -271,6 +274,8 @@ impl<S: Data> Node<S> {
     /// Subscribes to events from now on. The first subscriber also receives [`Event::RolledBack`] if opening the store
     /// caused it.
     /// It also receives each earlier [`Event::Reissued`] and [`Event::Contested`].
+    ///
+    /// To hear of one key or path, own edits included, use [`follow`](Self::follow).
     #[must_use]
     pub fn subscribe(&self) -> Subscription {
         self.core.subscription()

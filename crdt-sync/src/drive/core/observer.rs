@@ -16,7 +16,7 @@ pub(crate) trait Observer: Any + Send {
     fn event(&mut self, _: &crate::terms::Event) {}
 
     /// The other end of a link has said who it is.
-    fn link_opened(&mut self, _peer: PeerId, _now: Steady) {}
+    fn link_opened(&mut self, _peer: PeerId, _replica: ReplicaId, _now: Steady) {}
 
     /// A link has ended. `is_lost` says whether that has cut a replica off.
     fn link_down(&mut self, _peer: PeerId, _is_lost: &dyn Fn(ReplicaId) -> bool) {}
@@ -30,6 +30,9 @@ pub(crate) trait Observer: Any + Send {
     fn speak(&mut self, _me: ReplicaId, _now: Steady) -> Option<Vec<u8>> {
         None
     }
+
+    /// A batch is about to go to the store. The events of its input follow later.
+    fn storing(&mut self, _replica: &AnyReplica) {}
 
     /// An input was handled, with all that came out of it. Returns when the observer wants to speak.
     fn settled(&mut self, _replica: &AnyReplica) -> Option<Steady> {
@@ -84,6 +87,7 @@ impl Machine {
 
     pub(super) fn tell_stopped(&mut self) {
         self.observers.iter_mut().for_each(|observer| observer.stopped());
+        self.followers.wake_all();
     }
 
     fn tell_links(&mut self, bytes: &[u8], except: Option<PeerId>) {

@@ -7,26 +7,28 @@
 mod members;
 #[cfg(feature = "tls")]
 mod tls;
+mod turn;
 
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures_util::{Sink, SinkExt as _, Stream, StreamExt as _};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::{JoinHandle, JoinSet, yield_now};
+use tokio::task::{JoinHandle, JoinSet, unconstrained};
 use tokio::time::{sleep, timeout};
 use tokio_util::bytes::{Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder, Framed};
 
 #[cfg(feature = "foca")]
-pub use members::{Members, Membership, join};
+pub use members::{Member, MemberEvent, MemberEvents, Members, Membership, join};
 #[cfg(feature = "tls")]
 pub use tls::Tls;
 #[cfg(feature = "relay")]
 pub(crate) use tls::server as server_tls;
 
+use self::turn::Turn;
 use super::backoff::Backoff;
 use super::stream::{HEAD_BYTES, head, place};
 use super::{FAREWELL_WITHIN, GREETING_WITHIN, WRITE_WITHIN};
@@ -272,20 +274,21 @@ pub(crate) async fn run(
     throttle.link_up(&link);
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        let (mut counted, mut brought) = (0, 0_u64);
+        let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core));
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
+            let began = Instant::now();
             let taken = core.call_or_run(crate::wire::frame::is_notice(&frame), move |core| {
                 // A refused frame is a strike against the peer; the machine closes the link when there are too many.
                 let _ = core.receive(peer, &frame);
                 drop(permit);
                 core.read(|replica| replica.records_from(peer))
             });
-            // A peer that floods is one task among others.
-            yield_now().await;
-            next = incoming.next().await;
+            turn.end_frame(began).await;
+            // tokio would end the turn after a fixed number of operations.
+            next = unconstrained(incoming.next()).await;
             // By now the worker is mostly done, and need not wake this task.
-            (counted, brought) = (brought, taken.await.unwrap_or(brought));
+            (counted, brought) = (brought, unconstrained(taken).await.unwrap_or(brought));
             core.disk.room(core.limits.held_bytes_max).await;
         }
         Ok(())

@@ -286,6 +286,8 @@ impl<S: Model> Replica<S> {
     }
 
     fn merge_into_state(&mut self, delta: Cow<'_, S::Delta>) -> (Moves, Vec<Change>) {
+        #[cfg(feature = "drive")]
+        self.note_touched(&delta);
         let moves = self.state.moves_of(&delta);
         self.quota.note_merge::<S>(&self.state, &delta, &moves);
         let equivocated = self.state.equivocations(&delta);
@@ -413,6 +415,12 @@ impl<S: Model> Replica<S> {
         }
     }
 
+    /// Returns those of these dots that the peer of a link has sent or acknowledged on it.
+    #[cfg(feature = "documents")]
+    pub(crate) fn held_by(&self, link: PeerId, dots: &DotSet) -> DotSet {
+        self.links.get(link).map(|peer| dots.intersection(&peer.acked)).unwrap_or_default()
+    }
+
     /// A peer has these durably: it said so, or it showed them.
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
         // Edits that are not taken are no gap to be filled.
@@ -429,6 +437,8 @@ impl<S: Model> Replica<S> {
         self.links.note_has(&self.config, self.journal.received(), from, dots);
         if !dots.is_subset(self.journal.received()) {
             self.delivery.gaps.hear(&dots.difference(self.journal.received()));
+            #[cfg(feature = "drive")]
+            self.calls.note_busy(from);
         }
         if let Some(replica) = member {
             self.roster.heard(replica, dots, now.steady, limits);
