@@ -76,6 +76,7 @@ impl Observer for Listener {
         None
     }
 
+    /// This only wakes the task, which then ends.
     fn stopped(&mut self) {
         self.notes().inspect(Notes::leave);
     }
@@ -129,6 +130,9 @@ impl Group {
     async fn run(mut self, mut due: Option<Steady>) {
         while let Some(at) = due.filter(|_| !self.core.is_closed()) {
             let inputs = timeout(at - self.core.now().steady, self.notes.take()).await.unwrap_or_default();
+            if self.core.is_closed() {
+                return;
+            }
             let now = self.core.now().steady;
             inputs.into_iter().for_each(|input| self.table.handle(input, now));
             while self.tasks.try_join_next().is_some() {}
