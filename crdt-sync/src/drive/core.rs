@@ -78,9 +78,6 @@ pub(crate) struct Driver {
     pub(crate) refusal: Watch<Option<crate::terms::ErrorKind>>,
     /// How often the data has changed.
     pub(crate) changes: Watch<u64>,
-    /// The microseconds that all links have spent on their frames.
-    #[cfg(feature = "tcp")]
-    pub(crate) links_busy_micros: std::sync::atomic::AtomicU64,
     this: Weak<Driver>,
     workers: Jobs,
     pub(crate) shares_workers: bool,
@@ -153,8 +150,6 @@ impl Driver {
             has_ended: Watch::default(),
             refusal: Watch::default(),
             changes: Watch::default(),
-            #[cfg(feature = "tcp")]
-            links_busy_micros: 0.into(),
             this: this.clone(),
             workers: workers.inputs.jobs.clone(),
             shares_workers: workers.are_shared,

@@ -183,7 +183,7 @@ async fn a_new_node_is_ready_only_with_the_data_even_if_it_meets_an_empty_one_fi
     let [old, new, other] = [anywhere().await, anywhere().await, anywhere().await];
     let seeds = [&old, &new, &other].map(|listener| listener.local_addr().unwrap());
     let fresh = [start(new, &seeds).await, start(other, &seeds).await];
-    // The old node accepts connections, and does not answer yet.
+    // The old node does not answer yet.
     soon("the new ones have met", || all_see(&fresh, 1)).await;
     assert!(!fresh[0].node.synced(SHORT).await);
     assert!(fresh.iter().map(|place| place.node.health()).all(|health| health.is_well() && !health.is_ready()));

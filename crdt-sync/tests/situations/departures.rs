@@ -1,7 +1,7 @@
 //! Replicas that leave for good, as in a service whose processes are replaced all the time.
 
 use crdt_core::ReplicaId;
-use crdt_sync::{Config, MemoryStorage, Message, Standing};
+use crdt_sync::{Config, EditError, MemoryStorage, Message, Standing, Voters};
 
 use super::net::Net;
 
@@ -53,6 +53,37 @@ fn a_retired_replica_counts_again_only_if_it_goes_on_writing() {
     net.edit(2, |shop| shop.note().write("still here"));
     net.pass(60_000);
     assert_eq!(net.replicas[0].0.standing(id), Some(Standing::Active));
+}
+
+#[test]
+fn a_voter_under_a_temporary_id_cannot_retire_itself() {
+    let voters = Voters::new((1..=3).map(ReplicaId::from_u128)).ok();
+    let mut net = Net::with(3, |_, config| Config { voters: voters.clone(), ..config });
+    let store = std::mem::replace(&mut net.replicas[0].1, MemoryStorage::new());
+    net.reboot(0, store, 77);
+    let now = net.now();
+    assert_eq!(net.replicas[0].0.id(), ReplicaId::from_u128(77));
+    assert_eq!(net.replicas[0].0.retire(ReplicaId::from_u128(77), now).err(), Some(EditError::InUse));
+}
+
+#[test]
+#[cfg(feature = "drive")]
+fn a_new_replica_has_not_caught_up_with_an_empty_one_while_another_peer_was_interrupted() {
+    let mut net = Net::new(3);
+    net.edit(2, |shop| shop.note().write("the data"));
+    let has_caught_up = |net: &Net| net.replicas[0].0.health(net.now()).has_caught_up;
+    // The greetings arrive, and the repair does not.
+    net.delay_ms = 100;
+    net.link(0, 2);
+    net.pass(100);
+    net.cut(0, 2);
+    net.link(0, 1);
+    net.pass(15_000);
+    assert!(!has_caught_up(&net));
+    net.link(0, 2);
+    net.pass(2_000);
+    assert!(has_caught_up(&net));
+    net.assert_equal();
 }
 
 /// The bytes that all replicas send while idle, and those that they send and store beside the data for an edit every ten seconds.

@@ -274,7 +274,7 @@ pub(crate) async fn run(
     throttle.link_up(&link);
     let read = async {
         let mut next = timeout(GREETING_WITHIN, incoming.next()).await.map_err(io::Error::from)?;
-        let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core));
+        let (mut counted, mut brought, mut turn) = (0, 0_u64, Turn::new(core.shares_workers));
         while let Some(frame) = next.transpose()? {
             let permit = throttle.admit(&frame, brought.saturating_sub(counted)).await;
             let began = Instant::now();

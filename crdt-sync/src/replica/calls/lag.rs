@@ -8,7 +8,7 @@
 
 use core::time::Duration;
 
-use crdt_core::DotSet;
+use crdt_core::{DotSet, ReplicaId};
 
 use super::{Action, Aim, Calls, Context};
 use crate::replica::links::peer::Peer;
@@ -33,6 +33,8 @@ pub(super) struct Lag {
     /// The driver is still looking for peers, so those that are linked may not be all.
     is_searching: bool,
     has_caught_up: bool,
+    /// Peers whose links ended before their data had come, each with the time until which an empty replica waits for it.
+    interrupted: Few<ReplicaId, Steady>,
     /// When the last link to a peer ended.
     unlinked_since: Option<Steady>,
 }
@@ -98,10 +100,10 @@ impl Calls {
         self.lag.is_searching = is_searching;
     }
 
-    /// Counts this replica as caught up, as nobody else was found.
+    /// Counts this replica as caught up, as no member was found. A peer outside the group may still be sending its data.
     #[cfg(feature = "foca")]
-    pub(crate) fn note_first(&mut self) {
-        self.lag.has_caught_up = true;
+    pub(crate) fn note_first(&mut self, view: &View<'_>) {
+        self.lag.has_caught_up |= sources(view).next().is_none();
     }
 
     pub(crate) fn has_caught_up(&self) -> bool {
@@ -151,10 +153,16 @@ impl Calls {
     }
 
     /// Notes that the replica has caught up, once each link has been repaired.
-    pub(crate) fn review_catch_up(&mut self, view: &View<'_>) {
-        let may = !self.lag.has_caught_up && !self.lag.is_searching && sources(view).next().is_some();
-        if may && sources(view).all(|(_, peer)| peer.is_repaired) {
+    pub(crate) fn review_catch_up(&mut self, view: &View<'_>, now: Now) {
+        if self.lag.has_caught_up {
+            return;
+        }
+        let is_back = |replica| sources(view).any(|(_, peer)| peer.is(replica) && peer.is_repaired);
+        self.lag.interrupted.retain(|replica, until| now.steady < *until && !is_back(*replica));
+        let waits = self.lag.is_searching || self.lag.interrupted.len() > 0 && view.received.is_empty();
+        if !waits && sources(view).next().is_some() && sources(view).all(|(_, peer)| peer.is_repaired) {
             self.lag.has_caught_up = true;
+            self.lag.interrupted.clear();
             self.wake_synced();
         }
     }
@@ -164,9 +172,17 @@ impl Calls {
         self.woken.extend(waiting.map(|(call, _)| *call));
     }
 
+    /// Notes that a link is about to end. The remaining ones may lead only to other new replicas.
+    pub(crate) fn note_interrupted(&mut self, view: &View<'_>, link: PeerId, now: Now) {
+        let peer = view.peers.get(&link).filter(|peer| !self.lag.has_caught_up && !peer.is_repaired);
+        if let Some(replica) = peer.filter(|peer| !peer.only_reads()).and_then(Peer::member) {
+            self.lag.interrupted.insert(replica, now.steady + view.config.timing.repair_idle_max);
+        }
+    }
+
     /// Stops waiting for a link that has ended.
     pub(crate) fn unlink_lag(&mut self, cx: &mut Context<'_>, now: Now) {
-        self.review_catch_up(cx.view);
+        self.review_catch_up(cx.view, now);
         if self.lag.links.is_some() && !cx.view.has_failed {
             self.look_at_lag(cx, now);
             self.look_at_woken(cx, now);

@@ -41,6 +41,8 @@ impl<S: Model> Replica<S> {
         self.repair_peer_down(peer, now);
         let Some(gone) = self.links.get(peer) else { return };
         let replica = gone.open.as_ref().map(|open| open.replica);
+        #[cfg(feature = "drive")]
+        self.calls.note_interrupted(&view!(self), peer, now);
         self.links.remove(peer);
         self.rescue.remove_link(peer);
         self.quota.forget(peer);
@@ -319,8 +321,6 @@ impl<S: Model> Replica<S> {
     }
 
     pub(super) fn hear(&mut self, from: PeerId, now: Now) {
-        #[cfg(feature = "drive")]
-        self.calls.note_heard(from, now);
         if let Some(member) = self.links.get(from).and_then(Peer::member) {
             self.roster.heard(member, &DotSet::new(), now.steady, &self.config.limits);
             #[cfg(any(test, feature = "sim"))]

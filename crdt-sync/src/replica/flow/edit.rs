@@ -70,7 +70,9 @@ impl<S: Model> Replica<S> {
     /// vote. Take it out of their list first.
     pub fn retire(&mut self, replica: ReplicaId, now: Now) -> Result<Ticket, EditError> {
         self.check_editable()?;
+        // A voter under a temporary id would lose its own one with it.
         if replica == self.voting.group()
+            || replica == self.id() && self.identity.stands(&self.config)
             || self.electorate().is_some_and(|all| all.everybody().any(|id| id == replica))
         {
             return Err(EditError::InUse);

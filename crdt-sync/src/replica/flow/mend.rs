@@ -297,7 +297,7 @@ impl<S: Model> Replica<S> {
         };
         self.stats.repaired(tier);
         #[cfg(feature = "drive")]
-        self.calls.review_catch_up(&view!(self));
+        self.calls.review_catch_up(&view!(self), now);
         self.end_hold(peer, now);
         self.rescue.watch_mut().repaired(peer);
         self.events.push_back(Event::Repaired { peer, by: tier, bytes });

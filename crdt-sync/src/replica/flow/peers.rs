@@ -68,14 +68,14 @@ impl<S: Model> Replica<S> {
     pub(crate) fn set_searching(&mut self, is_searching: bool, now: Now) {
         self.calls.measure_lag();
         self.calls.set_searching(is_searching);
-        self.calls.review_catch_up(&view!(self));
+        self.calls.review_catch_up(&view!(self), now);
         self.look_at_calls(now);
     }
 
     /// Reports that the driver has found no peer, so there is nobody to catch up with.
     #[cfg(feature = "foca")]
     pub(crate) fn note_first(&mut self, now: Now) {
-        self.calls.note_first();
+        self.calls.note_first(&view!(self));
         self.set_searching(false, now);
     }
 }

@@ -42,6 +42,8 @@ impl<S: Model> Replica<S> {
             return Ok(());
         }
         let (link, is_open) = (peer.kind, peer.is_open());
+        #[cfg(feature = "drive")]
+        self.calls.note_heard(from, now);
         let joined;
         let frame = if kind == PIECE && link == LinkKind::Datagram {
             // A steady flow of other long frames must not keep a repair alive that has lost one.

@@ -38,10 +38,12 @@ pub struct Membership {
     /// to each member, so [`links_max`](crate::Limits::links_max) applies as well.
     pub members_max: usize,
     /// A node that has found no member after this time counts as the first one, and so as
-    /// [caught up](crate::Health::has_caught_up). It does so at once if its seeds lead only to itself, or if it has none.
+    /// [caught up](crate::Health::has_caught_up). It does so at once if it has no seeds. A node without any data also waits
+    /// this long for each seed that does not answer.
     pub first_after: Duration,
     /// [Retires](Node::retire) each replica that is no member, has no link here, and has been silent for this long. Set it if
-    /// stores go with their processes, so that a killed node does not hold the others up. Voters are never retired.
+    /// stores go with their processes, so that a killed node does not hold the others up. Voters are never retired. Do not set it
+    /// if some replicas are linked without joining the group: those would be retired while they are idle.
     pub retire_after: Option<Duration>,
 }
 

@@ -4,40 +4,38 @@
 //! run since the last one. On an idle runtime, that is one frame. The turns of other links do not count, or they would lengthen
 //! each other.
 
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use tokio::task::yield_now;
 
-use crate::drive::core::Driver;
-
 /// A process that was suspended has waited for a long time, too.
 const LENGTH_MAX: Duration = Duration::from_secs(5);
 
-pub(super) struct Turn<'d> {
-    core: &'d Driver,
+/// The microseconds that links have spent on their frames. Those of all nodes count, as they may share a runtime.
+static LINKS_BUSY_MICROS: AtomicU64 = AtomicU64::new(0);
+
+pub(super) struct Turn {
     left: Duration,
+    length_max: Duration,
 }
 
-impl<'d> Turn<'d> {
-    pub(super) fn new(core: &'d Driver) -> Self {
-        Self { core, left: Duration::ZERO }
+impl Turn {
+    /// Shared workers queue the frames themselves, so their links take one at a time.
+    pub(super) fn new(shares_workers: bool) -> Self {
+        Self { left: Duration::ZERO, length_max: if shares_workers { Duration::ZERO } else { LENGTH_MAX } }
     }
 
     /// Counts the time of a frame, and lets other tasks run if the turn is over.
     pub(super) async fn end_frame(&mut self, began: Instant) {
-        let (took, busy) = (began.elapsed(), &self.core.links_busy_micros);
-        busy.fetch_add(took.as_micros() as u64, Relaxed);
+        let took = began.elapsed();
+        let before = LINKS_BUSY_MICROS.fetch_add(took.as_micros() as u64, Relaxed) + took.as_micros() as u64;
         self.left = self.left.saturating_sub(took);
-        if !self.left.is_zero() {
-            return;
-        }
-        let (paused, before) = (Instant::now(), busy.load(Relaxed));
-        yield_now().await;
-        // Shared workers queue the frames themselves.
-        if !self.core.shares_workers {
-            let of_links = Duration::from_micros(busy.load(Relaxed) - before);
-            self.left = paused.elapsed().saturating_sub(of_links).min(LENGTH_MAX);
+        if self.left.is_zero() {
+            yield_now().await;
+            let of_links = Duration::from_micros(LINKS_BUSY_MICROS.load(Relaxed) - before);
+            self.left = began.elapsed().saturating_sub(took + of_links).min(self.length_max);
         }
     }
 }

@@ -142,7 +142,11 @@ impl Group {
 
     /// Carries out what the table wants. Returns when it has to be asked again, or `None` if the node has left.
     fn act(&mut self) -> Option<Steady> {
-        let due = self.table.review(self.core.now().steady);
+        let now = self.core.now().steady;
+        if self.table.is_searching() && self.core.read(|replica| !replica.received().is_empty()) {
+            self.table.handle(Input::HasData, now);
+        }
+        let due = self.table.review(now);
         let (up, members) = (self.table.up(), self.table.members());
         // A subscriber that gets an event finds it in the list.
         if self.published.read(|published| (&published.up, &published.members) != (&up, &members)) {

@@ -47,6 +47,8 @@ pub(super) enum Input {
     Opened(PeerId, ReplicaId),
     Heard(PeerId, Vec<u8>),
     Closed(PeerId),
+    /// The replica has some edit.
+    HasData,
     Leave,
 }
 
@@ -97,6 +99,7 @@ pub(super) struct Table {
     seeds: Vec<Option<Vec<SocketAddr>>>,
     /// The end of the first search for members, while it lasts.
     search_ends: Option<Steady>,
+    has_data: bool,
     next_retirement: Steady,
     /// The node has said farewell, and waits until then for the others to close their links.
     leaves_at: Option<Steady>,
@@ -117,6 +120,7 @@ impl Table {
             links: Links::default(),
             seeds: vec![None; membership.seeds.len()],
             search_ends: Some(now + membership.first_after),
+            has_data: false,
             next_retirement: now,
             leaves_at: None,
             draw: Draw::new(seed),
@@ -139,6 +143,10 @@ impl Table {
         self.links.select(|link| link.addr.is_some())
     }
 
+    pub(super) fn is_searching(&self) -> bool {
+        self.search_ends.is_some()
+    }
+
     pub(super) fn poll_action(&mut self) -> Option<Action> {
         self.actions.pop_front()
     }
@@ -159,6 +167,7 @@ impl Table {
             Input::DialEnded(addr, pause_min) => self.plan_dial(addr, pause_min, now),
             Input::Opened(link, replica) => self.links.entry(link, now).replica = Some(replica),
             Input::Heard(link, bytes) => self.hear(link, &bytes, now),
+            Input::HasData => self.has_data = true,
             Input::Leave => {
                 self.swim.leave();
                 self.leaves_at = Some(now + Duration::from_secs(1));
@@ -196,7 +205,7 @@ impl Table {
         self.identify(&routes);
         let seeds = self.update_entries();
         let next_dial = self.dial(&routes, &seeds, now);
-        self.end_search(&seeds, now);
+        self.end_search(now);
         self.retire(now);
         // The timers of links, of the search and of retirements need not be exact.
         [next_dial, self.swim.poll_timeout(), Some(now + self.probe)].into_iter().flatten().min()
@@ -241,7 +250,7 @@ impl Table {
             match change {
                 Change::Up(addr) => {
                     let wait = self.probes(if self.me < addr { 0 } else { HEAD_START });
-                    self.next_retirement = now + self.probes(SETTLED_AFTER);
+                    self.next_retirement = self.next_retirement.max(now + self.probes(SETTLED_AFTER));
                     let entry = self.entries.entry(addr).or_default();
                     (entry.status, entry.attempts, entry.next_dial) = (Status::Up, 0, now + wait);
                 }
@@ -330,35 +339,32 @@ impl Table {
         entry.next_dial = now + self.draw.between(pause / 2, pause).max(pause_min);
     }
 
-    fn end_search(&mut self, seeds: &BTreeSet<SocketAddr>, now: Steady) {
+    fn end_search(&mut self, now: Steady) {
         let Some(ends) = self.search_ends else { return };
         let has_members = self.entries.values().any(|entry| entry.replica.is_some());
-        // Two new nodes may meet each other before they meet one that has the data.
+        // Two new nodes may meet each other before they meet one that has the data. So an empty one gives no seed up early.
         let is_pending = |entry: &Entry| match entry.status {
             Status::Up => entry.replica.is_none(),
-            _ => entry.attempts == 0,
+            _ => entry.attempts == 0 || !self.has_data,
         };
-        let is_resolved = self.seeds.iter().all(Option::is_some);
-        let has_all = has_members && is_resolved && !self.entries.values().any(is_pending);
-        let is_only_seed =
-            seeds.is_empty() && self.seeds.iter().all(|seed| seed.as_ref().is_some_and(|all| !all.is_empty()));
-        if has_all || is_only_seed || now >= ends {
+        let is_resolved = |seed: &Option<Vec<_>>| seed.as_ref().is_some_and(|all| self.has_data || !all.is_empty());
+        let has_all = has_members && self.seeds.iter().all(is_resolved) && !self.entries.values().any(is_pending);
+        if has_all || self.seeds.is_empty() || now >= ends {
             self.search_ends = None;
-            // A peer without gossip may be sending its data.
-            let is_first = self.links.select(|link| link.replica.is_some()).is_empty();
-            self.actions.push_back(Action::EndSearch { is_first });
+            self.actions.push_back(Action::EndSearch { is_first: !has_members });
         }
     }
 
-    /// A node without members retires nobody, as it may be the one that is cut off.
+    /// A node that hears no gossip retires nobody, as it may be the one that is cut off.
     fn retire(&mut self, now: Steady) {
-        if now < self.next_retirement {
-            return;
+        if self.links.select(|link| link.addr.is_some() && now - link.heard <= self.probes(SEEDS_EVERY)).is_empty() {
+            self.next_retirement = now + self.probes(SILENT_FOR);
         }
-        self.next_retirement = now + self.probe;
-        let up = self.up();
-        let before_me = up.iter().filter(|addr| **addr < self.me).count();
-        let delay = self.probes(u32::try_from(2 * before_me).unwrap_or(u32::MAX));
-        self.actions.extend((!up.is_empty()).then_some(Action::RetireSilent { delay }));
+        if now >= self.next_retirement {
+            self.next_retirement = now + self.probe;
+            let before_me = self.up().iter().filter(|addr| **addr < self.me).count();
+            let delay = self.probes(u32::try_from(2 * before_me).unwrap_or(u32::MAX));
+            self.actions.push_back(Action::RetireSilent { delay });
+        }
     }
 }

@@ -27,6 +27,7 @@ struct Process {
     reported: BTreeMap<SocketAddr, ReplicaId>,
     is_first: Option<bool>,
     dials: usize,
+    may_retire_at: u64,
 }
 
 /// A connection, which has the same name at both ends. One that was cut never carries anything again, and no end is told.
@@ -75,6 +76,7 @@ impl World {
             reported: BTreeMap::new(),
             is_first: None,
             dials: 0,
+            may_retire_at: 0,
         };
         self.processes.insert(addr, process);
         addr
@@ -173,7 +175,7 @@ impl World {
                 assert_eq!(process.reported.remove(&member.address), Some(member.replica));
             }
             Action::EndSearch { is_first } => assert_eq!(process.is_first.replace(is_first), None),
-            Action::RetireSilent { .. } => {}
+            Action::RetireSilent { .. } => process.may_retire_at = self.now,
         }
     }
 
@@ -299,12 +301,27 @@ fn nobody_dials_a_member_that_has_left_and_a_lost_one_is_dialled_ever_more_rarel
 }
 
 #[test]
-fn a_new_node_is_the_first_only_if_nobody_answers() {
+fn a_new_node_waits_for_a_seed_that_does_not_answer_unless_it_has_data() {
     let mut world = World::new(1, 1);
-    assert_eq!(world.processes.values().next().unwrap().is_first, Some(true), "its seed is itself");
-    let [linked, cut_off] = [world.start(0), world.start(1)];
-    world.pass(5);
-    assert_eq!([linked, cut_off].map(|addr| world.processes[&addr].is_first), [Some(false), None]);
+    let [empty, filled, cut_off] = [0, 0, 1].map(|side| world.start(side));
+    world.tell(filled, Input::HasData);
+    let ends = |world: &World| [empty, filled, cut_off].map(|addr| world.processes[&addr].is_first);
+    world.pass(10);
+    assert_eq!(ends(&world), [None, Some(false), None]);
     world.pass(100);
-    assert_eq!(world.processes[&cut_off].is_first, Some(true));
+    assert_eq!(ends(&world), [Some(false), Some(false), Some(true)]);
+}
+
+/// It removes one member long before the others, as it suspects more slowly once nobody answers.
+#[test]
+fn a_node_that_is_cut_off_retires_nobody() {
+    let mut world = World::new(1, 5);
+    world.pass(50);
+    let (alone, cut_at) = (world.any(), world.now);
+    world.processes.get_mut(&alone).unwrap().side = 1;
+    world.cut_wires(|ends| ends.contains(&Some(alone)));
+    world.pass(100);
+    for (addr, process) in &world.processes {
+        assert_eq!(process.may_retire_at <= cut_at + 7 * PROBE_MS, *addr == alone);
+    }
 }
