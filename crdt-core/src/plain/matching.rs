@@ -62,9 +62,14 @@ impl<'a> Matching<'a> {
         matching
     }
 
-    /// Also pairs items whose strings were edited, wherever they stand.
-    pub(super) fn by_resemblance(mut self) -> Self {
-        for (was, is) in resembling(self.before, self.after, &self.unpaired()) {
+    /// Also pairs items whose strings were edited, wherever they stand, if one `is_at_stake`: it would lose unknown data. A new item
+    /// that is taken for an old one is lost to a concurrent removal of that, so it is not worth the risk otherwise.
+    pub(super) fn by_resemblance(mut self, is_at_stake: &dyn Fn(usize) -> bool) -> Self {
+        let unpaired = self.unpaired();
+        if unpaired[1].is_empty() || !unpaired[0].iter().any(|was| is_at_stake(*was)) {
+            return self;
+        }
+        for (was, is) in resembling(self.before, self.after, &unpaired) {
             if !have_other_ids(&self.before[was], &self.after[is]) {
                 self.pair(was, is);
             }

@@ -8,6 +8,7 @@ mod list;
 #[cfg(feature = "serde")]
 mod rows;
 mod tree;
+mod unknown;
 
 use alloc::borrow::Cow;
 use alloc::vec::Vec;

@@ -305,6 +305,19 @@ fn a_row_that_is_renamed_and_sorted_keeps_its_owner_also_as_json() {
 }
 
 #[test]
+fn a_new_row_that_resembles_a_removed_one_survives_a_concurrent_removal_of_that() {
+    let mut both = owned(&["call Bob/", "cake/"]);
+    let removal =
+        both.older.edit(|root| plain::assign_json(root, NOW, &json!({ "whole": [{ "label": "cake" }] })).unwrap());
+    let shape = newer::Board::plain_shape();
+    let data =
+        Snapshot::from_json(&json!({ "whole": [{ "label": "cake" }, { "label": "call Ann" }] }), &shape).unwrap();
+    let _ = both.newer.edit(|root| shape.assign(root, NOW, None, data).unwrap());
+    both.newer.merge(&Delta::decode(&removal.encode()).unwrap());
+    assert_eq!(both.owners(), ["cake/", "call Ann/"]);
+}
+
+#[test]
 fn hundreds_of_similar_rows_are_renamed_and_sorted_at_once() {
     let before = Vec::from_iter((0..400).map(|nth| format!("task {nth}/{nth}")));
     let labels = Vec::from_iter((0..400).rev().map(|nth| format!("old task {nth}")));

@@ -3,6 +3,7 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use super::unknown::{has_unknown, read_all};
 use super::{Planned, Planner, items_of};
 use crate::nested::Nested as _;
 use crate::plain::align::{Index, rising};
@@ -31,11 +32,13 @@ impl Planner {
             _ => Default::default(),
         };
         let left_out = |was: usize| present[was].map(|is| items[is].1.read()).unwrap_or_default();
-        let by_content = || Matching::by_content(old, new, id_key, &left_out).by_resemblance();
+        let is_at_stake =
+            |was: usize| present[was].is_some_and(|is| has_unknown(&read_all(items[is].1), &old[was], &mut Vec::new()));
+        let by_content = || Matching::by_content(old, new, id_key, &left_out).by_resemblance(&is_at_stake);
         let by_position = |matching: Matching<'_>| matching.by_position(&has_parts, now.shape.is_json());
         #[cfg(feature = "serde")]
         let sources = if self.rows.is_some() {
-            super::rows::sources([base, next], &|was| present[was].map(|is| items[is].1), &by_content, &by_position)?
+            super::rows::sources([base, next], &is_at_stake, &by_content, &by_position)?
         } else {
             by_position(by_content())
         };

@@ -6,13 +6,12 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::list::indexes_of;
+use super::unknown::{has_unknown, read_all};
 use super::{Planned, Planner, items_of};
 use crate::plain::PlainErrorKind::BadValue;
 use crate::plain::item_ids::new_row;
 use crate::plain::matching::{Matching, id_of, print};
 use crate::plain::resemblance::Strings;
-use crate::plain::shape::ANY;
-use crate::plain::snapshot::name_of;
 use crate::plain::{PlainError, Snapshot, View};
 use crate::{Dot, Step, Value, hash};
 
@@ -67,10 +66,10 @@ impl Planner {
     }
 }
 
-/// Returns the index in the base for each row. `stored` gives an item of the base, unless it was removed since.
-pub(super) fn sources<'v, 'm>(
+/// Returns the index in the base for each row. An item of the base `is_at_stake` if it has unknown data.
+pub(super) fn sources<'m>(
     [base, next]: [&Snapshot; 2],
-    stored: &dyn Fn(usize) -> Option<View<'v>>,
+    is_at_stake: &dyn Fn(usize) -> bool,
     by_content: &dyn Fn() -> Matching<'m>,
     by_position: &dyn Fn(Matching<'m>) -> Sources,
 ) -> Planned<Sources> {
@@ -82,7 +81,6 @@ pub(super) fn sources<'v, 'm>(
     let [gone, come] = matching.unpaired();
     let (sources, mut is_kept) = (by_position(matching), vec![false; old.len()]);
     sources.iter().flatten().for_each(|was| is_kept[*was] = true);
-    let is_at_stake = |was: usize| stored(was).is_some_and(|it| has_unknown(&read_all(it), &old[was], &mut Vec::new()));
     let strings = Strings::new(if come.is_empty() { &[] } else { old });
     let all_have_ids = come.iter().all(|is| id_of(&new[*is], "id").is_some());
     let is_unclear = |was: &usize| {
@@ -124,43 +122,4 @@ pub(super) fn ids_differ(base: &Snapshot, next: &Snapshot) -> bool {
         }
         _ => base.entries().iter().zip(next.entries()).any(|(old, new)| ids_differ(&old.1, &new.1)),
     }
-}
-
-/// Reads a place with the fields that its shape does not have.
-fn read_all(place: View<'_>) -> Snapshot {
-    View { shape: &ANY, ..place }.read_fields(false)
-}
-
-/// Whether stored data has a field that is not empty, and that the base lacks. Adds the hashes of all rows within that have one.
-fn has_unknown(stored: &Snapshot, base: &Snapshot, rows: &mut Vec<u64>) -> bool {
-    let mut has_any = false;
-    match (stored, base) {
-        (Snapshot::List(items, ids), Snapshot::List(known, known_ids)) => {
-            let indexes = indexes_of(known_ids, ids);
-            for (was, row) in known.iter().enumerate() {
-                let item = indexes.get(was).map_or(Some(was), |is| *is).and_then(|is| items.get(is));
-                if item.is_some_and(|item| has_unknown(item, row, rows)) {
-                    rows.extend(known_ids.get(was).map(|id| hash::of(0, id)).into_iter().chain([print(row)]));
-                    has_any = true;
-                }
-            }
-        }
-        // A map whose keys are no strings is a list of pairs.
-        (Snapshot::Map(_), Snapshot::List(pairs, _)) => {
-            for pair in pairs {
-                let Ok([key, known]) = items_of(pair) else { continue };
-                has_any |= stored.under(&key.to_value()).is_some_and(|data| has_unknown(data, known, rows));
-            }
-        }
-        (Snapshot::Map(entries), Snapshot::Map(_)) => {
-            for (key, data) in entries {
-                has_any |= match base.under(key).or_else(|| base.get(&name_of(key)?)) {
-                    Some(known) => has_unknown(data, known, rows),
-                    None => print(data) != 0 && !matches!(data, Snapshot::Scalar(Value::Null)),
-                };
-            }
-        }
-        _ => {}
-    }
-    has_any
 }
