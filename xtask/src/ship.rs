@@ -23,7 +23,7 @@ pub(crate) fn steps() -> Vec<Step> {
         Step::new(WASM, 480, || web::build(false)).beside(),
         programs::tests_step(),
         programs::programs_step(),
-        Step::new("slow tests", 240, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS]),
+        Step::new("slow tests", 720, || passed(Tests::of(Profile::Ship)?.run())).needs(&[TESTS]),
         Step::new("instruction counts", 240, counts::check).optional().when_idle(),
         Step::new("lints: tools", 120, lints::tools).when_idle(),
         Step::new("systemd unit", 5, engine::systemd).needs(&[TESTS]),

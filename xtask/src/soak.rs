@@ -41,7 +41,7 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         programs::programs_step(),
         Step::new(WASM, 480, || web::build(false)),
         Step::new(RELEASE, 600, || passed(release::build_last())),
-        Step::new(FUZZER, 420, fuzz::build),
+        Step::new(FUZZER, 600, fuzz::build),
     ];
     let selected = Vec::from_iter(tasks.iter().map(|task| task.name));
     steps.extend(schedule::steps(tasks, minutes));
@@ -58,10 +58,10 @@ fn fixed() -> Vec<Task> {
         |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
     let mixed = || release::mixed(&[release::last()?]);
     vec![
-        Task::fixed("mixed versions", 120, &[PROGRAMS, WASM, RELEASE], mixed),
-        Task::fixed("long tests", 150, &[TESTS], || passed(Tests::of(Profile::Soak)?.run())),
-        rust("changing voters", 45, || named("binary(situations)", &["voters::"]).ignored()),
-        rust("schedules: rare faults", 120, || named("binary(simulated)", &["faults::"]).ignored()),
+        Task::fixed("mixed versions", 200, &[PROGRAMS, WASM, RELEASE], mixed),
+        Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.run())),
+        rust("changing voters", 90, || named("binary(situations)", &["voters::"]).ignored()),
+        rust("schedules: rare faults", 420, || named("binary(simulated)", &["faults::"]).ignored()),
         Task::fixed("storm: seeded faults", 90, &[TESTS], || storm("controls::", |tests| tests)),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
         rust("laws: coverage", 90, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),

@@ -74,8 +74,8 @@ use crate::{Dot, DotRun, DotSet, DotStore, Edit, EditError, Element, OrMap, Remo
 /// | edit the value under k ∥ remove k | k stays until its old deadline, with that edit alone |
 ///
 /// Each write carries the deadline that its key had for the writer. Expiry never removes a write before that deadline, in
-/// whatever order deltas arrive. As a refresh also wins over `remove`, end a session for certain by
-/// writing a value that says so.
+/// whatever order deltas arrive. A refresh that extends the deadline also wins over `remove`; any other writes nothing.
+/// To end a session for certain, record that under a key of its own, which outlives the session.
 ///
 /// **Wrong clocks** never make replicas diverge, but they move deadlines:
 ///
