@@ -72,6 +72,13 @@ impl<S: Model> Replica<S> {
         self.look_at_calls(now);
     }
 
+    /// Asks the peer at an idle link for an answer. The link is closed if none comes.
+    #[cfg(feature = "foca")]
+    pub(crate) fn probe(&mut self, link: PeerId, now: Now) {
+        self.calls.note_busy(link);
+        self.look_at_calls(now);
+    }
+
     /// Reports that the driver has found no peer, so there is nobody to catch up with.
     #[cfg(feature = "foca")]
     pub(crate) fn note_first(&mut self, now: Now) {

@@ -159,6 +159,7 @@ impl Group {
                 }
                 Action::Send(link, bytes) => self.core.gossip(link, bytes),
                 Action::Close(link) => self.core.link_down(link),
+                Action::Check(link) => self.core.with_replica(|replica, now| replica.probe(link, now)),
                 Action::Report(event) => {
                     #[cfg(feature = "tracing")]
                     tracing::info!(?event, "membership changed");

@@ -20,7 +20,9 @@ pub(super) struct Link {
     /// `None` until the peer has introduced itself.
     pub(super) replica: Option<ReplicaId>,
     pub(super) was_dialled: bool,
-    /// When it came up, or last brought gossip.
+    /// False for a seed that only listens.
+    pub(super) has_gossiped: bool,
+    /// When it came up, last brought gossip, or was last checked for lack of any.
     pub(super) heard: Steady,
     /// When this node last announced itself on the link.
     pub(super) announced: Option<Steady>,
@@ -32,6 +34,7 @@ impl Links {
             addr: None,
             replica: None,
             was_dialled: false,
+            has_gossiped: false,
             heard: now,
             announced: None,
         })

@@ -6,7 +6,8 @@
 //! | a seed | at most five probes apart |
 //! | a lost member | after an eighth of the time since then |
 //!
-//! A link is closed when its member is removed, when both ends have dialled, and when it has long brought no gossip.
+//! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
+//! A seed that only listens never sends any, so the replica checks that link.
 
 #[cfg(test)]
 mod tests;
@@ -57,6 +58,8 @@ pub(super) enum Action {
     Dial(SocketAddr),
     Send(PeerId, Vec<u8>),
     Close(PeerId),
+    /// The replica is to ask the peer for an answer, and to close the link if none comes.
+    Check(PeerId),
     Report(MemberEvent),
     /// All members that could be found at the start are linked, or there are none.
     EndSearch {
@@ -179,7 +182,7 @@ impl Table {
         // What was under way on a link that has been closed since is dropped.
         let Some(link) = self.links.get_mut(from) else { return };
         let Some(addr) = self.swim.hear(bytes, now) else { return };
-        link.heard = now;
+        (link.heard, link.has_gossiped) = (now, true);
         if !link.was_dialled {
             link.addr = Some(addr);
             let replica = link.replica;
@@ -274,7 +277,15 @@ impl Table {
     fn close_silent(&mut self, now: Steady) {
         let turns = u32::try_from(4 * self.up().len()).unwrap_or(u32::MAX);
         let patience = self.probes(SILENT_FOR.max(turns));
-        self.close(|link| link.addr.is_some() && now - link.heard > patience);
+        let is_silent = |link: &Link| link.addr.is_some() && now - link.heard > patience;
+        let is_stranger = |addr| self.entries.get(&addr).is_none_or(|entry| entry.status == Status::Unknown);
+        let only_listens =
+            |link: &Link| link.replica.is_some() && !link.has_gossiped && link.addr.is_some_and(is_stranger);
+        for link in self.links.select(|link| is_silent(link) && only_listens(link)) {
+            self.links.entry(link, now).heard = now;
+            self.actions.push_back(Action::Check(link));
+        }
+        self.close(is_silent);
     }
 
     /// Reports the members whose ids have become known, or have changed.
@@ -357,7 +368,7 @@ impl Table {
 
     /// A node that hears no gossip retires nobody, as it may be the one that is cut off.
     fn retire(&mut self, now: Steady) {
-        if self.links.select(|link| link.addr.is_some() && now - link.heard <= self.probes(SEEDS_EVERY)).is_empty() {
+        if self.links.select(|link| link.has_gossiped && now - link.heard <= self.probes(SEEDS_EVERY)).is_empty() {
             self.next_retirement = now + self.probes(SILENT_FOR);
         }
         if now >= self.next_retirement {

@@ -167,7 +167,8 @@ impl World {
                     self.tell(to, Input::Heard(link, bytes));
                 }
             }
-            Action::Close(link) => self.close(addr, link),
+            Action::Check(link) if self.wires.get(&link).is_some_and(|wire| !wire.is_cut) => {}
+            Action::Close(link) | Action::Check(link) => self.close(addr, link),
             Action::Report(MemberEvent::Joined(Member { address, replica })) => {
                 assert_eq!(process.reported.insert(address, replica), None, "it joins twice");
             }
@@ -310,6 +311,18 @@ fn a_new_node_waits_for_a_seed_that_does_not_answer_unless_it_has_data() {
     assert_eq!(ends(&world), [None, Some(false), None]);
     world.pass(100);
     assert_eq!(ends(&world), [Some(false), Some(false), Some(true)]);
+}
+
+#[test]
+fn the_link_to_a_seed_that_only_listens_stays_until_it_is_dead() {
+    let mut world = World::new(1, 1);
+    let (node, seed) = (world.any(), world.start(0));
+    world.processes.get_mut(&seed).unwrap().paused_until = u64::MAX;
+    world.pass(200);
+    assert_eq!((world.processes[&node].dials, world.wires.len()), (1, 1));
+    world.cut_wires(|_| true);
+    world.pass(40);
+    assert_eq!(world.processes[&node].dials, 2);
 }
 
 /// It removes one member long before the others, as it suspects more slowly once nobody answers.
