@@ -29,6 +29,8 @@ pub(super) struct Node<M: Model> {
     pub(super) memory: u64,
     /// All up to this ticket of its present life is durable.
     pub(super) flushed: Ticket,
+    /// It has acted as a page in some life.
+    pub(super) was_page: bool,
     /// The id that it borrowed.
     pub(super) borrowed: Option<ReplicaId>,
     /// Its name for somebody else's message system.
@@ -52,6 +54,7 @@ impl<M: Model> Node<M> {
             backup: None,
             memory: 0,
             flushed: Ticket::default(),
+            was_page: false,
             borrowed: None,
             engine: None,
             strangers: Vec::new(),

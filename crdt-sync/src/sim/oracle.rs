@@ -119,6 +119,9 @@ pub(super) struct Oracle<S: Enrolled> {
     withdrawn: DotSet,
     /// The edits that came to share a dot since a disk was last replaced, the earlier one first.
     twins: Vec<(EventId, EventId)>,
+    /// The dots that only pages had when a disk was last replaced. A page forgets which opening made them when it restarts.
+    pub(super) only_in_pages: DotSet,
+    pub(super) has_page_restarted: bool,
     /// The dots that were made twice.
     pub(super) reused: DotSet,
     /// Whether a replica has reported one of their writers since.
@@ -170,6 +173,8 @@ impl<S: Enrolled> Oracle<S> {
             has_clashed: false,
             withdrawn: DotSet::new(),
             twins: Vec::new(),
+            only_in_pages: DotSet::new(),
+            has_page_restarted: false,
             reused: DotSet::new(),
             is_told: false,
             owed: None,
@@ -575,7 +580,10 @@ impl<S: Enrolled> Oracle<S> {
     /// Whether two acknowledged edits that were both on some disk share a dot, and nobody has reported it.
     pub(super) fn is_loss_untold(&self) -> bool {
         let counts = |id: &EventId| self.edits[*id].acknowledged && !self.edits[*id].excused;
-        !self.is_told && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later))
+        let is_forgotten =
+            |id: &EventId| self.has_page_restarted && self.edits[*id].dots.is_subset(&self.only_in_pages);
+        !self.is_told
+            && self.twins.iter().any(|(earlier, later)| counts(earlier) && counts(later) && !is_forgotten(earlier))
     }
 
     /// Whether a dot may name two edits.

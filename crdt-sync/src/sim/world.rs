@@ -479,8 +479,10 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         let opened = Replica::open_as(data_type::<S, M>(), loaded, config, fresh, seed, now);
         let mut replica =
             opened.map_err(|error| Check::Opens.broken(format!("replica {node} does not open: {error}")))?;
+        self.oracle.has_page_restarted |= self.nodes[node].was_page;
         // Tabs run natively, in pages with a store of their own, and in pages that share one.
         if let (crate::terms::Role::Tab, kind @ 1..) = (self.role(node), seed[0] % 3) {
+            self.nodes[node].was_page = true;
             replica.act_as_page(kind == 2);
             replica.flush(now);
         }

@@ -102,12 +102,18 @@ fn amid_trouble(seed: u64, plan: &Plan) -> Schedule<HouseholdOp> {
 #[test]
 fn a_roll_back_in_a_random_schedule_breaks_no_promise() {
     let (plan, mut all) = (Plan::from_environment(600), Tally::default());
-    let stored = crate::stored::of_roll_backs().into_iter().map(|(_, schedule)| schedule);
-    for schedule in (plan.seed..plan.seed + plan.runs).map(|seed| amid_trouble(seed, &plan)).chain(stored) {
+    for schedule in (plan.seed..plan.seed + plan.runs).map(|seed| amid_trouble(seed, &plan)) {
         all.add(&tally(&schedule));
     }
     eprintln!("{} runs: {} saved, {} with a dot made twice", all.runs, all.saved, all.tainted);
     assert!(all.saved >= plan.runs / 20, "the runs met too little");
+}
+
+#[test]
+fn the_stored_roll_backs_break_no_promise() {
+    for (story, schedule) in crate::stored::of_roll_backs() {
+        run::<Household>(&schedule).unwrap_or_else(|violation| panic!("{story}: {violation}"));
+    }
 }
 
 /// No disk was put back. The peer has the offline edit from a copy of the store, and it must not count twice.

@@ -562,6 +562,15 @@ pub(crate) fn of_known_roll_backs() -> Vec<Stored<HouseholdOp>> {
 #[rustfmt::skip]
 pub(crate) fn of_roll_backs() -> Vec<Stored<HouseholdOp>> {
     vec![
+        stored("only a page had the lost edit, and it remembered no opening", 731_904_523, 3, |it| {
+            it.topology = Topology::Star; it.tabs = 1; it.clients = 5; it.voters = 3; it.weather.repeat_percent = 5;
+            it.weather.delay_ms = 2; it.weather.tail_percent = 20; it.weather.tail_ms = 50; it.flush_ms = 30;
+            it.config.mode = Mode::Fifo; it.config.limits.held_bytes_max = 300; it.config.limits.whole_bytes_max = 0;
+            it.config.plan = Some(Plan::Sketch);
+        }, vec![
+            Cut(0, 1), Wait(1000), Backup(0), Edit(0, stock(MapOp::At("a".into(), CounterOp::Add(1)))), Wait(123),
+            Restore(0, Marker::Matches), Edit(0, tags(SetOp::Insert(2))), Heal, Wait(100), Edit(4, tags(SetOp::Clear)),
+        ]),
         stored("a parcel moved the edits", 3897, 4, |it| {
             it.tabs = 1; it.weather.loss_percent = 20; it.weather.delay_ms = 10; it.weather.tail_ms = 3000;
             it.flush_ms = 30; it.config.mode = Mode::Fifo; it.config.sketch_key = Some(12_712_424_503_719_998_624);

@@ -12,6 +12,9 @@
 //!
 //! **How the writer hears of it.** A peer tells it when they meet, and in parcels. The two may never meet again, so replicas
 //! also pass on what they remember, a little at a time.
+//!
+//! A store without rows, such as that of a page, has no place for openings. Its replica remembers them until it is closed, and
+//! only those that it has heard from their writers.
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 
@@ -162,8 +165,11 @@ impl<S: Model> Rescue<S> {
 
     /// What the store keeps of the openings of others, including those that are linked now.
     pub(crate) fn heard_openings(&self, view: &View<'_>) -> Vec<Opening> {
+        if !view.has_rows {
+            return Vec::new();
+        }
         let mut heard = self.openings.heard.clone();
-        for peer in view.peers.values().filter(|_| view.has_rows) {
+        for peer in view.peers.values() {
             heard.add_linked(peer, view.received);
         }
         heard.0
@@ -183,15 +189,17 @@ impl<S: Model> Rescue<S> {
                 cx.actions.push(Action::SaveMeta);
             }
         }
-        if core::mem::take(&mut self.openings.is_unsaved) {
+        if core::mem::take(&mut self.openings.is_unsaved) && cx.view.has_rows {
             cx.actions.push(Action::SaveMeta);
         }
     }
 
     /// The replica at this link leaves.
     pub(crate) fn remember_opening(&mut self, cx: &mut Context<'_, S>, link: PeerId) {
-        if let Some(peer) = cx.view.peers.get(&link).filter(|_| cx.view.has_rows)
+        let is_replica = |peer: &Peer| peer.open.as_ref().is_some_and(|open| open.role == Role::Replica);
+        if let Some(peer) = cx.view.peers.get(&link).filter(|peer| cx.view.has_rows || is_replica(peer))
             && self.openings.heard.add_linked(peer, cx.view.received)
+            && cx.view.has_rows
         {
             cx.actions.push(Action::SaveMeta);
         }
@@ -223,9 +231,8 @@ impl<S: Model> Rescue<S> {
 
     /// Remembers the postmark of a frame. Call this before its edits are stored.
     pub(crate) fn remember_postmark(&mut self, view: &View<'_>, from: PeerId, postmark: Option<Opening>) {
-        let is_trusted = |id| view.has_rows && view.may_witness(from, id);
         if let Some(postmark) =
-            postmark.filter(|postmark| is_trusted(postmark.replica) && postmark.replica != view.id())
+            postmark.filter(|postmark| view.may_witness(from, postmark.replica) && postmark.replica != view.id())
         {
             self.openings.is_unsaved |= self.openings.heard.add(postmark, true);
         }
@@ -233,7 +240,8 @@ impl<S: Model> Rescue<S> {
 
     /// A peer that may write says how far an opening of somebody else has got.
     pub(crate) fn hear_opening(&mut self, view: &View<'_>, heard: Opening, is_from_writer: bool) {
-        if view.has_rows && heard.replica != view.id() && !view.roster.retired().contains_key(&heard.replica) {
+        let is_wanted = view.has_rows || is_from_writer;
+        if is_wanted && heard.replica != view.id() && !view.roster.retired().contains_key(&heard.replica) {
             self.openings.is_unsaved |= self.openings.heard.add(Self::as_far_as_received(view, heard), is_from_writer);
         }
     }

@@ -158,6 +158,11 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
         }
         let disks: Vec<&DotSet> = self.nodes.iter().map(|node| node.disk.received()).collect();
         self.oracle.disks_replaced(&disks);
+        let (mut in_pages, mut elsewhere) = (DotSet::new(), DotSet::new());
+        for (place, disk) in self.nodes.iter().zip(&disks) {
+            if place.was_page { &mut in_pages } else { &mut elsewhere }.union_with(disk);
+        }
+        self.oracle.only_in_pages = in_pages.difference(&elsewhere);
         self.oracle.copied(disks[node]);
         let id = self.nodes[node].id;
         let all_have = |dot: &Dot| disks.iter().enumerate().all(|(other, disk)| other == node || disk.contains(*dot));
