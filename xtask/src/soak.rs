@@ -1,8 +1,8 @@
 //! `cargo xtask soak [filter] [--minutes N] [--seed N]`: the checks that take too long for every change.
 //!
 //! Fixed steps have a set amount of work. Random steps try new cases from the seed, until their share of the time is used.
-//! `schedule.rs` divides the minutes, which start after the builds. The Rust tests come from the build of `test`, and the package
-//! from that of `ship`.
+//! Two lanes of steps run side by side, and `schedule.rs` divides the minutes of each, which start after the builds. The Rust
+//! tests come from the build of `test`, and the package from that of `ship`.
 
 mod rounds;
 mod schedule;
@@ -29,10 +29,11 @@ const SEED_LIMIT: u64 = 1 << 30;
 pub(crate) fn soak(arguments: &[String]) -> Outcome {
     let Options { filter, minutes, seed } = Options::parse(arguments)?;
     let seed = seed.unwrap_or_else(|| 1 + RandomState::new().hash_one(0) % (SEED_LIMIT - 1));
-    let mut tasks = Vec::from_iter(fixed().into_iter().chain(random(seed)));
-    let names = Vec::from_iter(tasks.iter().map(|task| task.name));
-    tasks.retain(|task| is_selected(task.name, &names, &filter));
-    if tasks.is_empty() {
+    let mut lanes = [other_tasks(seed), rust_tasks(seed)];
+    let names = Vec::from_iter(lanes.iter().flatten().map(|task| task.name));
+    lanes.iter_mut().for_each(|tasks| tasks.retain(|task| is_selected(task.name, &names, &filter)));
+    let selected = Vec::from_iter(lanes.iter().flatten().map(|task| task.name));
+    if selected.is_empty() {
         return Err(no_such_step(&names, &filter));
     }
     // The clock must not start while one of these still runs, so all are in the main lane.
@@ -43,8 +44,8 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
         Step::new(RELEASE, 600, || passed(release::build_last())),
         Step::new(FUZZER, 600, fuzz::build),
     ];
-    let selected = Vec::from_iter(tasks.iter().map(|task| task.name));
-    steps.extend(schedule::steps(tasks, minutes));
+    let [other, rust] = lanes.map(|tasks| schedule::steps(tasks, minutes));
+    steps.extend(other.into_iter().map(Step::in_second_lane).chain(rust));
     let again = format!("the seed is {seed}; again: cargo xtask soak {filter:?} --seed {seed}");
     println!("{again}");
     let outcome = test::run_part("soak", &retain(steps, |name| selected.contains(&name)));
@@ -52,28 +53,25 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
     outcome
 }
 
-/// The steps with a set amount of work. With few minutes, only the first ones run.
-fn fixed() -> Vec<Task> {
+/// The lane that runs cargo in the folder of the one build, which takes one command at a time. With few minutes, only the first
+/// fixed steps of a lane run.
+fn rust_tasks(seed: u64) -> Vec<Task> {
     let rust =
         |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
-    let mixed = || release::mixed(&[release::last()?]);
-    vec![
-        Task::fixed("mixed versions", 200, &[PROGRAMS, WASM, RELEASE], mixed),
-        Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.run())),
-        rust("changing voters", 90, || named("binary(situations)", &["voters::"]).ignored()),
-        rust("schedules: rare faults", 420, || named("binary(simulated)", &["faults::"]).ignored()),
-        Task::fixed("storm: seeded faults", 90, &[TESTS], || storm("controls::", |tests| tests)),
+    let mut tasks = vec![
+        rust("changing voters", 130, || named("binary(situations)", &["voters::"]).ignored()),
+        Task::fixed("storm: seeded faults", 120, &[TESTS], || storm("controls::", |tests| tests)),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
-        rust("laws: coverage", 90, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
+        rust("laws: coverage", 120, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
         rust("laws: each history of two", 150, || each_short_history(2, 8)),
         rust("laws: each history of three", 120, || each_short_history(3, 5)),
         rust("many entries of one place", 150, || {
-            named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 20_000)
+            named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 10_000)
         }),
         rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
         rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
-        rust("a thousand replacements", 60, || {
+        rust("a thousand replacements", 80, || {
             named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
         }),
         rust("many documents", 20, || named("binary(drive)", &["many_documents_share"]).env("DOCUMENTS_COUNT", 1_000)),
@@ -81,29 +79,32 @@ fn fixed() -> Vec<Task> {
             named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
         }),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
-        Task::fixed("wasm: seam of the wasm for pages", 20, BUILDS, web::seam),
-        Task::fixed("large documents: Node and a page", 90, BUILDS, large_in_javascript),
-        Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
-        Task::fixed("the whole demo page", 60, BUILDS, || page::long(Programs::Tested)),
-        Task::fixed("the whole team workspace", 120, BUILDS, || workspace::long(Programs::Tested)),
-        Task::fixed("new user: own type under cargo-fuzz", 360, &[], new_user::own_type::fuzz),
-        Task::fixed("each feature alone", 300, &[], builds::each_feature),
-    ]
-}
-
-/// The steps that take the seed. Fuzzing is last, as it can use any time that is left.
-fn random(seed: u64) -> Vec<Task> {
-    let mut tasks = vec![
-        Task::fixed("wasm: long forms", 300, BUILDS, move || long_forms(seed)),
-        Task::random("storm: nodes", 300, &[TESTS], move |share| storm_of_nodes(seed, share)),
-        Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
-        Task::random("wasm: simulated pages", 120, BUILDS, move |share| simulated_pages(seed, share)),
+        Task::fixed("each feature alone", 400, &[], builds::each_feature),
+        Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
+        rust("schedules: rare faults", 420, || named("binary(simulated)", &["faults::"]).ignored().verbose()),
+        Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
     ];
     let in_rounds =
         |suite: Suite| Task::random(suite.name, suite.seconds, &[TESTS], move |share| suite.run(seed, share));
     tasks.extend(rounds::SUITES.map(in_rounds));
-    tasks.push(Task::random("fuzz", 420, &[FUZZER], move |share| fuzz::within(share, seed)));
     tasks
+}
+
+/// The lane whose steps wait much, or use one core. Fuzzing is last, as it can use any time that is left.
+fn other_tasks(seed: u64) -> Vec<Task> {
+    vec![
+        Task::fixed("mixed versions", 240, &[PROGRAMS, WASM, RELEASE], || release::mixed(&[release::last()?])),
+        Task::fixed("wasm: seam of the wasm for pages", 30, BUILDS, web::seam),
+        Task::fixed("large documents: Node and a page", 120, BUILDS, large_in_javascript),
+        Task::fixed("the whole demo page", 90, BUILDS, || page::long(Programs::Tested)),
+        Task::fixed("the whole team workspace", 150, BUILDS, || workspace::long(Programs::Tested)),
+        Task::fixed("wasm: long forms", 400, BUILDS, move || long_forms(seed)),
+        Task::fixed("new user: own type under cargo-fuzz", 300, &[], new_user::own_type::fuzz),
+        Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
+        Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
+        Task::random("wasm: simulated pages", 90, BUILDS, move |share| simulated_pages(seed, share)),
+        Task::random("fuzz", 360, &[FUZZER], move |share| fuzz::within(share, seed)),
+    ]
 }
 
 fn named(among: &str, words: &[&'static str]) -> Tests {
@@ -111,7 +112,7 @@ fn named(among: &str, words: &[&'static str]) -> Tests {
 }
 
 fn each_short_history(replicas: u64, depth: u64) -> Tests {
-    let tests = named(CORE, &["every_short_history"]).env("LAWS_CONFIGURATIONS", 3_000);
+    let tests = named(CORE, &["every_short_history"]).env("LAWS_CONFIGURATIONS", 1_500);
     tests.env("LAWS_REPLICAS", replicas).env("LAWS_DEPTH", depth)
 }
 

@@ -25,6 +25,7 @@ pub(crate) struct Step {
 enum Lane {
     Main,
     Beside,
+    Second,
     Idle,
 }
 
@@ -47,6 +48,11 @@ impl Step {
     /// Lets the following steps start while this one runs. It suits a step that waits, or that uses one core.
     pub(crate) fn beside(self) -> Self {
         Self { lane: Lane::Beside, ..self }
+    }
+
+    /// Runs the step after the previous such step, while the following steps go on.
+    pub(crate) fn in_second_lane(self) -> Self {
+        Self { lane: Lane::Second, ..self }
     }
 
     /// Runs the step at the lowest priority, after the previous such step, while the following steps wait for browsers.
@@ -142,9 +148,11 @@ impl Run<'_> {
         let step = &self.steps[index];
         if step.lane == Lane::Idle {
             lower_priority();
-            if let Some(previous) = self.steps[..index].iter().rposition(|step| step.lane == Lane::Idle) {
-                self.reports[previous].wait();
-            }
+        }
+        if matches!(step.lane, Lane::Second | Lane::Idle)
+            && let Some(previous) = self.steps[..index].iter().rposition(|earlier| earlier.lane == step.lane)
+        {
+            self.reports[previous].wait();
         }
         let unmet = self.wait_for_needs(index);
         println!("\n=== {} {}/{}: {}", self.title, index + 1, self.steps.len(), step.name);
@@ -209,7 +217,7 @@ impl Report {
             (Err(failure), _) => &failure.to_string(),
             (Ok(Verdict::Covered(text) | Verdict::Skipped(text) | Verdict::Unfinished(text)), _) => text,
             (Ok(Verdict::Passed), Lane::Main) => "",
-            (Ok(Verdict::Passed), Lane::Beside) => "beside other steps",
+            (Ok(Verdict::Passed), Lane::Beside | Lane::Second) => "beside other steps",
             (Ok(Verdict::Passed), Lane::Idle) => "beside other steps, at low priority",
         };
         let (took, budget) = (seconds(self.took), step.budget.as_secs());
@@ -255,6 +263,24 @@ mod tests {
             passing("sixth").needs(&["second"]),
         ];
         assert_eq!(run_steps("trial", &steps).unwrap_err().to_string(), "trial failed: first, third, fourth, fifth");
+    }
+
+    #[test]
+    fn the_second_lane_keeps_its_order_while_the_main_lane_goes_on() {
+        static ORDER: std::sync::Mutex<Vec<&str>> = std::sync::Mutex::new(Vec::new());
+        let noting = |name, after: usize| {
+            Step::new(name, 1, move || {
+                let start = Instant::now();
+                while ORDER.lock().unwrap().len() < after && start.elapsed() < Duration::from_secs(30) {
+                    std::thread::sleep(Duration::from_millis(50));
+                }
+                ORDER.lock().unwrap().push(name);
+                Ok(Verdict::Passed)
+            })
+        };
+        let steps = [noting("waits", 1).in_second_lane(), noting("next", 0).in_second_lane(), noting("main", 0)];
+        run_steps("trial", &steps).unwrap();
+        assert_eq!(*ORDER.lock().unwrap(), ["main", "waits", "next"]);
     }
 
     #[test]

@@ -69,7 +69,7 @@ pub(crate) fn fuzz() -> Checked {
         let mut command = run::cargo(line.split_whitespace().skip(1));
         command.current_dir(&folder).env("PATH", &path).env("CARGO_TARGET_DIR", run::target_dir().join("own-type"));
         // These only shorten the builds.
-        command.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "1").env("CARGO_PROFILE_DEV_DEBUG", "false");
+        command.env("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
         command
     };
     let (blocks, mut last) = (blocks()?, None);

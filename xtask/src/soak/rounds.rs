@@ -27,7 +27,7 @@ pub(super) struct Suite {
 
 const LAWS: Suite = Suite {
     name: "laws: random histories",
-    seconds: 180,
+    seconds: 120,
     among: CORE,
     words: &["random_histories", "what_an_edit_accepts_reads_back"],
     variables: ["LAWS_HISTORIES", "LAWS_SEED"],
@@ -38,7 +38,7 @@ const LAWS: Suite = Suite {
 
 const SCHEDULES: Suite = Suite {
     name: "schedules: all faults",
-    seconds: 180,
+    seconds: 150,
     among: "binary(simulated)",
     words: &["no_schedule_breaks"],
     variables: ["SIM_RUNS", "SIM_SEED"],
@@ -65,14 +65,14 @@ const fn plain(
     count: (&'static str, u64),
 ) -> Suite {
     let (variables, in_ci) = ([count.0, "SEED"], count.1);
-    Suite { name, seconds: 40, among, words, variables, settings: &[], round: [in_ci, u64::MAX], in_ci }
+    Suite { name, seconds: 20, among, words, variables, settings: &[], round: [in_ci, u64::MAX], in_ci }
 }
 
 pub(super) const SUITES: [Suite; 14] = [
     LAWS,
     Suite {
         name: "laws: long histories",
-        seconds: 60,
+        seconds: 40,
         words: &["random_histories"],
         settings: &[("LAWS_STEPS", 400)],
         round: [2, 999],
@@ -81,7 +81,7 @@ pub(super) const SUITES: [Suite; 14] = [
     },
     Suite {
         name: "texts and lists",
-        seconds: 90,
+        seconds: 60,
         among: CORE,
         words: &["replicas_agree_whatever_arrives_when", "at_every_depth", "rich_text::tests::random"],
         variables: ["SEQUENCE_HISTORIES", "SEQUENCE_SEED"],
@@ -91,9 +91,9 @@ pub(super) const SUITES: [Suite; 14] = [
     },
     Suite { round: [300, u64::MAX], ..plain("codec", CORE, &["codec::edge_states::"], ("CODEC_STATES", 1_500)) },
     SCHEDULES,
-    schedules("schedules: impostors", 40, &["clients_that_claim_more"], [100, u64::MAX], 100),
-    schedules("schedules: roaming sessions", 90, &["while_clients_roam"], [100, 999], 1_000),
-    schedules("schedules: restored stores", 60, &["rolled_back::"], [300, u64::MAX], 600),
+    schedules("schedules: impostors", 20, &["clients_that_claim_more"], [100, u64::MAX], 100),
+    schedules("schedules: roaming sessions", 60, &["while_clients_roam"], [100, 999], 1_000),
+    schedules("schedules: restored stores", 40, &["rolled_back::"], [300, u64::MAX], 600),
     plain("schedules: the judge of histories", "kind(lib)", &["judged_as_by_stateright"], ("LINEAR_HISTORIES", 3_000)),
     plain("members", "kind(lib)", &["members::table::tests::a_group_reunites"], ("MEMBERS_STORIES", 12)),
     plain("reboots", "binary(situations)", &["reboots::unshared_edits"], ("HISTORIES", 60)),

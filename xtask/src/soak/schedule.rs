@@ -1,4 +1,4 @@
-//! Divides the minutes of a soak among its steps, and enforces their deadlines.
+//! Divides the minutes of a soak among the steps of one lane, and enforces their deadlines.
 //!
 //! Without `--minutes`, every step runs, and a random one aims for its budget. With it, a fixed step starts only if its budget fits
 //! into the time that is not reserved for the random steps. Those then share all that is left, in proportion to their budgets.
