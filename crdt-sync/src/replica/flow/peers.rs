@@ -74,7 +74,7 @@ impl<S: Model> Replica<S> {
 
     /// Asks the peer at an idle link for an answer. The link is closed if none comes.
     #[cfg(feature = "foca")]
-    pub(crate) fn probe(&mut self, link: PeerId, now: Now) {
+    pub(crate) fn probe(&mut self, link: crate::terms::PeerId, now: Now) {
         self.calls.note_busy(link);
         self.look_at_calls(now);
     }

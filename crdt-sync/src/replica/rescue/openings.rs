@@ -196,8 +196,7 @@ impl<S: Model> Rescue<S> {
 
     /// The replica at this link leaves.
     pub(crate) fn remember_opening(&mut self, cx: &mut Context<'_, S>, link: PeerId) {
-        let is_replica = |peer: &Peer| peer.open.as_ref().is_some_and(|open| open.role == Role::Replica);
-        if let Some(peer) = cx.view.peers.get(&link).filter(|peer| cx.view.has_rows || is_replica(peer))
+        if let Some(peer) = cx.view.peers.get(&link)
             && self.openings.heard.add_linked(peer, cx.view.received)
             && cx.view.has_rows
         {
