@@ -36,13 +36,14 @@ pub(crate) fn soak(arguments: &[String]) -> Outcome {
     if selected.is_empty() {
         return Err(no_such_step(&names, &filter));
     }
-    // The clock must not start while one of these still runs, so all are in the main lane.
+    // With a bound, the clock must not start before the builds end. Without one, a step waits only for those that it needs.
+    let build = |step: Step| if minutes.is_some() { step } else { step.beside() };
     let mut steps = vec![
         programs::tests_step(),
         programs::programs_step(),
-        Step::new(WASM, 480, || web::build(false)),
-        Step::new(RELEASE, 600, || passed(release::build_last())),
-        Step::new(FUZZER, 600, fuzz::build),
+        build(Step::new(WASM, 600, || web::build(false))),
+        build(Step::new(RELEASE, 600, || passed(release::build_last()))),
+        build(Step::new(FUZZER, 900, fuzz::build)),
     ];
     let [other, rust] = lanes.map(|tasks| schedule::steps(tasks, minutes));
     steps.extend(other.into_iter().map(Step::in_second_lane).chain(rust));
