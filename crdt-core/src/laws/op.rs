@@ -662,7 +662,8 @@ pub struct AtKey<K, Inner>(
 
 impl<K: Few, Inner: Operation> Arbitrary for AtKey<K, Inner> {
     fn arbitrary(g: &mut Gen) -> Self {
-        Self(draw(g), Inner::arbitrary(g))
+        // No key is ever removed, so the edits must meet under one key often enough for the removals inside it to hit.
+        Self(draw::<K>(g).min(draw(g)), Inner::arbitrary(g))
     }
 
     fn shrink(&self) -> Box<dyn Iterator<Item = Self>> {
