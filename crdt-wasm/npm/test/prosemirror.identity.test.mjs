@@ -168,7 +168,8 @@ test("keys among footnotes, hidden embeds and returns show as in a new editor, a
       here.dispatch(keys[below(2) ? 0 : below(isOuter ? 5 : 3)]());
       there.doc.merge(here.doc.encode());
       for (const view of [...views, await editor(replica(3, there.doc), own)]) assert.ok(view.state.doc.eq(tr.doc), `round ${round}\n${view.state.doc}\n${tr.doc}`);
-      if (!tr.docChanged) continue;
+      // In a footnote, marking a letter that has the mark makes a step that changes nothing.
+      if (tr.doc.eq(tr.before)) continue;
       for (const [letter, is] of places(there.state)) if (before.has(letter)) assert.equal(there.last.mapping.map(before.get(letter)), is, `round ${round}: ${there.last.mapping.maps}\n${tr.before}\n${tr.doc}`);
     }
   }));

@@ -16,7 +16,8 @@ test("the relay shows a rich text as a client does, unless that is far too large
   const [{ body }, session, { write }] = [doc.root, doc.session(), author(1)];
   const after = async (edit) => {
     await session.edit(edit, { within: 5_000 });
-    return (await relay.get("rich", { query: { session: await session.token() } })).data.body;
+    // The relay leaves out an empty field.
+    return (await relay.get("rich", { query: { session: await session.token() } })).data.body ?? [{ attrs: {}, content: [] }];
   };
   const merged = [{ content: [{ rows: [{ attrs: { height: 2 }, cells: [{ attrs: { colspan: 2 }, blocks: "a\nb" }, null, {}] }] }] }];
   for (const blocks of [...Array.from({ length: 8 }, () => blocksOf(write())), merged]) assert.deepEqual(await after(() => body.assign(blocks)), body.snapshot());
