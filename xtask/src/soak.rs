@@ -60,17 +60,17 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
     let rust =
         |name, seconds, tests: fn() -> Tests| Task::fixed(name, seconds, &[TESTS], move || passed(tests().run()));
     let mut tasks = vec![
-        rust("changing voters", 130, || named("binary(situations)", &["voters::"]).ignored()),
-        Task::fixed("storm: seeded faults", 120, &[TESTS], || storm("controls::", |tests| tests)),
+        rust("changing voters", 100, || named("binary(situations)", &["voters::"]).ignored()),
+        Task::fixed("storm: seeded faults", 60, &[TESTS], || storm("controls::", |tests| tests)),
         // The floors of coverage hold from 1,000 histories on, and only for the fixed seed.
-        rust("laws: coverage", 120, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
-        rust("laws: each history of two", 150, || each_short_history(2, 8)),
-        rust("laws: each history of three", 120, || each_short_history(3, 5)),
-        rust("many entries of one place", 150, || {
+        rust("laws: coverage", 450, || named(CORE, &["random_histories"]).env("LAWS_HISTORIES", 1_000)),
+        rust("laws: each history of two", 320, || each_short_history(2, 8)),
+        rust("laws: each history of three", 450, || each_short_history(3, 5)),
+        rust("many entries of one place", 80, || {
             named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 10_000)
         }),
-        rust("codec: short strings", 30, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
-        rust("model", 240, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
+        rust("codec: short strings", 60, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
+        rust("model", 1_200, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
         rust("a thousand replacements", 80, || {
             named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
@@ -80,7 +80,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
             named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
         }),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
-        Task::fixed("each feature alone", 400, &[], builds::each_feature),
+        Task::fixed("each feature alone", 900, &[], builds::each_feature),
         Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
         rust("schedules: rare faults", 420, || named("binary(simulated)", &["faults::"]).ignored().verbose()),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
@@ -95,12 +95,12 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
 fn other_tasks(seed: u64) -> Vec<Task> {
     vec![
         Task::fixed("mixed versions", 240, &[PROGRAMS, WASM, RELEASE], || release::mixed(&[release::last()?])),
-        Task::fixed("wasm: seam of the wasm for pages", 30, BUILDS, web::seam),
+        Task::fixed("wasm: seam of the wasm for pages", 90, BUILDS, web::seam),
         Task::fixed("large documents: Node and a page", 120, BUILDS, large_in_javascript),
         Task::fixed("the whole demo page", 90, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 150, BUILDS, || workspace::long(Programs::Tested)),
-        Task::fixed("wasm: long forms", 400, BUILDS, move || long_forms(seed)),
-        Task::fixed("new user: own type under cargo-fuzz", 300, &[], new_user::own_type::fuzz),
+        Task::fixed("wasm: long forms", 2_400, BUILDS, move || long_forms(seed)),
+        Task::fixed("new user: own type under cargo-fuzz", 500, &[], new_user::own_type::fuzz),
         Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
         Task::random("wasm: simulated pages", 90, BUILDS, move |share| simulated_pages(seed, share)),
