@@ -662,7 +662,7 @@ pub struct AtKey<K, Inner>(
 
 impl<K: Few, Inner: Operation> Arbitrary for AtKey<K, Inner> {
     fn arbitrary(g: &mut Gen) -> Self {
-        // No key is ever removed, so the edits must meet under one key often enough for the removals inside it to hit.
+        // Taking the smaller of two keys puts more edits under the same one. A removal in its value then finds something more often.
         Self(draw::<K>(g).min(draw(g)), Inner::arbitrary(g))
     }
 

@@ -93,8 +93,8 @@ pub enum Check {
     NotDeleted,
     /// Replicas that differ after an unnoticed restore become equal again, and one of them reports the clash. If all peers had
     /// a dot that a restored replica uses again, that replica hands the edit to its application, even if all replicas agree.
-    /// If two acknowledged edits share a dot, some replica reports a clash, unless only pages had the earlier edit and one
-    /// of them has restarted. One report counts for the whole run.
+    /// If two acknowledged edits share a dot, some replica reports a clash, unless only pages had the earlier edit and
+    /// some page has restarted. One report counts for the whole run.
     Told,
     /// Links that only introduce themselves take no repair slot from anybody.
     Served,

@@ -13,8 +13,8 @@
 //! **How the writer hears of it.** A peer tells it when they meet, and in parcels. The two may never meet again, so replicas
 //! also pass on what they remember, a little at a time.
 //!
-//! A store without rows, such as that of a page, has no place for openings. Its replica remembers them until it is closed, and
-//! only those that it has heard from their writers.
+//! A store without rows, such as that of a page, cannot keep openings. Its replica holds them in memory until it is closed.
+//! It takes only those that their own writers have named, and none that others pass on.
 
 use crdt_core::{Dot, DotSet, ReplicaId};
 

@@ -20,7 +20,7 @@ pub(super) struct Link {
     /// `None` until the peer has introduced itself.
     pub(super) replica: Option<ReplicaId>,
     pub(super) was_dialled: bool,
-    /// False for a seed that only listens.
+    /// Whether any gossip has come on it. None ever comes from a seed that only listens.
     pub(super) has_gossiped: bool,
     /// When it came up, last brought gossip, or was last checked for lack of any.
     pub(super) heard: Steady,

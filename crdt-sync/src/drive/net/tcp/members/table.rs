@@ -7,7 +7,7 @@
 //! | a lost member | after an eighth of the time since then |
 //!
 //! A link is closed when its member is removed, when both ends have dialled, and when its gossip has long stopped.
-//! A seed that only listens never sends any, so the replica checks that link.
+//! A seed that only listens never gossips, so its link is closed only if it does not answer the replica.
 
 #[cfg(test)]
 mod tests;
