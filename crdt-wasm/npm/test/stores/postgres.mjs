@@ -28,6 +28,9 @@ export async function startPostgres() {
   let [keeper, count] = [undefined, 0];
   /** What ends with the server. */
   const ends = [];
+  /** The addresses that lead through a pooler. After a crash, it refuses clients for a moment longer than the server. */
+  const poolers = new Set();
+  const isServed = (address) => spawnSync(program("psql"), [address, "-Xc", "select"]).status === 0;
   const server = {
     folder,
     port,
@@ -38,19 +41,22 @@ export async function startPostgres() {
       const args = `-D data -h 127.0.0.1 -p ${port} --unix_socket_directories= --dynamic_shared_memory_type=mmap --synchronous_commit=off --fsync=off`.split(" ");
       keeper = spawn("sh", ["-c", KEEPER, "keeper", program("postgres"), ...args, ...more], { cwd: folder, stdio: ["pipe", "ignore", "ignore"], ...user });
       await until(() => spawnSync(program("pg_isready"), ["-d", url]).status === 0 || sleep(50), "PostgreSQL answers");
+      for (const address of poolers) await until(() => isServed(address()) || sleep(100), "PgBouncer serves again");
     },
     async crash() {
       keeper.stdin.end();
       if (keeper.exitCode === null) await once(keeper, "exit");
     },
     /** PgBouncer in transaction mode, with these lines in its configuration, until the test ends. Gives the way through it to a database. */
-    async pool(context, { name }, lines, role = "postgres") {
+    async pool(context, database, lines, role = "postgres") {
       const front = await freePort();
       const settings = `listen_addr = 127.0.0.1\nlisten_port = ${front}\nunix_socket_dir =\nauth_type = any\npool_mode = transaction\nserver_login_retry = 1`;
       writeFileSync(join(folder, `${front}.ini`), `[databases]\n* = host=127.0.0.1 port=${port} user=${role}\n[pgbouncer]\n${settings}\n${lines}\n`);
       const pooler = spawn("sh", ["-c", KEEPER.replace("QUIT", "KILL"), "keeper", program("pgbouncer"), `${front}.ini`], { cwd: folder, stdio: ["pipe", "ignore", "ignore"], ...user });
-      context.after(() => pooler.stdin.end());
-      const pooled = `postgresql://postgres@127.0.0.1:${front}/${name}`;
+      const address = () => `postgresql://${role}@127.0.0.1:${front}/${database.name}`;
+      const pooled = address();
+      poolers.add(address);
+      context.after(() => (poolers.delete(address), pooler.stdin.end()));
       await until(() => spawnSync(program("pg_isready"), ["-d", pooled]).status === 0 || sleep(50), "PgBouncer answers");
       return { port: front, url: pooled, sql: (text) => sql(pooled, text) };
     },
@@ -76,20 +82,17 @@ export async function startPostgres() {
       server.sql("create user app");
       await server.offerTls();
       const tls = "server_tls_sslmode = require\nclient_tls_sslmode = require\nclient_tls_key_file = data/server.key\nclient_tls_cert_file = data/server.crt";
-      const pooler = await server.pool({ after: (end) => ends.push(end) }, { name: "postgres" }, `${tls}\ndefault_pool_size = 4\nserver_idle_timeout = 5`, "app");
+      const newest = { name: "postgres" };
+      const pooler = await server.pool({ after: (end) => ends.push(end) }, newest, `${tls}\ndefault_pool_size = 4\nserver_idle_timeout = 5`, "app");
       const gateway = await startGateway(pooler.port);
       ends.push(gateway.stop);
-      let newest = "postgres";
       const create = () => {
         const database = server.create();
-        newest = database.name;
+        newest.name = database.name;
         database.sql(`alter database ${database.name} connection limit 6; grant create on schema public to app; create publication everything for all tables`);
         return { ...database, url: `postgresql://app@127.0.0.1:${gateway.port}/${database.name}` };
       };
-      // After a crash, the pooler refuses clients for a moment longer than the server.
-      const isServed = () => spawnSync(program("psql"), [`postgresql://app@127.0.0.1:${pooler.port}/${newest}`, "-Xc", "select"]).status === 0;
-      const start = () => server.start().then(() => until(() => isServed() || sleep(100), "PgBouncer serves again"));
-      return { ...server, port: gateway.port, create, start };
+      return { ...server, port: gateway.port, create };
     },
     async stop() {
       await Promise.all(ends.map((end) => end()));
