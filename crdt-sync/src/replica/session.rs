@@ -100,7 +100,7 @@ impl Session {
         f: impl FnOnce(&S::State) -> R,
     ) -> Result<(R, Ticket), SessionError> {
         if !self.token.is_within(replica.received()) {
-            Self::check(&self.needs_to_read(), replica)?;
+            Self::check(self.needs_to_read(), replica)?;
         }
         Ok(self.read_anyway(replica, f))
     }
@@ -164,7 +164,7 @@ impl Session {
         editor: &mut Editor<'_, S>,
         now: Now,
     ) -> Result<Option<Ticket>, SessionError> {
-        Self::check(&self.needs_to_edit(), replica)?;
+        Self::check(self.needs_to_edit(), replica)?;
         let before = last_of(replica);
         let edited = replica.apply_edit(editor, now).map_err(SessionError::Edit)?;
         if edited.is_some() {
@@ -211,8 +211,8 @@ impl Session {
         &self.token
     }
 
-    fn check<S: Model>(needs: &DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
-        let missing = needs.difference(replica.received());
+    fn check<S: Model>(needs: DotSet, replica: &Replica<S>) -> Result<(), SessionError> {
+        let missing = replica.with_reissued(needs).difference(replica.received());
         if missing.is_empty() { Ok(()) } else { Err(SessionError::NotYet(missing)) }
     }
 

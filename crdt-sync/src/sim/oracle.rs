@@ -405,6 +405,11 @@ impl<S: Enrolled> Oracle<S> {
         self.owed.take_if(|(debtor, dot, _)| *debtor == node && dots.contains(*dot)).is_some()
     }
 
+    /// Whether an edit of another replica has removed an entry with one of these dots.
+    pub(super) fn is_removed_elsewhere(&self, node: usize, dots: &DotSet) -> bool {
+        self.edits.iter().any(|edit| edit.node != node && !edit.delta.retired().is_disjoint(dots))
+    }
+
     /// In the end: a replica that could know of a clash has handed back the edit that it had acknowledged.
     pub(super) fn check_owed(&self) -> Result<(), Violation> {
         let Some((node, dot, since)) = self.owed.filter(|_| !self.deceived) else { return Ok(()) };

@@ -391,6 +391,7 @@ impl<S: Enrolled, M: Holds<S>> World<S, M> {
             Event::Contested { dots, .. } => {
                 self.tally.handed_back += u64::from(self.oracle.handed_back(node, &dots));
                 let has_cause = self.tally.restores + self.tally.clones > 0 || self.oracle.deceived;
+                let has_cause = has_cause || self.looks_like_restore(node, &dots);
                 self.oracle.blind.holds(Check::Peace, has_cause, || format!("replica {node} doubts {dots:?}"))?;
             }
             Event::IdentityLost { dot } => {

@@ -60,6 +60,15 @@ fn title(op: StampedOp<u8>) -> HouseholdOp {
 #[rustfmt::skip]
 pub(crate) fn of_servers() -> Vec<Stored<HouseholdOp>> {
     vec![
+        stored("a tab's unconfirmed edit was overwritten, and the server had no record of it", 484_533_384, 3, |it| {
+            it.topology = Topology::Ring; it.tabs = 1; it.engine = true; it.apart = true; it.machines_stop = true;
+            it.weather.loss_percent = 20; it.weather.delay_ms = 40; it.weather.tail_percent = 5; it.weather.tail_ms = 3000;
+            it.config.limits.log_bytes_max = 0; it.config.timing.dormant_after = ms(30_000);
+            it.config.sketch_key = Some(16_590_194_885_607_824_892);
+        }, vec![
+            Edit(2, note(RegisterOp::Write(128))), Close(1), Wait(300), Edit(5, balance(CounterOp::Add(3))),
+            Edit(0, note(RegisterOp::Write(1))), Wait(4000),
+        ]),
         stored("a copy of a datagram won the slot for a proposal that was said to be dropped", 19_622, 4, |it| {
             it.topology = Topology::Ring; it.links = vec![LinkKind::Stream, LinkKind::Datagram]; it.clients = 5;
             it.voters = 3; it.weather.loss_percent = 5; it.weather.repeat_percent = 30; it.weather.delay_ms = 0;

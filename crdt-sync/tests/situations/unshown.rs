@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crdt_core::{Causal, Delta, Dot, DotSet, Merge, ReplicaId, Timestamp};
 use crdt_sync::{
-    Ack, Config, Event, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record, Storage as _, Voters,
+    Ack, Config, Event, Guarantees, Level, LinkKind, Message, Outcome, Own, Payload, PeerId, Plan, Record, Session,
+    Storage as _, Voters,
 };
 
 use crate::asking::{answers, id, put};
@@ -93,6 +94,38 @@ fn offline_edits_under_dots_that_a_peer_has_are_issued_again() {
         net.pass(1_000);
         assert_saved(&net, 1, &[tags, &["later"]].concat());
     }
+}
+
+/// The peer has only the first of the session's dots, so the others never arrive.
+#[test]
+fn a_session_goes_on_after_its_edits_were_issued_again() {
+    let mut net = put_back(true);
+    let mut session = Session::open(&net.replicas[0].0, None, Guarantees::ALL).unwrap();
+    for tag in ["a", "b", "c"] {
+        let now = net.now();
+        session.edit(&mut net.replicas[0].0, now, |shop| shop.tags().insert(tag)).unwrap();
+        session.read(&mut net.replicas[0].0, |_| ()).unwrap();
+        net.pass(100);
+    }
+    let now = net.now();
+    let (earlier, _) = session.token(&mut net.replicas[0].0, now);
+    net.link(0, 1);
+    net.pass(1_000);
+    assert_saved(&net, 1, &["a", "b", "c"]);
+
+    let now = net.now();
+    assert_eq!(net.replicas[0].0.achieved(Some(&earlier), now).guarantees, Guarantees::ALL);
+    let call = net.replicas[0].0.ask(&Level::session(), Some(&earlier), now.steady, now).unwrap();
+    net.drain();
+    let is_met = |event: &Event| matches!(event, Event::Answered { call: of, outcome: Outcome::Here(got) } if *of == call && got.guarantees == Guarantees::ALL);
+    assert!(net.events[0].iter().any(is_met));
+    assert!(session.read(&mut net.replicas[0].0, |shop| shop.tags().contains("c")).unwrap().0);
+    session.edit(&mut net.replicas[0].0, now, |shop| shop.tags().insert("d")).unwrap();
+    net.pass(1_000);
+    let now = net.now();
+    let (token, _) = session.token(&mut net.replicas[0].0, now);
+    let mut elsewhere = Session::open(&net.replicas[1].0, Some(token), Guarantees::ALL).unwrap();
+    assert!(elsewhere.read(&mut net.replicas[1].0, |shop| shop.tags().contains("d")).unwrap().0);
 }
 
 /// Without a log, only the opening that the peer remembers proves the clash. An opening in between has confirmed it.

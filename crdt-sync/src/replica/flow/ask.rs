@@ -21,7 +21,7 @@ impl<S: Model> Replica<S> {
     }
 
     fn read_at(&mut self, need: DotSet, aim: (Level, Option<Token>), counts: bool, by: Steady, now: Now) -> Call {
-        let need = self.rescue.with_reissued(self.journal.received(), need);
+        let need = self.with_reissued(need);
         let lacking = (!need.is_subset(self.journal.received())).then(|| need.clone());
         let call = self.with_calls(|calls, cx| calls.begin_read(cx, need, aim, counts, by, now));
         if let Some(lacking) = lacking.filter(|_| self.calls.is_waiting(call)) {
@@ -30,6 +30,24 @@ impl<S: Model> Replica<S> {
             self.notice_gaps(now);
         }
         call
+    }
+
+    /// These dots, with the new ones in place of those of edits that were issued again. The old ones may never arrive, so
+    /// all that a reader names passes through here.
+    pub(crate) fn with_reissued(&self, dots: DotSet) -> DotSet {
+        self.rescue.with_reissued_and_taken(self.journal.received(), dots)
+    }
+
+    /// The same for a token.
+    fn current_token(&self, token: Token) -> Token {
+        if !self.rescue.has_moved_edits() {
+            return token;
+        }
+        Token::of(
+            token.scope(),
+            &self.with_reissued(token.reads().clone()),
+            &self.with_reissued(token.writes().clone()),
+        )
     }
 
     /// Ends a call for which nobody waits any more. There is no [`Event::Answered`](crate::Event::Answered) for it, unless that was out already.
@@ -103,7 +121,8 @@ impl<S: Model> Replica<S> {
             self.order.knows_edits(&self.view())
         };
         need.extend(self.order.open_slot(&self.view()).filter(|_| knows && level.is_linearizable()));
-        Ok(self.read_at(need, (*level, token.cloned()), knows, by, now))
+        let token = token.map(|token| self.current_token(token.clone()));
+        Ok(self.read_at(need, (*level, token), knows, by, now))
     }
 
     /// Asks others to confirm that they have these dots on disk, and so everything that the edits were based on.
@@ -225,7 +244,15 @@ impl<S: Model> Replica<S> {
     #[must_use]
     #[cfg_attr(not(crdt_small), inline(always))]
     pub fn achieved(&self, token: Option<&Token>, now: Now) -> Achieved {
-        self.calls.achieved(&self.view(), token, now)
+        match token {
+            Some(token) if self.rescue.has_moved_edits() => self.achieved_after_move(token, now),
+            _ => self.calls.achieved(&self.view(), token, now),
+        }
+    }
+
+    #[cold]
+    fn achieved_after_move(&self, token: &Token, now: Now) -> Achieved {
+        self.calls.achieved(&self.view(), Some(&self.current_token(token.clone())), now)
     }
 
     /// The [`age`](Achieved::age) of the data. Unlike [`achieved`](Self::achieved), this never causes a question to the voters.
@@ -300,6 +327,7 @@ impl<S: Model> Replica<S> {
     /// The same token in few dots, if they are many: one edit covers all that is here. That is made seldom, but always
     /// where the token would be longer than anybody reads.
     pub(crate) fn shorten(&mut self, token: Token, now: Now) -> Token {
+        let token = self.current_token(token);
         let count = |dots: &DotSet| dots.intersection(self.journal.received()).run_count();
         let most = count(token.reads()).max(count(token.writes()));
         let is_due = most > self.config.limits.token_dots_max && self.journal.may_fold(now);

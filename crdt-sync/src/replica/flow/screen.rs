@@ -396,6 +396,11 @@ impl<S: Model> Replica<S> {
         self.repair_anew(now);
     }
 
+    #[cfg(feature = "sim")]
+    pub(crate) fn lacks_record_of(&self, dot: Dot) -> bool {
+        self.journal.received().contains(dot) && self.journal.log().hash_of(dot).is_none()
+    }
+
     pub(crate) fn may_reissue(&self) -> bool {
         self.rescue.may_reissue()
     }

@@ -28,13 +28,31 @@ pub(super) enum Reissue<S: Model> {
 
 /// What outlasts the checkpoints of one time without a link.
 pub(super) struct Moves<S: Model> {
-    /// The old and the new dots of the latest moves, oldest first. Callers may still name the old ones.
-    done: Vec<(DotRun, DotRun)>,
+    /// The latest moves, oldest first. Callers may still name the old dots.
+    done: Vec<Move>,
     /// The last checkpoint that was dropped. The next one reads only what was written since.
     dropped: Option<Box<S::Checkpoint>>,
     /// The random id of this opening, and what makes further ones of it.
     fresh: ReplicaId,
     draw: Draw,
+}
+
+struct Move {
+    from: DotSet,
+    /// The old dots under which no peer has named another edit.
+    untaken: DotSet,
+    /// The new dots travel together, so the last one stands for all.
+    to: Dot,
+}
+
+impl Move {
+    fn rename(&self, mut dots: DotSet, dropped: &DotSet, received: &DotSet) -> DotSet {
+        if !dots.is_disjoint(&self.from) {
+            dots.subtract(&dropped.difference(received));
+            dots.insert(self.to);
+        }
+        dots
+    }
 }
 
 impl<S: Model> Moves<S> {
@@ -48,8 +66,8 @@ impl<S: Model> Moves<S> {
         ReplicaId::from_u128(u128::from_be_bytes(self.fresh.to_bytes()) ^ u128::from(self.draw.next() | 1))
     }
 
-    fn note(&mut self, from: DotRun, to: DotRun) {
-        self.done.push((from, to));
+    fn note(&mut self, done: Move) {
+        self.done.push(done);
         self.done.drain(..self.done.len().saturating_sub(Self::DONE_MAX));
         self.dropped = None;
     }
@@ -199,17 +217,19 @@ impl<S: Model> Rescue<S> {
         }
     }
 
+    #[inline]
+    pub(crate) fn has_moved_edits(&self) -> bool {
+        !self.moves.done.is_empty()
+    }
+
     /// Dots that somebody may have got before the edits were issued again, with the new ones in their place.
-    pub(crate) fn with_reissued(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
-        for (from, to) in &self.moves.done {
-            let from = DotSet::from_iter([*from]);
-            if !dots.is_disjoint(&from) {
-                dots.subtract(&from.difference(received));
-                // The new dots travel together, so the last one stands for all.
-                dots.insert(to.last());
-            }
-        }
-        dots
+    pub(crate) fn with_reissued(&self, received: &DotSet, dots: DotSet) -> DotSet {
+        self.moves.done.iter().fold(dots, |dots, done| done.rename(dots, &done.from, received))
+    }
+
+    /// The same for a reader. An old dot that a peer has stays, since the reader may have seen that other edit.
+    pub(crate) fn with_reissued_and_taken(&self, received: &DotSet, dots: DotSet) -> DotSet {
+        self.moves.done.iter().fold(dots, |dots, done| done.rename(dots, &done.untaken, received))
     }
 
     /// Gives up all checkpoints. Returns the one that begins with this dot, and the id to which its edits may move.
@@ -225,10 +245,13 @@ impl<S: Model> Rescue<S> {
     }
 
     pub(crate) fn note_moved(&mut self, cx: &mut Context<'_, S>, from: DotRun, to: DotRun) {
-        self.suspicion = Default::default();
+        let named = core::mem::take(&mut self.suspicion).named.filter(|dot| dot.replica() == from.first().replica());
+        let (last_taken, old) = (named.unwrap_or(from.first()), DotSet::from_iter([from]));
+        let mut untaken = old.clone();
+        untaken.subtract(&Own { replica: last_taken.replica(), first: 1, last: last_taken.counter() }.to_dot_set());
         self.keep_dots(cx);
         self.reissue = Reissue::Done { from, to };
-        self.moves.note(from, to);
+        self.moves.note(Move { from: old, untaken, to: to.last() });
     }
 
     /// A dot of another run, if edits had to keep their dots although that run was noticed. It names it once.

@@ -1,7 +1,7 @@
 //! Tabs, which borrow the ids that they write under; and somebody else's message system, which all are at.
 
-use crdt_core::ReplicaId;
 use crdt_core::laws::Enrolled;
+use crdt_core::{DotSet, ReplicaId};
 
 use super::{Happening, World};
 use crate::model::Holds;
@@ -14,6 +14,16 @@ const OFFERED: usize = 2;
 const VANISHED_MS: u64 = 60_000;
 
 impl<S: Enrolled, M: Holds<S>> World<S, M> {
+    /// Another replica has removed one of these edits of a tab, and a peer has them without their first record. The tab then
+    /// hears just what it would hear if its store had been put back, and the lost edits had been removed.
+    pub(super) fn looks_like_restore(&self, node: usize, dots: &DotSet) -> bool {
+        let Some(first) = dots.iter().next().filter(|_| self.role(node) == Role::Tab) else { return false };
+        let lacks_record = |peer: usize| {
+            peer != node && self.nodes[peer].replica.as_ref().is_none_or(|peer| peer.lacks_record_of(first))
+        };
+        self.oracle.is_removed_elsewhere(node, dots) && (0..self.nodes.len()).any(lacks_record)
+    }
+
     pub(super) fn role(&self, node: usize) -> Role {
         if node + self.profile.tabs < self.nodes.len() { Role::Replica } else { Role::Tab }
     }
