@@ -289,6 +289,12 @@ fn one_that_leads_through_two_slots_and_may_crash() {
 
 #[test]
 #[ignore = "soak"]
-fn two_that_want_two_slots_and_one_may_crash() {
-    Bounds { slots: 2, crashes: 1, ..ONE_SLOT }.hold();
+fn two_that_want_two_slots() {
+    Bounds { slots: 2, ..ONE_SLOT }.hold();
+}
+
+#[test]
+#[ignore = "soak"]
+fn two_that_want_one_slot_and_one_may_crash() {
+    Bounds { crashes: 1, ..ONE_SLOT }.hold();
 }

@@ -26,11 +26,13 @@ struct Row {
     adjust: fn(&mut Profile),
     /// Why it is this check and not, or not only, the one that is named.
     why: &'static str,
+    /// The search starts here. The table prints the seed that has shown the fault.
+    seed: u64,
 }
 
 impl Row {
     fn new(named: &'static str, fault: Fault, check: Check) -> Self {
-        Self { named, faults: vec![fault], check, says: "", blind: &[], adjust: |_| (), why: "" }
+        Self { named, faults: vec![fault], check, says: "", blind: &[], adjust: |_| (), why: "", seed: 0 }
     }
 
     /// Left blind to what sees it before.
@@ -49,6 +51,10 @@ impl Row {
 
     fn when(self, adjust: fn(&mut Profile)) -> Self {
         Self { adjust, ..self }
+    }
+
+    fn at_seed(self, seed: u64) -> Self {
+        Self { seed, ..self }
     }
 
     fn since(self, why: &'static str) -> Self {
@@ -147,17 +153,17 @@ fn rows() -> Vec<Row> {
     let row = Row::new;
     vec![
         row("oracle", Fault::VersionPrefix, Reads).blind(&[Effect]),
-        row("I2", Fault::ReceivedIsSeen, Effect).blind(&[Belief, Whole]).when(full_of_gaps),
-        row("I1", Fault::ReceivedIsSeen, Whole)
+        row("I2", Fault::ReceivedIsSeen, Effect).at_seed(3_655).blind(&[Belief, Whole]).when(full_of_gaps),
+        row("I1", Fault::ReceivedIsSeen, Whole).at_seed(766)
             .blind(&[Belief])
             .when(unordered)
             .since("in place of the oracle: reads are compared where nothing before them is missing, and there is a gap"),
-        row("repairs until Same", Fault::PushedIsSeen, Peace)
+        row("repairs until Same", Fault::PushedIsSeen, Peace).at_seed(6_007)
             .blind(&[Effect, Reads])
             .when(unordered)
             .saying("Diverged")
             .since("the answer is not Same, nor ever would be: it is that equal sets came to different states"),
-        row("", Fault::PushedIsSeen, Effect).when(unordered),
+        row("", Fault::PushedIsSeen, Effect).at_seed(5_433).when(unordered),
         row("I6", Fault::HashesUnread, Same),
         row("I2", Fault::UnitedBeforeFinish, Effect),
         row("I2", Fault::UnitedPerChunk, Effect),
@@ -184,7 +190,7 @@ fn rows() -> Vec<Row> {
         row("I4", Fault::FormerKept, OneDotOneEdit),
         row("Equivocation", Fault::CopyKeepsId, Peace).blind(&[OneDotOneEdit]).saying("Equivocation"),
         row("oracle", Fault::CopyKeepsId, Reads).blind(&[OneDotOneEdit, Effect, Peace]),
-        row("I4", Fault::FreshFromStore, OneDotOneEdit),
+        row("I4", Fault::FreshFromStore, OneDotOneEdit).at_seed(1_785),
         row("I3", Fault::HintIsAcked, Belief).when(|profile| profile.engine = true),
         row("I3", Fault::SentIsAcked, Belief),
         row("I7", Fault::AfterAtOpening, Causes).when(|profile| {
@@ -196,22 +202,22 @@ fn rows() -> Vec<Row> {
             .blind(&[Shown, Belief, Effect, Causes, Whole])
             .when(slow_disk),
         row("I4", Fault::ShownBeforeDurable, Shown).when(slow_disk),
-        row("oracle after crash", Fault::FlushRetried, Ledger).blind(&[Shown, Belief, OneDotOneEdit]),
+        row("oracle after crash", Fault::FlushRetried, Ledger).at_seed(2_149).blind(&[Shown, Belief, OneDotOneEdit]),
         row("I3", Fault::StableSkipsOne, Belief),
-        row("oracle", Fault::DormantCounts, Belief)
+        row("oracle", Fault::DormantCounts, Belief).at_seed(2_359)
             .when(|profile| profile.config.timing.dormant_after = Duration::from_secs(30))
             .since("no read hangs on what is stable: it cuts the log and the summaries, and a repair brings what they lack"),
         row("oracle", Fault::HoleVoid, Reads).blind(&[Effect]).when(datagrams),
         row("I7", Fault::OverflowAcknowledged, Causes).when(one_waits),
         row("oracle", Fault::OverflowAcknowledged, Reads).blind(&[Causes, Effect]).when(one_waits),
-        row("I13", Fault::RetiredLeftOut, Belief)
+        row("I13", Fault::RetiredLeftOut, Belief).at_seed(6_614)
             .when(|profile| {
                 unordered(profile);
                 profile.config.limits.log_bytes_max = 0;
             })
             .since("it is believed to have what it lacks; with that left out, 4,000 schedules came to nothing worse"),
-        row("I4", Fault::LentAgain, OneDotOneEdit).when(home_of_two),
-        row("oracle", Fault::LentAgain, Reads).blind(&[OneDotOneEdit, Effect, Peace]).when(home_of_two),
+        row("I4", Fault::LentAgain, OneDotOneEdit).at_seed(1_706).when(home_of_two),
+        row("oracle", Fault::LentAgain, Reads).at_seed(2_289).blind(&[OneDotOneEdit, Effect, Peace]).when(home_of_two),
         row("oracle", Fault::LargestTimeWins, Reads).blind(&[Effect]),
         row("I11", Fault::SkewRefused, Peace)
             .saying("refuses a frame")
@@ -231,12 +237,12 @@ fn rows() -> Vec<Row> {
         row("sessions", Fault::VersionBeforeValue, MonotonicReads).when(served_slowly),
         row("sessions", Fault::WriteNotInToken, ReadYourWrites).when(served_slowly),
         row("sessions", Fault::WriteNotInToken, MonotonicWrites).when(served_slowly),
-        row("sessions", Fault::VersionBeforeValue, WritesFollowReads).when(served_slowly),
+        row("sessions", Fault::VersionBeforeValue, WritesFollowReads).at_seed(404).when(served_slowly),
         row("sessions", Fault::TokenBeforeDisk, TokenDurable).when(served_from_slow_disks),
         row("acknowledged", Fault::AnsweredBeforeDisk, AckedStays).when(served_from_slow_disks),
         row("acknowledged", Fault::AckIsSent, AckedStays).when(served),
         row("acknowledged", Fault::NonVoterCounted, AckedStays).when(served),
-        row("quorum", Fault::FirstAnswerOnly, QuorumSees).when(served_slowly),
+        row("quorum", Fault::FirstAnswerOnly, QuorumSees).at_seed(652).when(served_slowly),
         row("age", Fault::AgeFromAnswer, Age).when(served_slowly),
         row("age", Fault::SilentVoterSkipped, Age).when(served),
         row("labels", Fault::AchievedIsAsked, Honest).when(served_slowly),
@@ -271,6 +277,7 @@ fn hunted(row: &Row) -> Result<Box<Counterexample<HouseholdOp>>, String> {
         shrink_for: Duration::from_millis(500),
         ..Plan::from_environment(40_000)
     };
+    let plan = Plan { seed: plan.seed + row.seed, ..plan };
     let mut made = 0;
     while made < plan.runs {
         let rest = Plan { seed: plan.seed + made, runs: plan.runs - made, ..plan.clone() };
@@ -355,14 +362,14 @@ fn turn_red(rows: &[Row]) {
     let mut missed = Vec::new();
     eprintln!(
         "{:<32} {:<20} {:<14} {:<40} {:>6} {:>6} {:>6}",
-        "fault", "named", "caught by", "blind to", "ms", "runs", "steps"
+        "fault", "named", "caught by", "blind to", "ms", "seed", "steps"
     );
     for (row, result) in rows.iter().zip(results) {
         let (result, took) = result.into_inner().unwrap();
         let (faults, check, blind) =
             (format!("{:?}", row.faults), format!("{:?}", row.check), format!("{:?}", row.blind));
         let told = match result {
-            Ok(found) => format!("{:>6} {:>6}", found.runs, found.schedule.steps.len()),
+            Ok(found) => format!("{:>6} {:>6}", found.schedule.seed, found.schedule.steps.len()),
             Err(story) => {
                 missed.push(format!("{faults} by {check}"));
                 story

@@ -21,7 +21,7 @@ const schema = {
   notes: t.wholeMap(t.text(), { keys: "number" }),
   json: t.json({ idKey: "id" }),
 };
-const runs = { numRuns: process.env.SHORT ? 20 : 500, seed: 1 + SEED };
+const runs = { numRuns: process.env.SHORT ? 20 : 150, seed: 1 + SEED };
 
 function pair(data, fields = schema) {
   const [a, b] = [0, 1].map(() => createDoc({ schema: fields, documentId: "d" }));

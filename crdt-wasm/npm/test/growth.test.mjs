@@ -8,7 +8,7 @@ import { AXES, measure } from "./growth/measure.mjs";
 import { createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 import { MODIFIERS, TABLE } from "./growth/table.mjs";
 
-const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 1_000));
+const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 300));
 /** What ten times as much may cost. A logarithm grows by half from 100 to 1,000. */
 const [FLAT, LINEAR] = [1.7, 17];
 

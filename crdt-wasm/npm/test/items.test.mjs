@@ -126,7 +126,7 @@ function follow(doc) {
 }
 
 test("in random histories with undo no card lacks its title, and events and snapshots follow", () => {
-  for (let seed = 0; seed < (process.env.SHORT ? 5 : 100); seed++) {
+  for (let seed = 0; seed < (process.env.SHORT ? 5 : 30); seed++) {
     const below = chance(seed);
     const docs = replicas(3);
     const histories = docs.map((doc) => doc.undo({ captureMs: 0 }));

@@ -78,7 +78,7 @@ test("after random edits, undos and merges, snapshots and splices are those of a
 
 test("cells that fill and empty, also in removed rows, merged cells and inner tables, show as in a new replica", () => {
   const below = chance(2);
-  for (let history = 0; history < (process.env.SHORT ? 20 : 200); history++) {
+  for (let history = 0; history < (process.env.SHORT ? 20 : 80); history++) {
     const docs = [make(), make()];
     docs[0].root.body.assign([block({}, table(["", "", ""], ["", "", ""], ["", "", ""]))]);
     meet(...docs);

@@ -14,6 +14,8 @@ const TWICE = /^(doc|golden|items|newer|releases|rich|seed|stack|trap|tree|value
 const ONCE = /^(api|assign|bundle|controls|cost|documents|file|frameworks|growth|layout|leak|link|pack|prosemirror|react|simulator|systems|textarea|upgrade|vectors|watchdog)\./;
 /** The source of a file that has a long form or random cases, or that imports a helper with them. */
 const VARIES = /SHORT|SEED|\bchance\b|[sS]eeds\(|eachSeed/;
+/** `soak` gives this file a step of its own. */
+const SIMULATOR = "simulator.test.mjs";
 
 const here = import.meta.dirname;
 const filesIn = (folder) => readdirSync(join(here, folder)).filter((name) => name.endsWith(".test.mjs")).map((name) => folder + name);
@@ -35,7 +37,7 @@ const SUITES = {
   quick: () => [...plain(all.filter((name) => !SHIPPED.test(name) && !LONG.test(name))), ...TYPES],
   shipped: () => [...plain(all.filter((name) => SHIPPED.test(name))), ...onWasmForPages(inNode.filter((name) => TWICE.test(name)))],
   long: () => [
-    ...plain(all.filter((name) => LONG.test(name) || VARIES.test(readFileSync(join(here, name), "utf8")))),
+    ...plain(all.filter((name) => LONG.test(name) || (name !== SIMULATOR && VARIES.test(readFileSync(join(here, name), "utf8"))))),
     ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))).map((job) => ({ ...job, env: { SHORT: "1" } })),
   ],
   node: () => [...onBoth(inNode.filter(isWanted)), ...TYPES],

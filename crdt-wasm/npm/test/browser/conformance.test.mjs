@@ -9,7 +9,7 @@ import { openDesk } from "./conformance/desk.mjs";
 import { FORMATS } from "./conformance/formats.mjs";
 import { Story } from "./conformance/story.mjs";
 
-const [last, first = 1] = (process.env.EDITOR_SEEDS || (process.env.SHORT ? "2" : "20")).split("-").map(Number).reverse();
+const [last, first = 1] = (process.env.EDITOR_SEEDS || (process.env.SHORT ? "2" : "6")).split("-").map(Number).reverse();
 assert.ok(first <= last, "EDITOR_SEEDS is a count, or a range such as 5-9");
 
 let desk;

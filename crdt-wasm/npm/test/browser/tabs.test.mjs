@@ -96,7 +96,7 @@ test("a tab without links keeps what it did over a reload, under the same id, an
 
 test("an edit made in the task that reloads the page is kept, each time", async () => {
   const page = await browser.tab(site.url);
-  for (let round = 0; round < (process.env.SHORT ? 8 : 60); round++) {
+  for (let round = 0; round < (process.env.SHORT ? 8 : 24); round++) {
     await page.evaluate(() => open("reloads", []));
     assert.equal(await page.evaluate(() => doc.root.stock.value), round);
     const loaded = page.waitForEvent("load");

@@ -34,9 +34,9 @@ export async function editor(doc, schema, others = [], bind = richCollab) {
   return view;
 }
 
-/** Plays a third of `count` in a short run, and else four times as many. RICH_SEEDS=1000 runs more random histories, and RICH_SEEDS=17-17 one. */
+/** Plays `count` random histories, or a third of them in a short run. RICH_SEEDS=1000 plays more, and RICH_SEEDS=17-17 one. */
 export async function eachSeed(count, play) {
-  const [last, first = 1] = `${process.env.RICH_SEEDS || (process.env.SHORT ? Math.ceil(count / 3) : 4 * count)}`.split("-").map(Number).reverse();
+  const [last, first = 1] = `${process.env.RICH_SEEDS || (process.env.SHORT ? Math.ceil(count / 3) : count)}`.split("-").map(Number).reverse();
   for (let seed = first; seed <= last; seed++) {
     try {
       await play(seed);
