@@ -340,10 +340,18 @@ impl Calls {
     }
 
     /// Own edits have other dots. No peer was asked for the old ones (`ask.rs`), so no late answer can pass for one about the new.
-    pub(super) fn follow_reissued(&mut self, renamed: &dyn Fn(DotSet) -> DotSet) {
-        for call in self.waiting.values_mut().filter(|call| matches!(call.aim, Aim::Acked { .. })) {
-            call.need = renamed(core::mem::take(&mut call.need));
+    pub(super) fn follow_reissued(&mut self, to_ack: &dyn Fn(DotSet) -> DotSet, to_read: &dyn Fn(DotSet) -> DotSet) {
+        for waiting in self.waiting.values_mut() {
+            match &mut waiting.aim {
+                Aim::Acked { .. } => waiting.need = to_ack(core::mem::take(&mut waiting.need)),
+                Aim::Read { token, .. } => {
+                    waiting.need = to_read(core::mem::take(&mut waiting.need));
+                    *token = token.as_ref().map(|token| token.map(to_read));
+                }
+                _ => {}
+            }
         }
+        self.woken.extend(self.waiting.iter().map(|(call, _)| *call));
         self.ask_for_acknowledgements();
     }
 

@@ -81,6 +81,11 @@ impl Token {
         self.reads.is_subset(received) && self.writes.is_subset(received)
     }
 
+    /// The token with other dots, for its reads and for its writes.
+    pub(crate) fn map(&self, f: &dyn Fn(DotSet) -> DotSet) -> Self {
+        Self::of(self.scope, &f(self.reads.clone()), &f(self.writes.clone()))
+    }
+
     /// Adds what another token of the same client holds, for example that of another browser tab.
     ///
     /// # Errors

@@ -109,6 +109,9 @@ fn a_session_goes_on_after_its_edits_were_issued_again() {
     }
     let now = net.now();
     let (earlier, _) = session.token(&mut net.replicas[0].0, now);
+    let mut need = session.needs_to_read();
+    need.extend(Dot::new(id(1), 1));
+    let waiting = net.replicas[0].0.wait_for(&need, now.steady + Duration::from_secs(60), now);
     net.link(0, 1);
     net.pass(1_000);
     assert_saved(&net, 1, &["a", "b", "c"]);
@@ -117,8 +120,18 @@ fn a_session_goes_on_after_its_edits_were_issued_again() {
     assert_eq!(net.replicas[0].0.achieved(Some(&earlier), now).guarantees, Guarantees::ALL);
     let call = net.replicas[0].0.ask(&Level::session(), Some(&earlier), now.steady, now).unwrap();
     net.drain();
-    let is_met = |event: &Event| matches!(event, Event::Answered { call: of, outcome: Outcome::Here(got) } if *of == call && got.guarantees == Guarantees::ALL);
-    assert!(net.events[0].iter().any(is_met));
+    for call in [waiting, call] {
+        let is_met = |event: &Event| match event {
+            Event::Answered { call: of, outcome: Outcome::Here(got) } => {
+                *of == call && got.guarantees == Guarantees::ALL
+            }
+            _ => false,
+        };
+        assert!(net.events[0].iter().any(is_met));
+    }
+    let lost = Dot::new(id(0), 2).unwrap();
+    let (token, _) = session.clone().token(&mut net.replicas[0].0, now);
+    assert!(token.reads().contains(lost), "the client may have read the other run's edit");
     assert!(session.read(&mut net.replicas[0].0, |shop| shop.tags().contains("c")).unwrap().0);
     session.edit(&mut net.replicas[0].0, now, |shop| shop.tags().insert("d")).unwrap();
     net.pass(1_000);

@@ -40,14 +40,7 @@ impl<S: Model> Replica<S> {
 
     /// The same for a token.
     fn current_token(&self, token: Token) -> Token {
-        if !self.rescue.has_moved_edits() {
-            return token;
-        }
-        Token::of(
-            token.scope(),
-            &self.with_reissued(token.reads().clone()),
-            &self.with_reissued(token.writes().clone()),
-        )
+        if self.rescue.has_moved_edits() { token.map(&|dots| self.with_reissued(dots)) } else { token }
     }
 
     /// Ends a call for which nobody waits any more. There is no [`Event::Answered`](crate::Event::Answered) for it, unless that was out already.

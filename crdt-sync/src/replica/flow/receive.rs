@@ -427,6 +427,7 @@ impl<S: Model> Replica<S> {
     pub(super) fn note_peer_has(&mut self, from: PeerId, dots: &DotSet, now: Now) {
         // Edits that are not taken are no gap to be filled.
         let dots = &*self.view().credible(from, dots);
+        self.rescue.note_taken(dots);
         if self.rescue.has_unshown() && self.links.get(from).is_some_and(|peer| !peer.only_reads()) {
             self.with_rescue(|rescue, cx| rescue.check_unshown(cx, dots));
         }

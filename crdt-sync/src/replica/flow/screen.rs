@@ -316,7 +316,9 @@ impl<S: Model> Replica<S> {
         self.events.push_back(Event::Reissued { from, to });
         self.tell(news);
         self.identity.doubt_lent(&self.config);
-        self.calls.follow_reissued(&|dots| self.rescue.with_reissued(self.journal.received(), dots));
+        let (rescue, received) = (&self.rescue, self.journal.received());
+        let to_read = |dots| rescue.with_reissued_and_taken(received, dots);
+        self.calls.follow_reissued(&|dots| rescue.with_reissued(received, dots), &to_read);
         self.with_order(now, |order, cx| order.pass_own_proposals(cx, now));
         self.introduce_again();
         true

@@ -39,20 +39,10 @@ pub(super) struct Moves<S: Model> {
 
 struct Move {
     from: DotSet,
-    /// The old dots under which no peer has named another edit.
-    untaken: DotSet,
+    /// The greatest dot of the old id that a peer has named. Up to it, the dots name edits of another run.
+    taken: Dot,
     /// The new dots travel together, so the last one stands for all.
     to: Dot,
-}
-
-impl Move {
-    fn rename(&self, mut dots: DotSet, dropped: &DotSet, received: &DotSet) -> DotSet {
-        if !dots.is_disjoint(&self.from) {
-            dots.subtract(&dropped.difference(received));
-            dots.insert(self.to);
-        }
-        dots
-    }
 }
 
 impl<S: Model> Moves<S> {
@@ -223,13 +213,38 @@ impl<S: Model> Rescue<S> {
     }
 
     /// Dots that somebody may have got before the edits were issued again, with the new ones in their place.
-    pub(crate) fn with_reissued(&self, received: &DotSet, dots: DotSet) -> DotSet {
-        self.moves.done.iter().fold(dots, |dots, done| done.rename(dots, &done.from, received))
+    pub(crate) fn with_reissued(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
+        for Move { from, to, .. } in &self.moves.done {
+            if !dots.is_disjoint(from) {
+                dots.subtract(&from.difference(received));
+                dots.insert(*to);
+            }
+        }
+        dots
     }
 
-    /// The same for a reader. An old dot that a peer has stays, since the reader may have seen that other edit.
-    pub(crate) fn with_reissued_and_taken(&self, received: &DotSet, dots: DotSet) -> DotSet {
-        self.moves.done.iter().fold(dots, |dots, done| done.rename(dots, &done.untaken, received))
+    /// The same for a reader, who may also have seen the other run's edits under the old dots. So those that exist stay.
+    pub(crate) fn with_reissued_and_taken(&self, received: &DotSet, mut dots: DotSet) -> DotSet {
+        for Move { from, taken, to } in &self.moves.done {
+            if !dots.is_disjoint(from) {
+                let replica = taken.replica();
+                let last = taken.counter().max(received.last(replica));
+                let untaken = from.difference(&Own { replica, first: 1, last }.to_dot_set());
+                if !dots.is_disjoint(&untaken) {
+                    dots.subtract(&untaken);
+                    dots.extend(Dot::new(replica, last));
+                }
+                dots.insert(*to);
+            }
+        }
+        dots
+    }
+
+    /// A peer has these dots.
+    pub(crate) fn note_taken(&mut self, dots: &DotSet) {
+        for Move { taken, .. } in &mut self.moves.done {
+            *taken = Dot::new(taken.replica(), dots.last(taken.replica())).map_or(*taken, |last| last.max(*taken));
+        }
     }
 
     /// Gives up all checkpoints. Returns the one that begins with this dot, and the id to which its edits may move.
@@ -246,12 +261,10 @@ impl<S: Model> Rescue<S> {
 
     pub(crate) fn note_moved(&mut self, cx: &mut Context<'_, S>, from: DotRun, to: DotRun) {
         let named = core::mem::take(&mut self.suspicion).named.filter(|dot| dot.replica() == from.first().replica());
-        let (last_taken, old) = (named.unwrap_or(from.first()), DotSet::from_iter([from]));
-        let mut untaken = old.clone();
-        untaken.subtract(&Own { replica: last_taken.replica(), first: 1, last: last_taken.counter() }.to_dot_set());
+        let taken = named.map_or(from.first(), |named| named.max(from.first()));
         self.keep_dots(cx);
         self.reissue = Reissue::Done { from, to };
-        self.moves.note(Move { from: old, untaken, to: to.last() });
+        self.moves.note(Move { from: DotSet::from_iter([from]), taken, to: to.last() });
     }
 
     /// A dot of another run, if edits had to keep their dots although that run was noticed. It names it once.
