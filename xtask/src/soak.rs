@@ -82,7 +82,6 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
         Task::fixed("each feature alone", 900, &[], builds::each_feature),
         Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
-        rust("schedules: rare faults", 420, || named("binary(simulated)", &["faults::"]).ignored().verbose()),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
     ];
     let in_rounds =

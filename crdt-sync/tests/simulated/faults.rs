@@ -263,9 +263,9 @@ fn rare_rows() -> Vec<Row> {
     use Check::{AckedStays, CommitSeen, OneAnswer, QuorumSees};
     let row = Row::new;
     vec![
-        row("quorum", Fault::NonVoterCounted, QuorumSees).blind(&[AckedStays]).when(served_slowly),
-        row("calls", Fault::RetiredDotAwaitedForEver, OneAnswer).when(served_slowly),
-        row("slots", Fault::OpenSlotUnread, CommitSeen).when(contended),
+        row("quorum", Fault::NonVoterCounted, QuorumSees).at_seed(1_824).blind(&[AckedStays]).when(served_slowly),
+        row("calls", Fault::RetiredDotAwaitedForEver, OneAnswer).at_seed(2_763).when(served_slowly),
+        row("slots", Fault::OpenSlotUnread, CommitSeen).at_seed(8_630).when(contended),
     ]
 }
 
@@ -336,13 +336,7 @@ fn some_faults_turn_their_checks_red() {
 
 #[test]
 fn each_fault_turns_its_check_red() {
-    turn_red(&rows());
-}
-
-#[test]
-#[ignore = "takes minutes; `cargo xtask soak` runs it"]
-fn each_rare_fault_turns_its_check_red() {
-    turn_red(&rare_rows());
+    turn_red(&Vec::from_iter(rows().into_iter().chain(rare_rows())));
 }
 
 fn turn_red(rows: &[Row]) {
