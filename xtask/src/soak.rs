@@ -70,7 +70,7 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
             named("binary(cost)", &["every_kind_takes_in"]).env("COST_ENTRIES", 10_000)
         }),
         rust("codec: short strings", 60, || named(CORE, &["codec::short_strings::"]).env("CODEC_STRING_LENGTH", 6)),
-        rust("model", 1_200, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
+        rust("model", 480, || named("kind(lib)", &["::model::"]).ignored().args(["--test-threads=1"])),
         rust("large documents", 60, || named("binary(situations)", &["transfers::"]).ignored()),
         rust("a thousand replacements", 80, || {
             named("binary(situations)", &["many_replacements"]).env("REPLACEMENTS", 1_000).verbose()
@@ -80,8 +80,8 @@ fn rust_tasks(seed: u64) -> Vec<Task> {
             named("binary(drive)", &["greedy", "roam"]).ignored().verbose()
         }),
         Task::fixed("engine: a long log", 45, &[TESTS], long_log),
-        Task::fixed("each feature alone", 900, &[], builds::each_feature),
-        Task::fixed("long tests", 600, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
+        Task::fixed("each feature alone", 600, &[], builds::each_feature),
+        Task::fixed("long tests", 240, &[TESTS], || passed(Tests::of(Profile::Soak)?.verbose().run())),
         Task::random("storm: nodes", 120, &[TESTS], move |share| storm_of_nodes(seed, share)),
     ];
     let in_rounds =
@@ -98,7 +98,7 @@ fn other_tasks(seed: u64) -> Vec<Task> {
         Task::fixed("large documents: Node and a page", 120, BUILDS, large_in_javascript),
         Task::fixed("the whole demo page", 90, BUILDS, || page::long(Programs::Tested)),
         Task::fixed("the whole team workspace", 150, BUILDS, || workspace::long(Programs::Tested)),
-        Task::fixed("wasm: long forms", 2_400, BUILDS, move || long_forms(seed)),
+        Task::fixed("wasm: long forms", 900, BUILDS, move || long_forms(seed)),
         Task::fixed("new user: own type under cargo-fuzz", 500, &[], new_user::own_type::fuzz),
         Task::fixed("wasm: a slow line", 290, BUILDS, slow_line),
         Task::random("storm: relays", 180, BUILDS, move |share| storm_of_relays(seed, share)),
