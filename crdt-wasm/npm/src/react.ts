@@ -32,10 +32,17 @@ function selecting<V>(read: () => V, select: (snapshot: V) => unknown): () => un
   let last: { snapshot: V; selected: unknown } | undefined;
   return () => {
     const snapshot = read();
-    if (!last || last.snapshot !== snapshot) last = { snapshot, selected: select(snapshot) };
+    if (!last || last.snapshot !== snapshot) {
+      const selected = select(snapshot);
+      // A snapshot itself is passed on, as it can be the `base` of an `assign`.
+      last = { snapshot, selected: last && selected !== snapshot && hasSameItems(last.selected, selected) ? last.selected : selected };
+    }
     return last.selected;
   };
 }
+
+const hasSameItems = (one: unknown, other: unknown): boolean =>
+  Array.isArray(one) && Array.isArray(other) && one.length === other.length && one.every((item, at) => Object.is(item, other[at]));
 
 const same = <V>(value: V): V => value;
 
@@ -48,7 +55,8 @@ const same = <V>(value: V): V => value;
  * ```
  *
  * @param select picks a part, or computes something from it. It is called once for each state of the field, so it may return new
- * objects. If it is expensive, define it outside of the component, or with `useCallback`.
+ * objects. An array with the same items as before causes no render. If the function is expensive, define it outside of the component,
+ * or with `useCallback`.
  */
 export function useField<V>(field: Watched<V>): V;
 export function useField<V, R>(field: Watched<V>, select: (snapshot: V) => R): R;

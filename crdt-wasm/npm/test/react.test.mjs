@@ -2,9 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { createElement, StrictMode, useState } from "react";
+import { act, createElement, StrictMode, useState } from "react";
 import { renderToString } from "react-dom/server";
 
+import { createDoc, t } from "crdt-wasm";
 import { useField, useRead } from "crdt-wasm/react";
 import { make } from "./help.mjs";
 
@@ -31,4 +32,28 @@ test("a server renders what is there before it has asked anybody, and says so", 
     return `${value} ${met} ${achieved} ${ageMs}`;
   };
   assert.equal(renderToString(createElement(Read)), "3 false eventual null");
+});
+
+test("an edit of one item of a list draws that item alone, and a move draws the new order", async () => {
+  await import("./rich/dom.mjs");
+  globalThis.IS_REACT_ACT_ENVIRONMENT = true;
+  const { createRoot } = await import("react-dom/client");
+  const { cards } = createDoc({ schema: { cards: t.wholeList(t.struct({ title: t.lwwRegister() })) }, documentId: "board" }).root;
+  cards.assign(["a", "b", "c"].map((title) => ({ title })));
+  const drawn = [];
+  function Card({ id }) {
+    const { title } = useField(cards.get(id));
+    drawn.push(title);
+    return title;
+  }
+  const Board = () => useField(cards, () => cards.ids()).map((id) => createElement(Card, { key: id, id }));
+  const element = document.createElement("div");
+  const root = createRoot(element);
+  await act(async () => root.render(createElement(Board)));
+  drawn.length = 0;
+  await act(async () => cards.at(1).title.set("x"));
+  assert.deepEqual([drawn, element.textContent], [["x"], "axc"]);
+  await act(async () => cards.move(2, 0));
+  assert.equal(element.textContent, "cax");
+  await act(async () => root.unmount());
 });

@@ -59,13 +59,16 @@ export class Order<V> {
     return this.#isShown(0, this.#values.length);
   }
 
-  /** The other items keep their order. So the changed ones are taken out, and put in again from the front. @returns as above. */
+  /** The other items keep their order. So changed ones that have left their places are taken out, and put in again from the front. @returns as above. */
   #follow(changed: Set<string>): boolean {
     const [ids, values, { source }] = [this.#ids, this.#values, this];
     const items = Array.from(changed, (id) => ({ id, to: source.indexOf(id) }));
-    const isInPlace = items.every(({ id, to }) => ids[to] === id);
-    if (!isInPlace) this.#shownIds = undefined;
-    const were = (isInPlace ? items.map(({ to }) => to) : indexesOf(changed, ids)).sort((a, b) => b - a);
+    if (items.every(({ id, to }) => ids[to] === id)) {
+      for (const { id, to } of items) values[to] = source.look(id);
+      return items.every(({ to }) => this.#isShown(to, to + 1));
+    }
+    this.#shownIds = undefined;
+    const were = indexesOf(changed, ids).sort((a, b) => b - a);
     const are = items.filter(({ to }) => to >= 0).sort((a, b) => a.to - b.to);
     for (const from of were) for (const array of [ids, values]) array.splice(from, 1);
     for (const { id, to } of are) {
