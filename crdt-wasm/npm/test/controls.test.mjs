@@ -25,6 +25,9 @@ const FAULTS = [
   ["half characters are let through", "base/values.js", "throw bad(\"text with half a surrogate pair\");", "void 0;", "values", "what would not come back"],
   ["dropped documents are kept", "seam/machine.js", "dropped?.register(", "void (", "leak", "documents that were only dropped"],
   ["used handles are kept", "fields/base.js", "seam.pass(", "seam.field(", "leak", "keys that were touched"],
+  ["the editor's short path ignores inherited marks", "editors/rich/direct.js", "isKept ? marks : only(run.marks, dialect.knows)", "marks", "prosemirror.direct", "the short path"],
+  ["the editor's short path takes blocks with hidden text", "editors/rich/direct.js", "!isOneToOne || ", "", "prosemirror.direct", "the short path"],
+  ["the editor's short path moves positions in marked text", "editors/rich/direct.js", "setMap(tr, changedRanges(old, line, from, to, start));", "", "prosemirror.direct", "the short path"],
   ["a port that is closed is forgotten to be told", "document/link.js", "if (frame === null)", "if (false)", "link", "two documents on a message channel"],
 ];
 

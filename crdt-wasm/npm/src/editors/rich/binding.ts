@@ -11,6 +11,7 @@ import type { Target } from "../events.js";
 import { movedSelection, type Piece } from "../pieces.js";
 import { dialectOf } from "./attrs.js";
 import { Comparison } from "./compare.js";
+import { DirectEdits } from "./direct.js";
 import { Renderer } from "./render.js";
 import { type RichOptions, Session } from "./session.js";
 import { changedRange, same, stepsTo, type Twins } from "./steps.js";
@@ -40,6 +41,7 @@ export class Binding {
   #isShowing = false;
   #offers: [moment?: Flow, count?: number] = [];
   #twins: Twins | undefined;
+  #direct: DirectEdits | undefined;
 
   constructor(view: EditorView, field: RichTextField, options: RichOptions, causes: Causes) {
     [this.#view, this.#causes, this.#known] = [view, causes, view.state.doc];
@@ -78,10 +80,25 @@ export class Binding {
     this.#known = state.doc;
     const isRecorded = edits[0]?.getMeta("addToHistory") !== false;
     if (edits.length === 0 || (!isRecorded && this.#isBlank(state.doc))) return session.wakeSoon();
-    session.share((now) => new Comparison(state.tr.mapping, edits, now === session.base ? now : undefined).draft(this.rendered, state.doc, this.#twins), dialectOf(state.schema), isRecorded);
+    const draft = (now: Flow) => {
+      this.#leaveDirect(edits[0]!.before);
+      return new Comparison(state.tr.mapping, edits, now === session.base ? now : undefined).draft(this.rendered, state.doc, this.#twins);
+    };
+    session.share(draft, dialectOf(state.schema), isRecorded, (field, origin) => this.#directFrom(edits[0]!.before)?.write(edits, state, field, origin));
     // A plugin may put back at once what the view has dropped. That is no new start.
     if (this.#isShowing && !session.isAstray) this.#offers[0] = session.base;
     if (!this.#isShowing && isRecorded) this.#offers = [];
+  }
+
+  /** The short path, if it knows that this document shows the session's moment. */
+  #directFrom(doc: Node): DirectEdits | undefined {
+    const { base, isAstray } = this.session;
+    return !isAstray && this.#direct?.shows(Renderer.of(doc.type.schema), base, doc) ? this.#direct : undefined;
+  }
+
+  /** Renders what the short path has skipped, so that the general one need not compare it. */
+  #leaveDirect(doc: Node): void {
+    if (this.#directFrom(doc)) this.#twins = [this.rendered, doc];
   }
 
   /** Plugins give the first block an id at once. That waits for the user's first edit, as the text may only be empty until it is synced. */
@@ -110,8 +127,16 @@ export class Binding {
   #show(now: Flow): void {
     const [{ state, isDestroyed }, { session }] = [this.#view, this];
     if (isDestroyed || state.doc !== this.#known || this.#composition.isOpen) return;
-    const target = Renderer.of(state.schema).flow(now);
-    if (same(target, state.doc, this.#twins)) return void ([session.base, session.isAstray, this.#twins] = [now, false, [target, state.doc]]);
+    const direct = this.#directFrom(state.doc);
+    if (direct && now === session.base) return;
+    const short = direct?.stepTo(state, now);
+    if (short && !short.docChanged) return void (session.base = now);
+    if (!short) this.#leaveDirect(state.doc);
+    const renderer = Renderer.of(state.schema);
+    if (!short && same(renderer.flow(now), state.doc, this.#twins)) {
+      [session.base, session.isAstray, this.#twins] = [now, false, [renderer.flow(now), state.doc]];
+      return void (this.#direct = new DirectEdits(renderer, now, state.doc));
+    }
     if (now === session.base && !session.isAstray && this.#isBlank(state.doc)) return;
     const offers = now === this.#offers[0] ? this.#offers[1]! + 1 : 0;
     this.#offers = [now, offers];
@@ -121,8 +146,7 @@ export class Binding {
       });
     }
     if (offers >= OFFERS_MAX) return;
-    const tr = stepsTo(state, target, session.isAstray ? undefined : this.rendered, this.#twins);
-    this.#twins = [target, tr.doc];
+    const tr = short ?? this.#stepsTo(state, renderer.flow(now));
     const selection = session.isAstray && session.base === now && state.selection.from <= 1 ? Selection.atStart(tr.doc) : this.#selection(state, tr);
     if (selection) tr.setSelection(selection);
     if (this.#isUndoing) tr.scrollIntoView();
@@ -135,6 +159,12 @@ export class Binding {
     } finally {
       this.#isDispatching = this.#isShowing = false;
     }
+  }
+
+  #stepsTo(state: EditorState, target: Node): Transaction {
+    const tr = stepsTo(state, target, this.session.isAstray ? undefined : this.rendered, this.#twins);
+    this.#twins = [target, tr.doc];
+    return tr;
   }
 
   /** ProseMirror would push a caret behind what others type there, and "all" would grow with the text. */

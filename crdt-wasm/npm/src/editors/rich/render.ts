@@ -73,6 +73,17 @@ export class Renderer {
     return this.#cached(flow, type, () => this.#filled(shownMarkup(type, flow.id ? { ...flow.attrs, rowspan: null, colspan: null } : flow.attrs) ?? type.create(fallback), flow));
   }
 
+  /** How many positions each line adds, for the moment that was rendered last. None if lines had to be joined, or the document has no blocks. */
+  sizesOf({ identity, lines }: Flow): readonly number[] {
+    const layout = this.#layouts.get(identity);
+    return layout?.lines === lines ? layout.sizes : [];
+  }
+
+  /** A part of a line without blocks. */
+  inline(runs: readonly Run[], type: NodeType): Fragment {
+    return this.#contentOf(this.#piecesOf(runs), type);
+  }
+
   #cached(key: object, type: NodeType, make: () => Node): Node {
     if (this.#nodes.get(key)?.type !== type) this.#nodes.set(key, make());
     return this.#nodes.get(key)!;

@@ -19,6 +19,9 @@ export function checkField(field: RichTextField): void {
 /** The history of the editor that was closed last, with its origin. The next editor of that text goes on with it. */
 const leftBehind = new WeakMap<RichTextField, readonly [UndoHistory, origin: object]>();
 
+/** Writes an edit of the present moment without a draft, if it can. @returns the next moment then. */
+type DirectWrite = (field: RichTextField, origin: unknown) => Flow | undefined;
+
 /** What all bindings do between a rich text and one editor. */
 export class Session {
   readonly history: UndoHistory;
@@ -31,6 +34,7 @@ export class Session {
   readonly #wake: () => void;
   readonly #stops: (() => void)[];
   #isBusy = false;
+  #isWakeDue = false;
 
   /** `show` has to bring the editor to a moment, and set `base` once it is there. */
   constructor(field: RichTextField, { history }: RichOptions, show: (now: Flow) => void) {
@@ -55,11 +59,14 @@ export class Session {
   }
 
   /** Writes an edit of the user. If the text refuses it, the editor takes it back, and the error is reported as an uncaught one. */
-  share(draft: (now: Flow) => Draft | undefined, dialect: Dialect, isRecorded = true): void {
+  share(draft: (now: Flow) => Draft | undefined, dialect: Dialect, isRecorded = true, direct?: DirectWrite): void {
     try {
       this.#whileBusy(() => {
-        const made = this.isAstray ? undefined : draft(this.#field.cache.now());
-        if (made) this.base = this.#field.write(made, dialect, isRecorded ? this.#origin : undefined);
+        if (this.isAstray) return;
+        const [now, origin] = [this.#field.cache.now(), isRecorded ? this.#origin : undefined];
+        const written = now === this.base ? direct?.(this.#field, origin) : undefined;
+        const made = written ? undefined : draft(now);
+        this.base = made ? this.#field.write(made, dialect, origin) : (written ?? this.base);
       });
     } catch (error) {
       this.isAstray = true;
@@ -76,7 +83,12 @@ export class Session {
 
   /** When the editor is done with what it does now. */
   wakeSoon(): void {
-    soon(this.#wake);
+    if (this.#isWakeDue) return;
+    this.#isWakeDue = true;
+    soon(() => {
+      this.#isWakeDue = false;
+      this.#wake();
+    });
   }
 
   close(): void {

@@ -100,16 +100,19 @@ export function levelsOf(rendered: Node, shown: Node, start: number, edited: num
 export function stepsTo({ tr, doc }: EditorState, target: Node, before: Node | undefined, known: Twins | undefined): Transaction {
   const { nodes, from, to } = levelsOf(target, doc, 0, undefined, known).pop()!;
   const end = to + doc.nodeSize - target.nodeSize;
-  const [step] = tr.replaceWith(from, end, nodes.map((node) => twins.get(node) ?? node)).steps;
-  if (step) {
-    const ranges = before?.nodeSize === doc.nodeSize ? changedRanges(before, target, from, end, to) : changedRange(doc, target);
-    // StepMap is of prosemirror-transform, which an application need not have installed.
-    const map = Reflect.construct(step.getMap().constructor, [ranges]);
-    step.getMap = () => map;
-    Reflect.set(tr.mapping.maps, 0, map);
+  if (tr.replaceWith(from, end, nodes.map((node) => twins.get(node) ?? node)).docChanged) {
+    setMap(tr, before?.nodeSize === doc.nodeSize ? changedRanges(before, target, from, end, to) : changedRange(doc, target));
   }
   for (const name in target.attrs) if (!equal(target.attrs[name], doc.attrs[name])) tr.setDocAttribute(name, target.attrs[name]);
   return tr;
+}
+
+/** Gives the first step of a transaction a map of these ranges. */
+export function setMap({ steps: [step], mapping }: Transaction, ranges: readonly number[]): void {
+  // StepMap is of prosemirror-transform, which an application need not have installed.
+  const map = Reflect.construct(step!.getMap().constructor, [ranges]);
+  step!.getMap = () => map;
+  Reflect.set(mapping.maps, 0, map);
 }
 
 /** What lies between the equal ends of two documents: its start, its old size and its new one. */

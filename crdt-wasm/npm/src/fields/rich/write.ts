@@ -33,7 +33,7 @@ export class Writing {
     const offsets = this.#text(draft, found);
     handedOver?.(offsets);
     const inherited = this.#readInserted(base.id, offsets);
-    this.#marks(base.id, offsets, inherited);
+    writeMarks(this.stored, this.dialect, base.id, offsets, inherited);
     for (const [token, at] of offsets) {
       const had = token.old?.attrs ?? NONE;
       const changes = changesOf(had, strays.has(token) ? { ...token.attrs, table: token.table!.id } : token.attrs);
@@ -174,26 +174,6 @@ export class Writing {
     return inherited;
   }
 
-  #marks(id: string, offsets: Offsets, inherited: Map<Token, Attrs>): void {
-    type Stroke = { key: string; value: Value; from: number; to: number; last: Token };
-    const [strokes, open] = [[] as Stroke[], new Map<string, Stroke>()];
-    let [previous, had, changes] = [undefined as Token | undefined, NONE, [] as [string, Value][]];
-    for (const [token, at] of offsets) {
-      if (token.char === "\n") continue;
-      const has = token.old?.marks ?? inherited.get(token)!;
-      if (has !== had || token.marks !== previous?.marks) changes = changesOf((had = has), token.marks);
-      for (const [key, value] of changes) {
-        let stroke = open.get(key);
-        if (!stroke || stroke.last !== previous || !equal(stroke.value, value)) strokes.push((stroke = { key, value, from: at, to: at, last: token }));
-        open.set(key, Object.assign(stroke, { to: at + token.char.length, last: token }));
-      }
-      previous = token;
-    }
-    for (const { key, value, from, to } of strokes) {
-      this.stored.set(value === null || this.dialect.expands(key) ? ACTION.expandingMark : ACTION.mark, id, from, to - from, [[key, value]]);
-    }
-  }
-
   #table(base: Table, draft: GridDraft): () => Table {
     this.#checkSize(draft);
     // A row or column may be there only for text that goes now.
@@ -248,6 +228,28 @@ export class Writing {
     }
     return ids as string[];
   }
+}
+
+/** Gives tokens their marks. New ones have `inherited` some from their neighbours. @returns whether it has written any. */
+export function writeMarks(stored: Stored, dialect: Dialect, id: string, offsets: Offsets, inherited: Map<Token, Attrs>): boolean {
+  type Stroke = { key: string; value: Value; from: number; to: number; last: Token };
+  const [strokes, open] = [[] as Stroke[], new Map<string, Stroke>()];
+  let [previous, had, changes] = [undefined as Token | undefined, NONE, [] as [string, Value][]];
+  for (const [token, at] of offsets) {
+    if (token.char === "\n") continue;
+    const has = token.old?.marks ?? inherited.get(token)!;
+    if (has !== had || token.marks !== previous?.marks) changes = changesOf((had = has), token.marks);
+    for (const [key, value] of changes) {
+      let stroke = open.get(key);
+      if (!stroke || stroke.last !== previous || !equal(stroke.value, value)) strokes.push((stroke = { key, value, from: at, to: at, last: token }));
+      open.set(key, Object.assign(stroke, { to: at + token.char.length, last: token }));
+    }
+    previous = token;
+  }
+  for (const { key, value, from, to } of strokes) {
+    stored.set(value === null || dialect.expands(key) ? ACTION.expandingMark : ACTION.mark, id, from, to - from, [[key, value]]);
+  }
+  return strokes.length > 0;
 }
 
 /** No character starts the first line, so it always stays the first. */

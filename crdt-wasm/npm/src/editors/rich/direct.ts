@@ -1,0 +1,192 @@
+// The short path for edits within one text block: a step becomes one splice, and a splice one step. Nothing else is rendered or compared.
+import type { Fragment, Node, ResolvedPos } from "prosemirror-model";
+import type { EditorState, Transaction } from "prosemirror-state";
+import { utf8 } from "../../base/bytes.js";
+import { type Attrs, equal, NONE, only, sharedEnds, sumOf } from "../../fields/rich/blocks.js";
+import type { IndexedFlow } from "../../fields/rich/cache.js";
+import type { Offsets, Token } from "../../fields/rich/draft.js";
+import type { RichTextField } from "../../fields/rich/field.js";
+import { type Flow, GONE, type Line, RUNS_KIND } from "../../fields/rich/lines.js";
+import { cut, overlaps } from "../../fields/rich/spans.js";
+import { ACTION } from "../../fields/rich/stored.js";
+import { within } from "../../fields/rich/stretches.js";
+import { writeMarks } from "../../fields/rich/write.js";
+import { Spot } from "../../fields/spot.js";
+import { dialectOf, shownMarks, storedMarks } from "./attrs.js";
+import { childrenOf, inlineOf, leavesOf } from "./flatten.js";
+import { type Renderer, sources } from "./render.js";
+import { setMap, sizeOf } from "./steps.js";
+import { Structure } from "./structure.js";
+
+/** What the steps of an edit have done to one text block. Offsets count from the start of its content. */
+interface BlockEdit {
+  readonly $from: ResolvedPos;
+  readonly block: Node;
+  /** How much was removed. An edit that only changes marks has no count. */
+  readonly count: number | undefined;
+  /** The text that was inserted or marked. */
+  readonly content: Fragment;
+}
+
+/** The fields that the steps for text and marks have. Their classes are in prosemirror-transform, which need not be installed. */
+interface RangeStep {
+  readonly jsonID: string;
+  readonly from: number;
+  readonly to: number;
+}
+
+/**
+ * Follows an editor for as long as its blocks stay those of one rendered document. It takes only blocks of the main text that have
+ * text before and after the edit, and in which each code unit takes one position.
+ */
+export class DirectEdits {
+  readonly #renderer: Renderer;
+  readonly #rendered: Node;
+  /** How many positions each line has added to the rendered document. */
+  readonly #sizes: readonly number[];
+  /** For the index of a line, the indexes that lead to its block, or nothing if that takes the general path. */
+  readonly #paths = new Map<number, readonly number[] | undefined>();
+  /** This document of the editor is what this moment renders as. */
+  #shown: Node;
+  #moment: Flow;
+
+  constructor(renderer: Renderer, moment: Flow, shown: Node) {
+    [this.#renderer, this.#rendered, this.#sizes] = [renderer, renderer.flow(moment), renderer.sizesOf(moment)];
+    [this.#shown, this.#moment] = [shown, moment];
+  }
+
+  /** Whether it knows that a renderer makes this document of this moment. */
+  shows(renderer: Renderer, moment: Flow, doc: Node): boolean {
+    return renderer === this.#renderer && moment === this.#moment && doc === this.#shown;
+  }
+
+  /**
+   * Writes an edit of the document that it {@link shows}, whose moment must be the present one.
+   * @returns the next moment, or nothing if the edit takes the general path.
+   */
+  write(edits: readonly Transaction[], state: EditorState, field: RichTextField, origin: unknown): Flow | undefined {
+    const edit = blockEditOf(edits, state.doc);
+    if (!edit) return undefined;
+    const [{ $from, block, count, content }, { lines, starts, sizes }] = [edit, this.#moment as IndexedFlow];
+    let rendered = this.#rendered;
+    for (let depth = 0; depth < $from.depth; depth++) rendered = rendered.child($from.index(depth));
+    const source = sources.get(rendered);
+    const index = source?.flow === "" ? starts.indexOf(source.line.id) : -1;
+    if (index < 0 || !this.#pathOf(index, state)) return undefined;
+    const [at, { text }] = [$from.parentOffset, lines[index]!];
+    if ([at, at + (count ?? content.size)].some((end) => /[\udc00-\udfff]/.test(text.charAt(end)))) return undefined;
+
+    const [start, wanted] = [sumOf(sizes, 0, index), content.content.map(inlineOf)];
+    // An edit cannot be taken back halfway, so marks that are too large are refused first.
+    for (const { marks } of wanted) if (marks !== NONE) Spot.of(field.stored.field).value(marks);
+    const now = field.core.step(() => {
+      if (count !== undefined)
+        field.stored.edit(ACTION.splice, "", start + at, count, utf8(wanted.map((part) => part.text).join("")));
+      const spliced = field.cache.now();
+      return markLine(field, spliced.lines[index]!, start, edit, wanted) ? field.cache.now() : spliced;
+    }, origin);
+    // An unsafe link, for example, is stored but not shown. Then the general path corrects the editor.
+    const stored = within(RUNS_KIND, now.lines[index]!.runs, at, at + content.size);
+    if (this.#renderer.inline(stored, block.type).eq(content)) [this.#shown, this.#moment] = [state.doc, now];
+    return now;
+  }
+
+  /**
+   * Leads from the document that it {@link shows} to a later moment.
+   * @returns a transaction, without a step if both look the same, or nothing if that takes the general path.
+   */
+  stepTo(state: EditorState, now: Flow): Transaction | undefined {
+    const { lines, attrs } = this.#moment;
+    const [index, rest] = sharedEnds(lines, now.lines);
+    if (attrs !== now.attrs || lines.length !== now.lines.length || index + 1 + rest !== lines.length) return undefined;
+    const [old, line] = [lines[index]!, now.lines[index]!];
+    const [before, from, runs, behind, to] = line.parts ?? [old.runs, 0, line.runs, old.runs, old.text.length];
+    const isSplice =
+      before === old.runs && behind === old.runs && line.id === old.id && line.text && equal(line.attrs, old.attrs);
+    const path = isSplice && runs.every((run) => !run.embed && !run.text.includes("\r")) && this.#pathOf(index, state);
+    if (!path) return undefined;
+
+    let [block, start] = [state.doc, 0];
+    for (const nth of path) [block, start] = [block.child(nth), start + sizeOf(childrenOf(block), nth) + 1];
+    const content = this.#renderer.inline(runs, block.type);
+    const next = block.content.cut(0, from).append(content).append(block.content.cut(to));
+    // Plugins highlight code only if a step has all of its block.
+    if (block.type.spec.code || !block.type.validContent(next)) return undefined;
+    const { tr } = state;
+    if (!content.eq(block.content.cut(from, to))) {
+      tr.replaceWith(start + from, start + to, content);
+      setMap(tr, changedRanges(old, line, from, to, start));
+    }
+    [this.#shown, this.#moment] = [tr.doc, now];
+    return tr;
+  }
+
+  #pathOf(index: number, state: EditorState): readonly number[] | undefined {
+    if (!this.#paths.has(index)) this.#paths.set(index, this.#findPath(index, state));
+    return this.#paths.get(index);
+  }
+
+  #findPath(index: number, { tr: { mapping } }: EditorState): readonly number[] | undefined {
+    const [{ id, text, attrs }, start] = [this.#moment.lines[index]!, sumOf(this.#sizes, 0, index)];
+    const leaves = leavesOf(this.#rendered, 0, start, start + (this.#sizes[index] ?? 0));
+    const leaf = leaves.find(({ node }) => sources.get(node)?.line.id === id);
+    const source = leaf && sources.get(leaf.node);
+    if (!source?.isWhole || !text || GONE in attrs || this.#sizes.length === 0) return undefined;
+    const isOneToOne = leaf!.node.content.size === text.length && source.pieces.every(({ node }) => !node);
+    // The general path writes down what the reader has repaired.
+    if (!isOneToOne || new Structure([leaf!], [leaf!], mapping).isDue(leaf!, leaf!)) return undefined;
+    const $start = this.#rendered.resolve(leaf!.pos + 1);
+    return Array.from({ length: $start.depth }, (_, depth) => $start.index(depth));
+  }
+}
+
+/** Recognises one step that replaces a range of a text block by text, or steps that only mark text of one block. */
+function blockEditOf(edits: readonly Transaction[], doc: Node): BlockEdit | undefined {
+  const [steps, { before }] = [edits.flatMap((tr) => tr.steps) as unknown as RangeStep[], edits[0]!];
+  const isSplice = steps.length === 1 && steps[0]!.jsonID === "replace";
+  if (!isSplice && !steps.every(({ jsonID }) => jsonID === "addMark" || jsonID === "removeMark")) return undefined;
+  const from = steps.reduce((least, step) => Math.min(least, step.from), Infinity);
+  const to = steps.reduce((most, step) => Math.max(most, step.to), 0);
+  const $from = before.resolve(from);
+  if (!$from.parent.isTextblock || to > $from.end()) return undefined;
+  const [block, growth] = [doc.resolve(from).parent, doc.nodeSize - before.nodeSize];
+  if (block.content.size !== $from.parent.content.size + growth || block.content.size === 0) return undefined;
+  const content = block.content.cut($from.parentOffset, $from.parentOffset + to - from + growth);
+  const isText = block.sameMarkup($from.parent) && content.content.every((node) => node.isText);
+  return isText ? { $from, block, count: isSplice ? to - from : undefined, content } : undefined;
+}
+
+/** Gives the edited range of a line the marks that the editor shows. @returns whether that has written any. */
+function markLine(
+  field: RichTextField,
+  line: Line,
+  start: number,
+  { $from, block: { type }, count }: BlockEdit,
+  wanted: readonly { text?: string; marks: Attrs }[],
+): boolean {
+  const [dialect, offsets, inherited] = [dialectOf(type.schema), new Map() as Offsets, new Map<Token, Attrs>()];
+  let at = $from.parentOffset;
+  for (const { text, marks } of wanted) {
+    for (const run of within(RUNS_KIND, line.runs, at, at + text!.length)) {
+      const token = { char: run.text, attrs: NONE, marks };
+      // Where the editor shows what it showed before, the marks that its schema hides stay.
+      const isKept = count === undefined && equal(storedMarks(shownMarks(run.marks, type.schema, type)), marks);
+      offsets.set(token, start + at);
+      inherited.set(token, isKept ? marks : only(run.marks, dialect.knows));
+      at += run.text.length;
+    }
+  }
+  return writeMarks(field.stored, dialect, "", offsets, inherited);
+}
+
+/** What a `StepMap` takes for a replaced range of a line whose text begins at `start`. Characters that kept their ids stay. */
+function changedRanges(old: Line, line: Line, from: number, to: number, start: number): number[] {
+  const [end, ranges] = [to + line.text.length - old.text.length, [] as number[]];
+  const kept = overlaps(cut(old.spans, from, to, from), cut(line.spans, from, end, from));
+  let [gone, fresh] = [from, from];
+  for (const [was, is, length] of [...kept, [to, end, 0] as const]) {
+    if (gone < was || fresh < is) ranges.push(start + gone, was - gone, is - fresh);
+    [gone, fresh] = [was + length, is + length];
+  }
+  return ranges;
+}
