@@ -37,3 +37,10 @@ test("only entry points, and their shared list of exports, are outside the folde
   const entries = Object.values(exports).flatMap(Object.values);
   assert.deepEqual(files.filter((file) => folderOf(file) === "entry" && !entries.includes(`./dist/${file}`)), ["all.js"]);
 });
+
+test("no class behind a document has more than 15 fields", () => {
+  const classes = files.filter((file) => folderOf(file) === "document").flatMap((file) => [...readFileSync(new URL(file, dist), "utf8").matchAll(/^(?:export )?class (\w+)[^]*?^}/gm)]);
+  const counts = classes.map(([body, name]) => [name, body.match(/^ {4}#?\w+(?: =|;)/gm)?.length ?? 0]);
+  assert.ok(counts.some(([, count]) => count > 10), "fields are found");
+  assert.deepEqual(counts.filter(([, count]) => count > 15), []);
+});

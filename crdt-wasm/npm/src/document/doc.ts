@@ -16,7 +16,7 @@ import { Listeners } from "../base/listeners.js";
 import { dropLoaded, load, type Progress } from "../store/load.js";
 import type { Notice } from "./notice.js";
 import { openPresence, type Presence, type PresenceOptions } from "./presence.js";
-import { Inside } from "./replica.js";
+import { DocRuntime } from "./runtime.js";
 import { type AssignOptions, checkSchema, type Data, type Root, type Schema, type Snapshot } from "../fields/schema.js";
 import { Policies } from "../calls/policies.js";
 import type { PolicyRule } from "../calls/rules.js";
@@ -74,7 +74,7 @@ export interface Inspection {
 /** What documents with and without a store have in common. */
 export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   /** @internal */
-  readonly inside: Inside;
+  readonly inside: DocRuntime;
   /** The fields, to read and to edit. */
   readonly root: Root<S>;
   readonly path = Object.freeze([]);
@@ -88,7 +88,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
   readonly status: Pick<Field<Status>, "snapshot" | "subscribe">;
 
   /** @internal */
-  constructor(inside: Inside) {
+  constructor(inside: DocRuntime) {
     this.inside = inside;
     const { root } = inside.core;
     this.root = root.face as Root<S>;
@@ -100,7 +100,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
 
   /** The name of the document. Replicas merge only if they have the same name. */
   get documentId(): string {
-    return this.inside.documentId;
+    return this.inside.definition.documentId;
   }
 
   /**
@@ -125,9 +125,9 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   edit<R>(f: () => R, options: { origin?: unknown } = {}): Receipt<R> {
     const { inside } = this;
-    const before = inside.made;
+    const before = inside.identity.made;
     const value = notAsync(inside.core.step(f, options.origin), "edit");
-    const { made } = inside;
+    const { made } = inside.identity;
     let stored: Promise<void> | undefined;
     const replica = made > before ? inside.machine.replica : "";
     return {
@@ -136,9 +136,9 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
         return Array.from({ length: made - before }, (_, at) => `${replica}:${before + 1 + at}`);
       },
       get stored() {
-        return (stored ??= inside.stored());
+        return (stored ??= inside.writes.stored());
       },
-      acked: (by, options) => inside.asks.spans.around("acked", () => inside.asks.acked(replica, made, by, options)),
+      acked: (by, options) => inside.calls.asks.spans.around("acked", () => inside.calls.asks.acked(replica, made, by, options)),
     };
   }
 
@@ -182,7 +182,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * `DISPOSED`, `STORAGE`, `STORE_STALLED` and `POISONED`, look into the data.
    */
   commit<R>(f: () => R, options: Within): Promise<R> {
-    const { asks, commits } = this.inside;
+    const { asks, commits } = this.inside.calls;
     return asks.spans.around("commit", () => commits.commit("", f, options));
   }
 
@@ -197,8 +197,8 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @throws `NOT_YET` if there are enough, but they did not come in time. Those that come stay here.
    */
   rights(counter: BoundedCounter, amount: number, options: Within): Promise<boolean> {
-    this.inside.keepsId = true;
-    const { asks } = this.inside;
+    this.inside.identity.isPinned = true;
+    const { asks } = this.inside.calls;
     return asks.spans.around("rights", () => asks.rights(counter, amount, options));
   }
 
@@ -214,7 +214,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * needs voters, and the document has none. `STORE_STALLED` if the store hangs.
    */
   readAt<R>(level: Level | readonly Level[], options: ReadOptions, f: () => R): Promise<Answer<R>> {
-    const { asks } = this.inside;
+    const { asks } = this.inside.calls;
     return asks.spans.around("read", () => asks.read("", level, options, f), level);
   }
 
@@ -250,7 +250,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   onSpan(listener: (span: Span) => void): () => void {
     if (this.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
-    return this.inside.asks.spans.add(listener);
+    return this.inside.calls.asks.spans.add(listener);
   }
 
   /**
@@ -263,7 +263,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @throws `NOT_YET` if that did not happen in time.
    */
   until<R>(f: () => R, options: Within): Promise<R> {
-    const { asks } = this.inside;
+    const { asks } = this.inside.calls;
     return asks.spans.around("until", () => asks.until(f, options, this.status));
   }
 
@@ -275,7 +275,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   session(token = ""): Session {
     const { inside } = this;
-    return new Session(inside.asks, inside.commits, (f, options) => this.edit(f, options), () => inside.made, token);
+    return new Session(inside.calls.asks, inside.calls.commits, (f, options) => this.edit(f, options), () => inside.identity.made, token);
   }
 
   /**
@@ -288,7 +288,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @throws `BAD_VALUE` if a rule never applies or can't be kept, or if some calls have no rule.
    */
   policy(rules: readonly PolicyRule[]): Policies {
-    return new Policies(rules, this.inside.asks, this.session(), () => {
+    return new Policies(rules, this.inside.calls.asks, this.session(), () => {
       const { voters } = this.health();
       const isLinked = ["syncing", "synced"].includes(this.status.snapshot().server);
       if (voters ? voters.reached >= voters.majority : isLinked) return "reached";
@@ -341,18 +341,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    * @returns a function that removes the listener.
    */
   onDelta(listener: (bytes: Bytes, origin: unknown) => void): () => void {
-    const { inside } = this;
-    const { core, deltas } = inside;
-    core.notInEdit("onDelta");
-    seam.set_deltas(inside.machine.doc, 1);
-    core.eager = true;
-    const end = deltas.add(listener);
-    return () => {
-      end();
-      if (!deltas.empty) return;
-      core.eager = false;
-      if (inside.machine.usable) seam.set_deltas(inside.machine.doc, 0);
-    };
+    return this.inside.deltas.listen(listener);
   }
 
   /**
@@ -362,7 +351,7 @@ export abstract class Doc<S extends Schema> implements Field<Snapshot<S>> {
    */
   onNotice(listener: (notice: Notice) => void): () => void {
     if (this.inside.core.closed) throw new CrdtError("DISPOSED", "the document was disposed");
-    return this.inside.onNotice(listener);
+    return this.inside.notices.listen(listener);
   }
 
   /**
@@ -420,17 +409,17 @@ export class MemoryDoc<S extends Schema> extends Doc<S> {
    * document. The id of this replica is not included.
    */
   encode(): Bytes {
-    return this.inside.export("encode", seam.encode)[0];
+    return this.inside.deltas.take("encode", seam.encode)[0];
   }
 
   /** Which edits this replica has. Pass it to `deltaSince` of another replica. */
   version(): Bytes {
-    return this.inside.export("version", seam.version)[0];
+    return this.inside.deltas.take("version", seam.version)[0];
   }
 
   /** The changes, removals included, that a replica with this version does not have yet. */
   deltaSince(version: Uint8Array): Bytes {
-    return this.inside.export("deltaSince", since(version))[0];
+    return this.inside.deltas.take("deltaSince", since(version))[0];
   }
 
   /**
@@ -451,7 +440,7 @@ export class MemoryDoc<S extends Schema> extends Doc<S> {
 export class StoredDoc<S extends Schema> extends Doc<S> {
   /** The whole document as bytes, once it is stored. @throws `STORAGE` or `STORE_STALLED`, as a rejection. */
   async encode(): Promise<Bytes> {
-    return this.inside.exportStored("encode", seam.encode);
+    return this.inside.deltas.takeStored("encode", seam.encode);
   }
 
   /**
@@ -459,7 +448,7 @@ export class StoredDoc<S extends Schema> extends Doc<S> {
    * rejection.
    */
   async version(): Promise<Bytes> {
-    return this.inside.exportStored("version", seam.version);
+    return this.inside.deltas.takeStored("version", seam.version);
   }
 
   /**
@@ -467,11 +456,13 @@ export class StoredDoc<S extends Schema> extends Doc<S> {
    * or `STORE_STALLED`, as a rejection.
    */
   async deltaSince(version: Uint8Array): Promise<Bytes> {
-    return this.inside.exportStored("deltaSince", since(version));
+    return this.inside.deltas.takeStored("deltaSince", since(version));
   }
 
   /** @internal Told of the promise that it ends. */
   ending: ((end: Promise<void>) => void) | undefined;
+  /** @internal */
+  closing: Promise<void> | undefined;
 
   /**
    * Closes the document, its links and listeners. Resolves when all edits are stored and the store is closed. If the same program
@@ -479,7 +470,7 @@ export class StoredDoc<S extends Schema> extends Doc<S> {
    * @throws `STORAGE`, as a rejection, if the last write fails. It resolves if the store had failed before, as that was reported.
    */
   async dispose(): Promise<void> {
-    const end = this.inside.close();
+    const end = (this.closing ??= this.inside.close());
     this.ending?.(end);
     await end;
   }
@@ -517,10 +508,10 @@ export interface DocOptions<S extends Schema> extends VoterOptions {
  * @throws `SCHEMA` for an invalid schema, and what {@link Doc.merge} throws for `initial`.
  */
 export function createDoc<const S extends Schema>({ schema, documentId = newDocumentId(), initial, ...voters }: CreateOptions<S>): MemoryDoc<S> {
-  const inside = new Inside(documentId, schema, scopeOf(documentId), voters);
+  const inside = new DocRuntime({ documentId, schema, scope: scopeOf(documentId) }, voters);
   const doc = new MemoryDoc<S>(inside);
   try {
-    startFrom(inside, schema, initial);
+    inside.startFrom(initial && asBytes(initial));
     const id = initial && answerOf(seam.id_after(inside.machine.doc));
     if (id && !id.done) inside.machine.adopt(id.raw(16).slice(), 1);
   } catch (error) {
@@ -528,17 +519,6 @@ export function createDoc<const S extends Schema>({ schema, documentId = newDocu
     throw error;
   }
   return doc;
-}
-
-/** Takes in where it starts from, and keeps that for who has to draw it again. */
-function startFrom(inside: Inside, schema: Schema, initial: Uint8Array | undefined): void {
-  const bytes = initial && asBytes(initial);
-  if (bytes) inside.merge(bytes, undefined);
-  inside.startFrom(() => {
-    const start = new Inside(inside.documentId, schema, scopeOf(inside.documentId));
-    if (bytes) start.merge(bytes, undefined);
-    return start;
-  });
 }
 
 /** What {@link createDoc} takes. */
@@ -638,9 +618,9 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     const rows = await wrapped(() => kept.load());
     goOn();
     const loaded = await load(rows, tell, goOn);
-    let inside: Inside;
+    let inside: DocRuntime;
     try {
-      inside = new Inside(documentId, schema, scope, options, { kept, loaded, Keeper });
+      inside = new DocRuntime({ documentId, schema, scope }, options, { kept, loaded, Keeper });
     } catch (error) {
       dropLoaded(loaded);
       throw error;
@@ -649,7 +629,7 @@ async function open<const S extends Schema>(options: OpenOptions<S>): Promise<St
     doc.ending = (end) => noteEnding(options, end);
     await inside.keeper?.tidy();
     goOn();
-    startFrom(inside, schema, initial);
+    inside.startFrom(initial && asBytes(initial));
     for (const link of links) connect(doc, link);
     if (kept.tabs && options.tabs !== false && canBroadcast() && !links.some(isBroadcast)) connect(doc, broadcast());
     return doc;

@@ -7,7 +7,7 @@ import { type Field, START_SNAPSHOT } from "../base/field.js";
 import { attempt, disposable, later, soon, steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import { Happened, Machine } from "../seam/machine.js";
-import type { Inside } from "./replica.js";
+import type { DocRuntime } from "./runtime.js";
 import { largeRoom } from "../seam/room.js";
 import type { Schema } from "../fields/schema.js";
 import type { Status } from "./status.js";
@@ -28,7 +28,7 @@ export function connect<S extends Schema>(doc: Doc<S>, to: Port | Hub): Link {
 }
 
 /** @internal The links of a document, which are made when they are first needed. */
-export function linksOf(inside: Inside): Links {
+export function linksOf(inside: DocRuntime): Links {
   inside.machine.check();
   return (inside.links ??= new Links(inside));
 }
@@ -114,12 +114,12 @@ export class Links {
 
   readonly machine: Machine;
 
-  constructor(readonly inside: Inside) {
+  constructor(readonly inside: DocRuntime) {
     // Each copy numbers its documents, so this one would link another document.
     if (!(inside.machine instanceof Machine)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
     this.machine = inside.machine;
-    inside.asks.shareWithTabs(this);
-    inside.acks.shareWithTabs(this);
+    inside.calls.asks.shareWithTabs(this);
+    inside.calls.acks.shareWithTabs(this);
   }
 
   connect(to: Port | Hub): LinkHandle {
@@ -145,7 +145,7 @@ export class Links {
       isRunning = false;
       attempt(stop);
     };
-    stop = hub.start(this.inside.documentId, {
+    stop = hub.start(this.inside.definition.documentId, {
       port: (port) => this.#offer(port, link, () => isRunning),
       status: (status) => {
         if (isRunning) link.medium(status.state === "open" ? "waiting" : status.state, "cause" in status ? status.cause : undefined);
@@ -219,14 +219,14 @@ export class Links {
       this.lastSyncedMs = Date.now();
       inside.status.update();
     });
-    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.acks.unacked > 0);
+    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.calls.acks.unacked > 0);
     const tell = () => {
-      const before = inside.source;
-      inside.source = link;
+      const before = inside.arrivals.source;
+      inside.arrivals.source = link;
       try {
         machine.poll();
       } finally {
-        inside.source = before;
+        inside.arrivals.source = before;
       }
     };
     const take = (frame: Uint8Array | null) => {
@@ -530,7 +530,7 @@ class LinkHandle implements Link {
     if (state === "refused" || state === "synced") this.wasRefused = state === "refused";
     inside.deferred.add(() => this.#listeners.emit());
     inside.status.update();
-    inside.asks.lookAgain();
+    inside.calls.asks.lookAgain();
     if (isNewRefusal) inside.refused(this, cause.cause);
   }
 

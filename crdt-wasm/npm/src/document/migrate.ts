@@ -48,14 +48,14 @@ export function migrate<const Old extends Schema, S extends Schema>(doc: Doc<S>,
     const known = writers;
     writers = ok(seam.writers(inside.core.doc));
     const removal = writers === known ? undefined : ask();
-    if (removal?.length && doc.merge(removal).grew) inside.notice({ kind: "migrated", name });
+    if (removal?.length && doc.merge(removal).grew) inside.notices.tell({ kind: "migrated", name });
   };
-  inside.afterArrival.set(name, settle);
+  inside.arrivals.tasks.set(name, settle);
   settle();
   if (ask().length > 0) return false;
   const data = to(readAs(doc, from));
-  checkNew(from, inside.schema, data);
-  return doc.merge(written(inside.schema, undefined, (root) => root.assign(data), ask)).grew;
+  checkNew(from, inside.definition.schema, data);
+  return doc.merge(written(inside.definition.schema, undefined, (root) => root.assign(data), ask)).grew;
 }
 
 /** The result is added to the document, so an old field would have its content twice. */

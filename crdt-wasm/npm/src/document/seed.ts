@@ -112,8 +112,8 @@ export const forks = new WeakSet<object>();
  */
 export async function copyOf<S extends Schema>(doc: Doc<S>, options?: { hidden?: boolean } | number): Promise<Bytes> {
   // `docs.map(copyOf)` passes an index.
-  if (!((options as { hidden?: boolean } | undefined)?.hidden ?? forks.has(doc))) return doc.inside.exportStored("copyOf", seam.encode_shown);
-  return withoutName(await doc.inside.exportStored("copyOf", seam.encode));
+  if (!((options as { hidden?: boolean } | undefined)?.hidden ?? forks.has(doc))) return doc.inside.deltas.takeStored("copyOf", seam.encode_shown);
+  return withoutName(await doc.inside.deltas.takeStored("copyOf", seam.encode));
 }
 
 /** @internal */

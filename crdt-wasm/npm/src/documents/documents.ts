@@ -128,7 +128,7 @@ export class Documents {
       const handle = shared.handle();
       try {
         this.#alive();
-        if (shared.doc.inside.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
+        if (shared.doc.inside.definition.schema !== schema) throw new CrdtError("SCHEMA", `"${id}" is open with another schema`);
         if (!wasOpen) await this.#options.onOpen?.(shared.doc);
         this.#alive();
         if (initial) shared.doc.merge(initial);
@@ -218,7 +218,7 @@ export class Documents {
   async whenSynced(options: Within = SYNC_WAIT): Promise<void> {
     this.#alive();
     this.#sender.wake();
-    await this.#catalog.inside.asks.until(() => this.#state === "open" && isSynced(this.#look()), options, this.status);
+    await this.#catalog.inside.calls.asks.until(() => this.#state === "open" && isSynced(this.#look()), options, this.status);
   }
 
   /** Tries at once to reach the server again, for open and closed documents. */
@@ -292,7 +292,7 @@ export class Documents {
     const shared = this.#open.get(id);
     if (!shared || shared.isUsed) return;
     // If this throws, the replica has the only copy of some edits.
-    if (shared.doc.inside.unsaved) await shared.doc.inside.stored();
+    if (shared.doc.inside.writes.isUnsaved) await shared.doc.inside.writes.stored();
     await this.#close(id);
   }
 

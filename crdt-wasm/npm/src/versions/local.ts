@@ -90,7 +90,7 @@ class InStore<S extends Schema> implements Archive {
 
   async erase(place: Base<unknown>, force: boolean): Promise<void> {
     await this.#inTurn(async () => {
-      await this.#doc.inside.stored();
+      await this.#doc.inside.writes.stored();
       await this.#change((doc, archive) => place.reach((handle) => seam.archive_erase(doc, archive, handle, Number(force))));
     }).catch(saying("OUT_OF_RANGE", "versions have edits that this replica lacks: sync first, or erase all of those with `force`"));
   }

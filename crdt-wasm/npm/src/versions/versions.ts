@@ -141,17 +141,17 @@ export class Versions<S extends Schema> {
       while (!from.done) kept.push(named(core.root.type, readPath(from).map(({ value }) => value))[0]);
     });
     await this.#archive.erase(place, force);
-    await inside.stored();
+    await inside.writes.stored();
     core.step(() => core.histories.forEach((history) => history.clear()));
     ok(seam.forget_log(core.doc));
     core.machine.wake();
-    await inside.stored();
+    await inside.writes.stored();
     await keeper?.purge();
     return { kept } as Erased as R;
   }
 
   #open(initial: Uint8Array): MemoryDoc<S> {
-    return createDoc({ schema: this.#doc.inside.schema as S, initial });
+    return createDoc({ schema: this.#doc.inside.definition.schema as S, initial });
   }
 
   async #stateOf(version: number | Uint8Array): Promise<Uint8Array> {

@@ -79,7 +79,7 @@ export async function measure(rows, axis, n, isHeard) {
 /** What happens once for each visit. It may grow in proportion. */
 function* wholeDocument(source) {
   let initial, doc;
-  const { schema, documentId } = source.inside;
+  const { schema, documentId } = source.inside.definition;
   for (const [name, step] of [
     ["encode", () => (initial = source.encode())],
     ["createDoc", () => (doc = createDoc({ schema, documentId, initial }))],
@@ -96,7 +96,7 @@ function* wholeDocument(source) {
 
 /** The whole state of a new writer, which has made one edit. */
 function visitorMerged(source, [[name, row]]) {
-  const { schema, documentId } = source.inside;
+  const { schema, documentId } = source.inside.definition;
   const hub = createDoc({ schema, documentId, initial: source.encode() });
   const rounds = times(ROUNDS, () => {
     const visitor = createDoc({ schema, documentId });

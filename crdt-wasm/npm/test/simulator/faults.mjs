@@ -8,7 +8,8 @@ import { Keeper } from "../../dist/store/keeper.js";
 import { Links } from "../../dist/document/link.js";
 import { Listeners } from "../../dist/base/listeners.js";
 import { Machine } from "../../dist/seam/machine.js";
-import { Inside } from "../../dist/document/replica.js";
+import { DocRuntime } from "../../dist/document/runtime.js";
+import { PendingWrites } from "../../dist/document/writes.js";
 import { Stall } from "../../dist/store/stall.js";
 import { StatusField } from "../../dist/document/status.js";
 import { CASES } from "./cases.mjs";
@@ -34,7 +35,7 @@ function twins(mock) {
 }
 
 export const FAULTS = {
-  "confirmed edits are stored": [skip(Inside, "reach"), edit],
+  "confirmed edits are stored": [skip(PendingWrites, "reach"), edit],
   "saved means stored": [hasty, slowEdit],
   "only stored edits are sent": [hasty, slowEdit],
   "edits survive a reload": [skip(Keeper, "leave"), CASES["a tab goes right after an edit"]],
@@ -46,7 +47,7 @@ export const FAULTS = {
   "subscribe hears every edit": [skip(Base, "notify"), edit],
   "onChange hears every edit once": [change(Telling, "tell", (tell, raws) => tell(raws).flatMap((one) => [one, one])), edit],
   "onSplice hears every edit in order": [change(Deferred, "add", (_, call) => call()), CASES["a listener of the status types while text arrives"]],
-  "onDelta hears every own edit": [skip(Inside, "delta"), [["act", 3, "add"]]],
+  "onDelta hears every own edit": [skip(DocRuntime, "delta"), [["act", 3, "add"]]],
   "removed listeners hear nothing": [change(Listeners, "add", (add, listener) => add(listener) && (() => {})), CASES["a listener removes a later one"]],
   "listeners hear every status": [skip(StatusField, "update"), []],
   "until sees every status": [skip(Asks, "lookAgain"), [["act", 3, "wait", "unlink"]]],
@@ -57,7 +58,7 @@ export const FAULTS = {
   "server follows the socket": [fix(Links, "serverState", "synced"), unlinked],
   "offline shows at once": [fix(Links, "serverState", "synced"), [["announce", 3, "offline"]]],
   "saving comes to an end": [fix(Keeper, "idle", false), []],
-  "trouble brings a notice": [skip(Inside, "refused"), [["network", 3, { token: "wrong" }], ["act", 3, "relink"], ["pass", 40]]],
+  "trouble brings a notice": [skip(DocRuntime, "refused"), [["network", 3, { token: "wrong" }], ["act", 3, "relink"], ["pass", 40]]],
   "nothing else is thrown": [change(Machine, "quietly", (_, f) => f()), [["act", 4, "add", "dispose"]]],
   "every promise settles": [skip(Asks, "end"), [["act", 3, "unlink", "wait"]]],
   "dispose leaves nothing open": [skip(Keeper, "close"), []],

@@ -1,0 +1,51 @@
+// After a crash of the compiled part, a document is opened again from its store. What was only in memory is lost.
+import { CrdtError } from "../base/errors.js";
+import { dropLoaded } from "../store/load.js";
+import type { DocRuntime } from "./runtime.js";
+
+/** A document under which the compiled part crashes more often than this is given up. */
+const CRASHES_MAX = 3;
+
+export class CrashRecovery {
+  /** Resolves when each crash so far is dealt with. */
+  done: Promise<void> = Promise.resolve();
+  readonly #runtime: DocRuntime;
+  #crashes = 0;
+
+  constructor(runtime: DocRuntime) {
+    this.#runtime = runtime;
+  }
+
+  begin(cause: unknown): void {
+    this.done = this.done.then(() => this.#reopen(cause));
+  }
+
+  async #reopen(cause: unknown): Promise<void> {
+    const { conflicts, core, deltas, identity, keeper, links, machine, notices, status, writes } = this.#runtime;
+    const resume = links?.pause(cause);
+    const giveUp = () => {
+      links?.closeAll();
+      writes.abandon(-1, cause);
+      notices.tell({ kind: "lost", cause }, "");
+      status.update();
+    };
+    if (!keeper || keeper.failure || ++this.#crashes > CRASHES_MAX) return giveUp();
+    await keeper.settled();
+    try {
+      const loaded = await keeper.reload();
+      if (core.closed || machine.usable) return dropLoaded(loaded);
+      writes.abandon(keeper.written, cause);
+      machine.reopen(loaded);
+      keeper.loaded(loaded);
+      for (const part of [deltas, identity, core, conflicts]) part.reopen();
+    } catch (error) {
+      // Another crash begins a recovery of its own.
+      if (CrdtError.is(error) && error.code === "POISONED") return;
+      return giveUp();
+    }
+    resume?.();
+    notices.tell({ kind: "reopened", cause });
+    status.update();
+    machine.wake();
+  }
+}

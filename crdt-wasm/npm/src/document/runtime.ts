@@ -1,0 +1,382 @@
+// What stands behind a document. It puts the parts together, and hands each the outputs of the compiled part that concern it.
+import { type Bytes, hex, type Reader, unhex, Writer } from "../base/bytes.js";
+import { Deferred } from "../base/deferred.js";
+import { CrdtError } from "../base/errors.js";
+import { soon, steady } from "../base/host.js";
+import { Asks } from "../calls/asks.js";
+import { Commits } from "../calls/commits.js";
+import { msOf, type VoterOptions } from "../calls/level.js";
+import type { Base } from "../fields/base.js";
+import { type Committed, Core } from "../fields/core.js";
+import { checkSchema, type Schema } from "../fields/schema.js";
+import { Happened, Machine, type Outputs } from "../seam/machine.js";
+import { readMove } from "../seam/moves.js";
+import { answerOf, seam } from "../seam/wasm.js";
+import type { Keeper } from "../store/keeper.js";
+import type { Loaded } from "../store/load.js";
+import type { Kept } from "../store/store.js";
+import { Acks } from "./acks.js";
+import { Conflicts } from "./conflicts.js";
+import { DeltaExport } from "./export.js";
+import { WriterIdentity } from "./identity.js";
+import type { Link, Links } from "./link.js";
+import { Notices } from "./notices.js";
+import { page } from "./page.js";
+import { CrashRecovery } from "./recovery.js";
+import { type Status, StatusField } from "./status.js";
+import { PendingWrites } from "./writes.js";
+
+/** An open store. The class comes with it, so that a bundle without `openDoc` leaves the class out. */
+interface Stored {
+  readonly kept: Kept;
+  readonly loaded: Loaded;
+  readonly Keeper: typeof Keeper;
+}
+
+/** What a document is, whoever has it. */
+interface Definition {
+  readonly documentId: string;
+  readonly schema: Schema;
+  readonly scope: Uint8Array;
+}
+
+/** Edits that come from elsewhere. */
+interface Arrivals {
+  /** The link whose frame is being taken in, or the origin of a merge. */
+  source: unknown;
+  /** What runs after them, by name. */
+  readonly tasks: Map<string, () => void>;
+}
+
+export class DocRuntime implements Outputs {
+  readonly definition: Definition;
+  readonly machine: Machine;
+  readonly core: Core;
+  readonly deferred = new Deferred(() => this.machine.telling !== 0 || this.core.isEditing);
+  readonly notices = new Notices(this.deferred);
+  readonly identity: WriterIdentity;
+  readonly writes: PendingWrites;
+  readonly deltas: DeltaExport;
+  readonly calls: { readonly acks: Acks; readonly asks: Asks; readonly commits: Commits };
+  readonly conflicts: Conflicts;
+  readonly status: StatusField;
+  readonly arrivals: Arrivals = { source: undefined, tasks: new Map() };
+  /** Made by the first link or presence. */
+  links: Links | undefined;
+  readonly #recovery = new CrashRecovery(this);
+  /** The document as it was at the start. */
+  #start: DocRuntime | undefined;
+
+  constructor(definition: Definition, voters: VoterOptions = {}, stored?: Stored) {
+    const [{ kept, loaded }, { notices }] = [stored ?? ({} as Partial<Stored>), this];
+    checkSchema(definition.schema);
+    this.definition = definition;
+    const opening = {
+      memory: !kept,
+      tab: !kept?.sole,
+      heir: kept?.inherits,
+      loaded,
+      voters: votersOf(voters),
+      window: windowOf(voters),
+    };
+    const machine = (this.machine = new Machine(definition.scope, opening));
+    machine.outputs(this);
+    const acks = new Acks(machine, () => this.keeper?.storeAcksSoon());
+    for (const id of kept?.earlier ?? []) acks.include(id);
+    this.identity = new WriterIdentity(machine, kept, notices, {
+      isClosed: () => this.core.closed,
+      server: () => this.links?.server,
+    });
+    const core = (this.core = new Core(
+      machine,
+      definition.schema,
+      (committed, origin) => this.#committed(committed, origin),
+      (at, value) => notices.tell({ kind: "badValue", path: at.path, value }, JSON.stringify(at.path)),
+      (at, found) => notices.tell({ kind: "otherKind", path: at.path, found }, JSON.stringify(at.path)),
+    ));
+    const asks = new Asks(core, voters.voters !== undefined, (ticket) => this.writes.reach(ticket));
+    this.conflicts = new Conflicts(core);
+    core.onDropped = (path, written) => soon(() => core.closed || this.conflicts.tellDropped(path, written));
+    this.calls = { acks, asks, commits: new Commits(asks) };
+    if (kept) [core.stores, core.inherits] = [true, kept.inherits ?? false];
+    this.writes = new PendingWrites(core, stored && new stored.Keeper(machine, stored.kept, () => this.#stored()));
+    this.deltas = new DeltaExport(core, this.writes, this.deferred);
+    if (loaded) this.keeper?.loaded(loaded);
+    this.status = new StatusField(() => this.#look(), this.deferred);
+    if (kept?.rolledBack) notices.tell({ kind: "rolledBack" });
+    this.writes.watchPage();
+    machine.poll();
+  }
+
+  get keeper(): Keeper | undefined {
+    return this.writes?.keeper;
+  }
+
+  get busy(): boolean {
+    return this.writes.isUnsaved || this.calls.asks.waiting;
+  }
+
+  /** Both ends of a link have the same data. */
+  synced(link: number, isServer: boolean): void {
+    if (isServer) this.identity.syncedWithServer(link);
+    this.status.update();
+  }
+
+  refused(link: Link, cause: unknown): void {
+    this.notices.tell({ kind: "refused", link, cause });
+  }
+
+  merge(bytes: Uint8Array, origin: unknown): { grew: boolean; waiting: number } {
+    const { arrivals, deltas, machine } = this;
+    const answer = answerOf(seam.merge(machine.doc, bytes, steady(), Date.now()));
+    const grew = answer.byte() === 1;
+    const waiting = answer.u32();
+    const [before, linked] = [deltas.origin, arrivals.source];
+    deltas.origin = arrivals.source = origin;
+    try {
+      machine.poll();
+    } finally {
+      [deltas.origin, arrivals.source] = [before, linked];
+    }
+    return { grew, waiting };
+  }
+
+  transmit(link: number, frame: Bytes): void {
+    this.links?.transmit(link, frame);
+  }
+
+  persist(ticket: number, rows: Bytes): void {
+    this.keeper?.persist(ticket, rows);
+  }
+
+  withdraw(withdrawal: Bytes): void {
+    this.keeper?.withdraw(withdrawal);
+  }
+
+  delta(bytes: Bytes): void {
+    this.deltas.emit(bytes, this.arrivals.source);
+  }
+
+  changed(changes: Reader): void {
+    this.core.changed(changes, this.arrivals.source);
+    for (const task of this.arrivals.tasks.values()) this.deferred.add(() => this.core.closed || task());
+    this.identity.takeLent();
+  }
+
+  polled(): void {
+    this.deferred.run();
+    this.deltas.sendOwed();
+    this.calls.asks.deliver();
+    this.core.deliver();
+    this.calls.acks.tellTabs();
+    this.status.update();
+  }
+
+  broken(cause: unknown): void {
+    this.calls.asks.end(new CrdtError("POISONED", "crdt-wasm crashed before there was an answer", { cause }));
+    this.#recovery.begin(cause);
+  }
+
+  happened(what: Happened, from: Reader): void {
+    if (this.links?.happened(what, from)) return;
+    switch (what) {
+      case Happened.Durable:
+        this.writes.confirm(from.float());
+        break;
+      case Happened.PeerHas:
+        from.skip(16);
+        from.float();
+        break;
+      case Happened.Stable:
+        from.float();
+        break;
+      case Happened.IdentityLost:
+        this.identity.replace();
+        break;
+      case Happened.Equivocation:
+        this.notices.tell({ kind: "duplicateId", replica: hex(from.raw(16)), counter: from.float() });
+        break;
+      case Happened.Diverged:
+        from.u32();
+        this.notices.tell({ kind: "diverged" });
+        break;
+      case Happened.Skewed: {
+        const replica = hex(from.raw(16));
+        this.notices.tell({ kind: "clockSkew", replica, aheadMs: from.float() }, replica);
+        break;
+      }
+      case Happened.BadFrame:
+        this.notices.tell({ kind: "badFrame" });
+        break;
+      case Happened.TooLarge:
+        if (!this.links) from.u32();
+        this.notices.tell({ kind: "tooLarge" });
+        break;
+      case Happened.Dormant:
+      case Happened.Retired:
+        from.skip(16);
+        break;
+      case Happened.NotLent:
+        from.u32();
+        from.byte();
+        this.notices.tell({ kind: "notLent" });
+        break;
+      case Happened.ReadOnly:
+        if (!this.links) from.u32();
+        this.notices.tell({ kind: "readOnly" });
+        break;
+      case Happened.Lent:
+        this.identity.lend(from.raw(16).slice(), from.float());
+        break;
+      case Happened.Answered:
+        this.calls.asks.answered(from);
+        break;
+      case Happened.Reissued:
+        this.#moved(from);
+        break;
+      case Happened.Contested:
+        this.notices.tell({ kind: "contested", edits: from.float(), data: this.#snapshotOf(from.block()) });
+        break;
+      case Happened.Conflicts:
+        for (const conflict of this.conflicts.read(from))
+          this.deferred.add(() => this.conflicts.listeners.emit(conflict));
+        break;
+      case Happened.AsksForReaders:
+        void this.keeper?.lookForReaders();
+        break;
+      case Happened.IdsWanted:
+      case Happened.StoreFailed:
+        break;
+      default:
+        throw new CrdtError("BAD_BYTES", `an event of unknown kind ${what}`);
+    }
+    this.identity.takeLent();
+    this.status?.update();
+  }
+
+  /**
+   * In a browser, what a server had is kept apart until somebody asks: the document that these bytes alone make. On a server that is
+   * the document itself.
+   */
+  startFrom(initial: Uint8Array | undefined): void {
+    if (initial) this.merge(initial, undefined);
+    if (page.document === undefined) return;
+    this.core.start = (at) => at.twin((this.#start ??= this.#withOnly(initial)).core.root as Base<unknown>);
+  }
+
+  /** Closes the document. Resolves when all edits are stored, and rejects if the last write fails. A later call does nothing. */
+  async close(): Promise<void> {
+    const { core, keeper, machine, writes } = this;
+    if (core.closed) return;
+    core.closed = true;
+    // The last edits reach `onDelta`. With a store, they do so once they are stored.
+    if (!keeper && this.deltas.hasListeners && !core.isEditing) machine.quietly(() => writes.flush());
+    this.calls.asks.end(new CrdtError("DISPOSED", "the document was disposed"));
+    this.#start?.machine.dispose();
+    this.identity.giveBack();
+    // Other tabs get the last edits, which can be sent only once they are stored.
+    this.links?.closeAll(true);
+    this.identity.close();
+    writes.unwatchPage();
+    if (!keeper) return this.#free();
+    // A failure before this call was reported when it happened. Nobody listens for a later one.
+    const wasReported = keeper.failure;
+    await this.#recovery.done;
+    try {
+      const hadFailed = wasReported && keeper.failure;
+      if (!keeper.failure) machine.quietly(() => writes.flush());
+      await keeper.close(() => this.links?.closeAll());
+      if (!hadFailed && keeper.failure && writes.isUnsaved) throw keeper.failure;
+    } finally {
+      this.#free();
+    }
+  }
+
+  #free(): void {
+    this.links?.closeAll();
+    // The status outlives the machine, so it takes a last look.
+    this.status.snapshot();
+    this.machine.dispose();
+  }
+
+  #committed({ last, edits = 0, ticket }: Committed, origin: unknown): void {
+    this.identity.made = last;
+    if (ticket !== undefined) this.writes.add(ticket, edits);
+    if (this.core.eager) this.deltas.origin = origin;
+  }
+
+  #stored(): void {
+    const failure = this.keeper?.failure;
+    if (failure) {
+      this.notices.tell({ kind: "storageFailed", cause: failure.cause }, "");
+      this.writes.fail(failure);
+    }
+    this.status?.update();
+  }
+
+  #moved(from: Reader): void {
+    const move = readMove(from);
+    this.identity.follow(move);
+    this.core.moved(move, from, this.arrivals.source);
+    this.notices.tell({ kind: "replicaChanged", replicaId: move.to });
+    this.notices.tell({ kind: "reissued", edits: move.count, replicaId: move.to });
+  }
+
+  /** The same document in memory, with nothing but this state. */
+  #withOnly(state: Uint8Array | undefined): DocRuntime {
+    const alone = new DocRuntime(this.definition);
+    try {
+      if (state) alone.merge(state, undefined);
+    } catch (error) {
+      alone.machine.dispose();
+      throw error;
+    }
+    return alone;
+  }
+
+  #snapshotOf(state: Uint8Array): unknown {
+    const alone = this.#withOnly(state);
+    try {
+      return alone.core.root.current();
+    } finally {
+      alone.machine.dispose();
+    }
+  }
+
+  #look(): Status {
+    const { unacked } = this.calls.acks;
+    const server = this.links?.serverState ?? "none";
+    return {
+      link: this.links?.state ?? "offline",
+      server: server === "synced" && unacked > 0 ? "syncing" : server,
+      storage: this.writes.state,
+      identity: this.identity.kind,
+      unsaved: this.writes.edits,
+      unacked,
+      lastSyncedMs: this.links?.lastSyncedMs ?? null,
+      ...this.links?.delays,
+    };
+  }
+}
+
+/** As the seam takes them: how fresh to be, and the ids. */
+function votersOf({ voters, keepFresh }: VoterOptions): Uint8Array {
+  if (!voters && !(typeof keepFresh === "number" && keepFresh > 0 && keepFresh < 2 ** 31)) return new Uint8Array();
+  if (voters?.length === 0) throw new CrdtError("OUT_OF_RANGE", "the option voters needs at least one id");
+  const fresh = keepFresh === undefined ? 0 : msOf("keepFresh", keepFresh);
+  const to = new Writer(1024);
+  to.float(fresh);
+  for (const voter of voters ?? []) {
+    // Rust prints ids with hyphens.
+    const id = String(voter).replaceAll("-", "");
+    if (!/^[0-9a-f]{32}$/.test(id))
+      throw new CrdtError("BAD_VALUE", "voters are given by their replicaId, 32 hex digits each");
+    to.raw(unhex(id));
+  }
+  return to.done();
+}
+
+function windowOf({ window }: VoterOptions): number | undefined {
+  if (window === undefined || (Number.isSafeInteger(window) && window > 0)) return window;
+  throw new CrdtError("OUT_OF_RANGE", "the option window must be an integer above 0");
+}
