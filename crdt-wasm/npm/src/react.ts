@@ -34,8 +34,8 @@ function selecting<V>(read: () => V, select: (snapshot: V) => unknown): () => un
     const snapshot = read();
     if (!last || last.snapshot !== snapshot) {
       const selected = select(snapshot);
-      // A snapshot itself is passed on, as it can be the `base` of an `assign`.
-      last = { snapshot, selected: last && selected !== snapshot && hasSameItems(last.selected, selected) ? last.selected : selected };
+      // A frozen array may be a snapshot, and so the `base` of an `assign`. It is passed on.
+      last = { snapshot, selected: last && !Object.isFrozen(selected) && hasSameItems(last.selected, selected) ? last.selected : selected };
     }
     return last.selected;
   };

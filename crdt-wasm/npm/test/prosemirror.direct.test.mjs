@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { redo, richCollab, undo } from "crdt-wasm/prosemirror-rich";
+import { Schema } from "prosemirror-model";
 import { Plugin, TextSelection } from "prosemirror-state";
 
 import { DirectEdits } from "../dist/editors/rich/direct.js";
@@ -110,6 +111,21 @@ test("the short path gives the bytes, documents, selections, events and undo of 
   });
   context.diagnostic(JSON.stringify(ran));
   for (const [name, count] of Object.entries(ran)) assert.ok(count >= 40, `${name} ran ${count} times`);
+});
+
+test("a line that loses its embed becomes the block that it now fits", async () => {
+  const nodes = { doc: { content: "title paragraph*" }, paragraph: { content: "inline*" }, title: { content: "text*" }, text: { group: "inline" }, image: { inline: true, group: "inline" } };
+  for (const isLocal of [true, false]) {
+    const doc = replica(1);
+    doc.root.body.assign([{ content: [{ text: "ab" }, { embed: { type: "image" } }] }]);
+    const view = await editor(doc, new Schema({ nodes }));
+    await settle();
+    assert.equal(`${view.state.doc}`, 'doc(title, paragraph("ab", image))');
+    if (isLocal) view.dispatch(view.state.tr.delete(5, 6));
+    else doc.root.body.delete(2, 1);
+    await settle();
+    assert.equal(`${view.state.doc}`, 'doc(title("ab"))');
+  }
 });
 
 for (const product of Object.keys(PRODUCTS)) {

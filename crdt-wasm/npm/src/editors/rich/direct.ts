@@ -69,7 +69,11 @@ export class DirectEdits {
     if (!edit) return undefined;
     const [{ $from, block, count, content }, { lines, starts, sizes }] = [edit, this.#moment as IndexedFlow];
     let rendered = this.#rendered;
-    for (let depth = 0; depth < $from.depth; depth++) rendered = rendered.child($from.index(depth));
+    for (let depth = 0; depth < $from.depth; depth++) {
+      // In a footnote, the indexes of the editor need not be those of the rendered block.
+      if (rendered.inlineContent) return undefined;
+      rendered = rendered.child($from.index(depth));
+    }
     const source = sources.get(rendered);
     const index = source?.flow === "" ? starts.indexOf(source.line.id) : -1;
     if (index < 0 || !this.#pathOf(index, state)) return undefined;
@@ -103,7 +107,10 @@ export class DirectEdits {
     const [before, from, runs, behind, to] = line.parts ?? [old.runs, 0, line.runs, old.runs, old.text.length];
     const isSplice =
       before === old.runs && behind === old.runs && line.id === old.id && line.text && equal(line.attrs, old.attrs);
-    const path = isSplice && runs.every((run) => !run.embed && !run.text.includes("\r")) && this.#pathOf(index, state);
+    const isText = [...runs, ...within(RUNS_KIND, old.runs, from, to)].every(
+      (run) => !run.embed && !run.text.includes("\r"),
+    );
+    const path = isSplice && isText && this.#pathOf(index, state);
     if (!path) return undefined;
 
     let [block, start] = [state.doc, 0];
@@ -152,7 +159,10 @@ function blockEditOf(edits: readonly Transaction[], doc: Node): BlockEdit | unde
   const [block, growth] = [doc.resolve(from).parent, doc.nodeSize - before.nodeSize];
   if (block.content.size !== $from.parent.content.size + growth || block.content.size === 0) return undefined;
   const content = block.content.cut($from.parentOffset, $from.parentOffset + to - from + growth);
-  const isText = block.sameMarkup($from.parent) && content.content.every((node) => node.isText);
+  // The embeds of a line can decide which type of block shows it.
+  const replaced = $from.parent.content.cut($from.parentOffset, $from.parentOffset + to - from);
+  const isText =
+    block.sameMarkup($from.parent) && [content, replaced].every((part) => part.content.every((node) => node.isText));
   return isText ? { $from, block, count: isSplice ? to - from : undefined, content } : undefined;
 }
 
