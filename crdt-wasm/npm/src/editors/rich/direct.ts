@@ -91,7 +91,7 @@ export class DirectEdits {
     }, origin);
     // An unsafe link, for example, is stored but not shown. Then the general path corrects the editor.
     const stored = within(RUNS_KIND, now.lines[index]!.runs, at, at + content.size);
-    if (this.#renderer.inline(stored, block.type).eq(content)) [this.#shown, this.#moment] = [state.doc, now];
+    if (this.#renderer.inline(stored, block.type).eq(content)) this.#advance(state.doc, now, index, block);
     return now;
   }
 
@@ -124,8 +124,13 @@ export class DirectEdits {
       tr.replaceWith(start + from, start + to, content);
       setMap(tr, changedRanges(old, line, from, to, start));
     }
-    [this.#shown, this.#moment] = [tr.doc, now];
+    this.#advance(tr.doc, now, index, block.copy(next));
     return tr;
+  }
+
+  #advance(shown: Node, moment: Flow, index: number, block: Node): void {
+    [this.#shown, this.#moment] = [shown, moment];
+    this.#renderer.adopt(moment.lines[index]!, block);
   }
 
   #pathOf(index: number, state: EditorState): readonly number[] | undefined {

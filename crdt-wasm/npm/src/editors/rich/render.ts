@@ -1,7 +1,7 @@
 // From a moment of a rich text to a valid document of ProseMirror. What does not fit the schema is repaired in the view alone.
 import { Fragment, type Node, type NodeType, type Schema } from "prosemirror-model";
 import { CrdtError } from "../../base/errors.js";
-import { type Attrs, cached, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
+import { type Attrs, cached, NONE, sharedEnds, sumOf, withPart } from "../../fields/rich/blocks.js";
 import { type Cell, type Flow, isShown, type Line, lineOf, type Run, spansOf, type Table } from "../../fields/rich/lines.js";
 import { created, noteViews, paragraphOf, shownMarks, shownMarkup } from "./attrs.js";
 import { isTable, nextTypes, usualType } from "./flatten.js";
@@ -82,6 +82,11 @@ export class Renderer {
   /** A part of a line without blocks. */
   inline(runs: readonly Run[], type: NodeType): Fragment {
     return this.#contentOf(this.#piecesOf(runs), type);
+  }
+
+  /** An editor's text block shows this line, a position for each code unit. So the next edit of the line renders only what is new. */
+  adopt({ runs, text }: Line, { type, content }: Node): void {
+    cached(this.#contents, runs, () => new Map()).set(type, [content, [{ text, marks: NONE, at: 0 }]]);
   }
 
   #cached(key: object, type: NodeType, make: () => Node): Node {
@@ -189,12 +194,15 @@ export class Renderer {
   /** Whether it may have an embed that is a block. */
   #hasBlocks({ runs, parts }: Line): boolean {
     const isKnown = (older: readonly Run[]) => older.length === 0 || this.#contents.has(older);
+    if (this.#contents.has(runs)) return false;
     return (parts && isKnown(parts[0]) && isKnown(parts[3]) ? parts[2] : runs).some((run) => run.embed && this.#typeOfEmbed(run)?.isBlock);
   }
 
   /** Makes only what is new in a line without blocks. */
   #whole({ runs, parts, text }: Line, type: NodeType): Content {
     const known = (older: readonly Run[]) => (older.length === 0 ? NO_CONTENT : this.#contents.get(older)?.get(type));
+    const adopted = known(runs);
+    if (adopted) return adopted;
     const [before, head, middle, behind, tail] = parts && known(parts[0]) && known(parts[3]) ? parts : [[], 0, runs, [], 0];
     const [[start, first], [end, last], fresh] = [known(before)!, known(behind)!, this.#piecesOf(middle, head)];
     const shift = middle.reduce((sum, run) => sum + run.text.length, head - tail);
