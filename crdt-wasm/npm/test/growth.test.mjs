@@ -8,7 +8,7 @@ import { AXES, measure } from "./growth/measure.mjs";
 import { createDoc, t, takeBlocks, takeInstructions } from "./growth/meter.mjs";
 import { MODIFIERS, TABLE } from "./growth/table.mjs";
 
-const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 300));
+const N = Number(process.env.GROWTH_N ?? (process.env.SHORT ? 100 : 1_000));
 /** What ten times as much may cost. A logarithm grows by half from 100 to 1,000. */
 const [FLAT, LINEAR] = [1.7, 17];
 
@@ -39,7 +39,8 @@ test("the table has every type, and every public member of its field", () => {
   }
 });
 
-const RUNS = Object.keys(AXES).map((axis) => [axis, true]);
+// The long form does not repeat the runs of the short one, unless GROWTH_N asks for that.
+const RUNS = process.env.SHORT || process.env.GROWTH_N ? Object.keys(AXES).map((axis) => [axis, true]) : [];
 // Where nobody listens, fields are read anew until that adds up to 1,000 items. So this takes the long form.
 if (N >= 1_000) RUNS.push(["size", false]);
 

@@ -38,7 +38,8 @@ const SUITES = {
   shipped: () => [...plain(all.filter((name) => SHIPPED.test(name))), ...onWasmForPages(inNode.filter((name) => TWICE.test(name)))],
   long: () => [
     ...plain(all.filter((name) => LONG.test(name) || (name !== SIMULATOR && VARIES.test(readFileSync(join(here, name), "utf8"))))),
-    ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))).map((job) => ({ ...job, env: { SHORT: "1" } })),
+    // These compare the two builds, so they take the cases of CI. With so few, a fresh seed could miss a floor by chance.
+    ...onWasmForPages(inNode.filter((name) => !ONCE.test(name) && !TWICE.test(name))).map((job) => ({ ...job, env: { SHORT: "1", SEED: "0" } })),
   ],
   node: () => [...onBoth(inNode.filter(isWanted)), ...TYPES],
   browser: () => plain(inChromium.filter(isWanted)),

@@ -75,6 +75,8 @@ export class Story {
 
   async delete() {
     const [front, selected, back] = partsOf(this.#now);
+    // In an empty last line, TipTap's own command removes that line. Other editors do nothing.
+    if (!selected && !back && front.endsWith("\n") && this.#name === "tiptap") return;
     const gone = selected ? "" : (charactersOf(back)[0] ?? "");
     await this.#replaces([front, selected + gone, back.slice(gone.length)], "", () => this.#desk.press("Delete"));
   }
