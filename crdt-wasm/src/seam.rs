@@ -525,6 +525,16 @@ pub fn seek_voters(doc: u32, homes: u32, steady: f64, wall: f64) -> f64 {
     }))
 }
 
+/// Opens a repair there, which the peer has to answer.
+#[wasm_bindgen]
+pub fn link_repair(doc: u32, link: u32, steady: f64, wall: f64) -> f64 {
+    done(at(doc, (steady, wall), |doc| {
+        doc.replica.repair_with(peer(link), doc.now);
+        doc.settle();
+        Ok(())
+    }))
+}
+
 /// Periodic repairs there may pause.
 #[wasm_bindgen]
 pub fn link_rests(doc: u32, link: u32) -> f64 {

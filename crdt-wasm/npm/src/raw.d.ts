@@ -110,6 +110,7 @@ export function link_close(doc: number, link: number, steady: number, wall: numb
 export function link_backlog(doc: number, link: number, bytes: number): number;
 export function link_frames(doc: number, link: number, bytesMax: number): number;
 export function seek_voters(doc: number, homes: number, steady: number, wall: number): number;
+export function link_repair(doc: number, link: number, steady: number, wall: number): number;
 export function link_rests(doc: number, link: number): number;
 export function borrow(doc: number, link: number): number;
 export function give_back(doc: number, link: number, steady: number, wall: number): number;

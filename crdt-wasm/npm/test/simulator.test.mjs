@@ -7,6 +7,7 @@ import fc from "fast-check";
 
 import { CASES } from "./simulator/cases.mjs";
 import { FAULTS } from "./simulator/faults.mjs";
+import { Socket } from "./simulator/server.mjs";
 import { stories } from "./simulator/stories.mjs";
 import { LISTENERS } from "./simulator/tab.mjs";
 import { play } from "./simulator/world.mjs";
@@ -29,6 +30,16 @@ test("random stories keep every promise", async (context) => {
 });
 
 for (const [name, steps] of Object.entries(CASES)) test(name, () => holds({ seed: FIXED_SEED, steps }));
+
+test("a quiet socket stays open, although its document has other links", async ({ mock }) => {
+  const [quietMs, closedAt, { close }] = [1_800_000, [], Socket.prototype];
+  mock.method(Socket.prototype, "close", function () {
+    closedAt.push(performance.now());
+    close.call(this);
+  });
+  await holds({ seed: FIXED_SEED, steps: [["pass", quietMs]] });
+  assert.ok(closedAt.length > 0 && closedAt.every((ms) => ms > quietMs), `closed at ${closedAt}`);
+});
 
 for (const [check, [inject, steps]] of Object.entries(FAULTS)) {
   test(`a fault breaks the check "${check}"`, async ({ mock }) => {

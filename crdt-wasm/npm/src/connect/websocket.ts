@@ -45,8 +45,8 @@ const REFUSED_MS = 600_000;
 const GOOD_MS = 10_000;
 /**
  * With nothing heard for this long the socket is doubted: a laptop that slept leaves sockets half open, and pings are not shown to
- * pages. Replicas that are in step speak at least every 10 seconds, and are answered; so does this one at the latest when it
- * wakes, and if that is not answered either the socket is dead. One that owes an acknowledgement is doubted much sooner.
+ * pages. A replica with several links may leave one quiet for that long. So it opens a repair there, and if that is not answered
+ * either, the socket is dead. One that owes an acknowledgement is doubted much sooner.
  */
 const SILENCE_MS = 45_000;
 /** An answer comes after all that was sent before it. So long may the slowest line take for a byte: it brings 1 KiB a second. */
@@ -212,12 +212,13 @@ function carry(
   // What the slowest line takes for all that was sent since nothing was unacknowledged, and for one more frame like the last.
   let [sentMs, frameMs] = [0, 0];
   let isWaiting = () => false;
+  let probe: (() => void) | undefined;
   const watchdog = new Watchdog(() => {
     const silentMs = Math.max(heardMs, arrivedMs) + SILENCE_MS;
     if (isWaiting()) return Math.min(silentMs, heardMs + sentMs + frameMs + OVERDUE_MS) - steady();
     sentMs = 0;
     return silentMs - steady();
-  }, end);
+  }, end, () => isWaiting() || probe?.());
   const close = watch(socket, end);
   socket.onmessage = ({ data }: { data: unknown }) => {
     heardMs = steady();
@@ -231,7 +232,7 @@ function carry(
     ordered: true,
     server: true,
     frameMax,
-    onWatch: (asked) => (socket instanceof Channel ? (socket.isWaiting = asked) : (isWaiting = asked)),
+    onWatch: (asked, speak) => (socket instanceof Channel ? (socket.isWaiting = asked) : ([isWaiting, probe] = [asked, speak])),
     onAlive: socket instanceof Channel ? (listener) => (socket.onalive = listener) : undefined,
     get buffered() {
       return socket.bufferedAmount;

@@ -219,7 +219,12 @@ export class Links {
       this.lastSyncedMs = Date.now();
       inside.status.update();
     });
-    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.calls.acks.unacked > 0);
+    const probe = () => {
+      if (!this.#wires.has(number) || inside.core.closed) return;
+      seam.link_repair(machine.doc, number, steady(), Date.now());
+      machine.poll();
+    };
+    port.onWatch?.(() => wire.synced && !wire.isReadOnly && !wire.delays?.overQuota && inside.calls.acks.unacked > 0, () => machine.quietly(probe));
     const tell = () => {
       const before = inside.arrivals.source;
       inside.arrivals.source = link;

@@ -34,8 +34,8 @@ export interface Port {
   readonly frameMax?: number;
   /** @internal A port with this watches its connection, and says now and then that it is alive. A quiet document stays silent there. */
   readonly onAlive?: ((listener: () => void) => void) | undefined;
-  /** @internal Gets a function that says whether the other end owes an acknowledgement. */
-  readonly onWatch?: (isWaiting: () => boolean) => void;
+  /** @internal Gets a function that says whether the other end owes an acknowledgement, and one that makes it speak. */
+  readonly onWatch?: (isWaiting: () => boolean, probe?: () => void) => void;
 }
 
 /** A source of connections that come and go, such as tabs on a channel or connections to a server. */
