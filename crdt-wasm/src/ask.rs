@@ -9,6 +9,7 @@ use crate::code::Code;
 use crate::convert::{self, In, Out};
 use crate::read::Place;
 use crate::replica::Doc;
+use crate::tables::{End, Quorum};
 
 /// What is in a document's configuration of voters: how fresh it is kept, and their ids.
 pub(crate) fn set_voters(config: &mut Config, bytes: &[u8]) -> Result<(), Code> {
@@ -72,10 +73,10 @@ impl Doc {
     /// Asks for a level, for a client with this token.
     pub(crate) fn ask(&mut self, token: &[u8], quorum: u32, age_ms: f64, within_ms: u64) -> Result<Call, Code> {
         let session = self.session(token)?;
-        let mut level = match quorum {
-            0 => Level::eventual(),
-            1 => Level::quorum(),
-            _ => Level::linearizable(),
+        let mut level = match Quorum::of(quorum).ok_or(Code::OutOfRange)? {
+            Quorum::None => Level::eventual(),
+            Quorum::Majority => Level::quorum(),
+            Quorum::Linearizable => Level::linearizable(),
         };
         if age_ms >= 0.0 {
             level = level.and(Level::bounded(Duration::from_millis(age_ms as u64)));
@@ -124,23 +125,23 @@ impl Doc {
 pub(crate) fn write_answer(call: Call, outcome: Outcome, since: f64, out: &mut Out) {
     let none = Achieved::default();
     let (code, got, by) = match &outcome {
-        Outcome::Here(got) => (0, got, &got.quorum),
-        Outcome::NotYet { best, .. } => (1, best, &none.quorum),
-        Outcome::TooOld { best, .. } => (2, best, &none.quorum),
-        Outcome::NoMajority { best, .. } => (3, best, &none.quorum),
-        Outcome::Acked(receipt) => (4, &none, &receipt.by),
-        Outcome::Unknown(receipt) => (5, &none, &receipt.by),
-        Outcome::Closed => (7, &none, &none.quorum),
-        Outcome::Committed(_) => (8, &none, &none.quorum),
-        Outcome::Passed => (9, &none, &none.quorum),
-        Outcome::Undecided => (10, &none, &none.quorum),
-        Outcome::Rights { .. } => (11, &none, &none.quorum),
-        Outcome::OverQuota(_) => (12, &none, &none.quorum),
-        _ => (6, &none, &none.quorum),
+        Outcome::Here(got) => (End::Here, got, &got.quorum),
+        Outcome::NotYet { best, .. } => (End::NotYet, best, &none.quorum),
+        Outcome::TooOld { best, .. } => (End::TooOld, best, &none.quorum),
+        Outcome::NoMajority { best, .. } => (End::NoMajority, best, &none.quorum),
+        Outcome::Acked(receipt) => (End::Acked, &none, &receipt.by),
+        Outcome::Unknown(receipt) => (End::Unknown, &none, &receipt.by),
+        Outcome::Closed => (End::Closed, &none, &none.quorum),
+        Outcome::Committed(_) => (End::Committed, &none, &none.quorum),
+        Outcome::Passed => (End::Passed, &none, &none.quorum),
+        Outcome::Undecided => (End::Undecided, &none, &none.quorum),
+        Outcome::Rights { .. } => (End::Rights, &none, &none.quorum),
+        Outcome::OverQuota(_) => (End::OverQuota, &none, &none.quorum),
+        _ => (End::Busy, &none, &none.quorum),
     };
     let session = got.guarantees == Guarantees::ALL;
     out.count(call.number());
-    out.u8(code);
+    out.u8(code as u8);
     out.u8(u8::from(session)
         | u8::from(got.committed) << 1
         | u8::from(got.stable) << 2

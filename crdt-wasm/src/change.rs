@@ -7,6 +7,7 @@ use crate::convert::Out;
 use crate::edit::Op;
 use crate::handle::{Handle, Handles, Index, Name, path_of};
 use crate::read::{Place, observe};
+use crate::tables::{Observation, StepType};
 
 /// A place: its path, and what kind of thing is seen there, as two fields may have one name.
 type At = (Path, u8);
@@ -295,7 +296,7 @@ pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
         if change.splices.is_empty() || is_rich {
             write_observed(&change.after, out);
         } else {
-            out.u8(6);
+            out.u8(Observation::Splices as u8);
             out.splices(&change.splices);
         }
     }
@@ -304,19 +305,19 @@ pub(crate) fn write(changes: &[Change], handles: &Handles, out: &mut Out) {
 pub(crate) fn write_step(step: &Step, out: &mut Out) {
     match step {
         Step::Field(name) => {
-            out.u8(0);
+            out.u8(StepType::Field as u8);
             out.bytes(name.as_bytes());
         }
         Step::Key(key) => {
-            out.u8(1);
+            out.u8(StepType::Key as u8);
             out.value(key);
         }
         Step::Item { id, .. } => {
-            out.u8(3);
+            out.u8(StepType::Item as u8);
             out.dot(*id);
         }
         Step::Element(element) => {
-            out.u8(2);
+            out.u8(StepType::Element as u8);
             out.value(element);
         }
     }
@@ -324,23 +325,23 @@ pub(crate) fn write_step(step: &Step, out: &mut Out) {
 
 fn write_observed(observed: &Observed, out: &mut Out) {
     match observed {
-        Observed::Present | Observed::Node { .. } => out.u8(1),
+        Observed::Present | Observed::Node { .. } => out.u8(Observation::Present as u8),
         Observed::Index(index) => {
-            out.u8(8);
+            out.u8(Observation::Index as u8);
             out.u32(*index);
         }
-        Observed::Flag(set) => out.u8(2 + u8::from(*set)),
+        Observed::Flag(set) => out.u8(if *set { Observation::On } else { Observation::Off } as u8),
         Observed::Number(number) => {
-            out.u8(4);
+            out.u8(Observation::Number as u8);
             out.i128(*number);
         }
         Observed::Values(values) => {
-            out.u8(5);
+            out.u8(Observation::Values as u8);
             out.u32(values.len());
             values.iter().for_each(|value| out.value(value));
         }
-        Observed::Crowded => out.u8(7),
-        Observed::Revision(_) => out.u8(80),
-        _ => out.u8(0),
+        Observed::Crowded => out.u8(Observation::Crowded as u8),
+        Observed::Revision(_) => out.u8(Observation::Revision as u8),
+        _ => out.u8(Observation::Absent as u8),
     }
 }

@@ -3,23 +3,7 @@
 use crdt_sync::crdt_core::{self, DecodeError, DecodeErrorKind};
 use crdt_sync::{FrameError, LevelError, OpenError, TokenError};
 
-/// The codes that Rust gives; `npm/src/base/errors.ts` adds JavaScript's own.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[repr(u8)]
-pub(crate) enum Code {
-    Disposed = 2,
-    BadBytes = 5,
-    UnsupportedFormat = 6,
-    TooLarge = 7,
-    BadValue = 8,
-    OutOfRange = 9,
-    Schema = 10,
-    WrongDocument = 11,
-    AsyncEdit = 12,
-    Unavailable = 14,
-    Storage = 16,
-    Unauthorized = 17,
-}
+pub(crate) use crate::tables::Code;
 
 impl Code {
     /// What a function that answers with a number gives.

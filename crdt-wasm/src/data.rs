@@ -7,17 +7,8 @@ use crdt_sync::crdt_core::{Dot, Kind, Path, Step, Value};
 use crate::change::write_step;
 use crate::code::Code;
 use crate::convert::{self, In, Out};
+use crate::tables::{Form, PlanOp, StepType};
 use crate::tree::write_parent;
-
-// These follow the tags of values.
-const ABSENT: u8 = 10;
-const LIST: u8 = 11;
-const MAP: u8 = 12;
-const SAME: u8 = 13;
-const FOREIGN: u8 = 14;
-const TEXT: u8 = 15;
-/// A list with the first ids of a packed array.
-const PACKED: u8 = 16;
 
 /// Trees and rich texts take more levels as plain data than in a document.
 const LEVELS_MAX: usize = 2 * DEPTH_MAX;
@@ -64,40 +55,43 @@ impl In<'_> {
     }
 
     pub(crate) fn data(&mut self, levels: usize) -> Result<Snapshot, Code> {
-        if self.left().first().is_none_or(|tag| *tag < ABSENT) {
+        if self.left().first().is_none_or(|tag| *tag < Form::Absent as u8) {
             return Ok(self.value()?.into());
         }
-        Ok(match self.u8()? {
+        Ok(match Form::of(self.u8()?.into()).ok_or(Code::BadBytes)? {
             _ if levels > LEVELS_MAX => return Err(Code::BadValue),
-            ABSENT => Snapshot::Absent,
-            TEXT => Snapshot::Scalar(self.text()?.into()),
-            SAME => Snapshot::Same(self.u32()?),
-            FOREIGN => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
-            MAP => {
+            Form::Absent => Snapshot::Absent,
+            Form::Text => Snapshot::Scalar(self.text()?.into()),
+            Form::Same => Snapshot::Same(self.u32()?),
+            Form::Foreign => Snapshot::Foreign(self.u32()?, Box::new(self.data(levels + 1)?)),
+            Form::Map => {
                 let mut entries = Vec::new();
                 for _ in 0..self.u32()? {
                     entries.push((self.value()?, self.data(levels + 1)?));
                 }
                 Snapshot::map(entries)
             }
-            tag @ (LIST | PACKED) => {
+            tag @ (Form::List | Form::Packed) => {
                 let count = self.u32()?;
                 let (mut items, mut ids) = (Vec::with_capacity(count.min(RESERVED_MAX)), Vec::new());
                 for _ in 0..count {
                     items.push(self.data(levels + 1)?);
                 }
-                for index in 0..if tag == LIST { self.u32()? } else { items.len() } {
-                    ids.push(if tag == LIST { self.dot()? } else { packed_id(index) });
+                for index in 0..if tag == Form::List { self.u32()? } else { items.len() } {
+                    ids.push(if tag == Form::List { self.dot()? } else { packed_id(index) });
                 }
                 Snapshot::List(items, ids)
             }
-            _ => return Err(Code::BadBytes),
         })
     }
 
     /// A step in JSON.
     fn step(&mut self) -> Result<Step, Code> {
-        Ok(if self.u8()? == 3 { Step::Item { id: self.dot()?, index: None } } else { Step::Key(self.value()?) })
+        Ok(if self.u8()? == StepType::Item as u8 {
+            Step::Item { id: self.dot()?, index: None }
+        } else {
+            Step::Key(self.value()?)
+        })
     }
 
     pub(crate) fn path(&mut self) -> Result<Path, Code> {
@@ -113,13 +107,13 @@ impl Out {
     pub(crate) fn data(&mut self, data: &Snapshot) {
         match data {
             Snapshot::Scalar(Value::Text(text)) => {
-                self.u8(TEXT);
+                self.u8(Form::Text as u8);
                 self.bytes(text.as_bytes());
             }
             Snapshot::Scalar(value) => self.value(value),
             Snapshot::List(items, ids) => {
                 let is_packed = !ids.is_empty() && ids.iter().copied().eq((0..ids.len()).map(packed_id));
-                self.u8(if is_packed { PACKED } else { LIST });
+                self.u8(if is_packed { Form::Packed } else { Form::List } as u8);
                 self.u32(items.len());
                 items.iter().for_each(|item| self.data(item));
                 if !is_packed {
@@ -128,14 +122,14 @@ impl Out {
                 }
             }
             Snapshot::Map(entries) => {
-                self.u8(MAP);
+                self.u8(Form::Map as u8);
                 self.u32(entries.len());
                 for (key, data) in entries {
                     self.value(key);
                     self.data(data);
                 }
             }
-            _ => self.u8(ABSENT),
+            _ => self.u8(Form::Absent as u8),
         }
     }
 
@@ -152,39 +146,39 @@ impl Out {
     pub(crate) fn op(&mut self, op: &Op) -> Result<(), Code> {
         match op {
             Op::Add(by) => {
-                self.u8(0);
+                self.u8(PlanOp::Add as u8);
                 self.f64(convert::integer(*by as f64)? as f64);
             }
-            Op::Flag(is_set) => self.raw(&[1, (*is_set).into()]),
+            Op::Flag(is_set) => self.raw(&[PlanOp::Flag as u8, (*is_set).into()]),
             Op::Write(value) => {
-                self.u8(2);
+                self.u8(PlanOp::Write as u8);
                 self.data(&value.as_ref().map(Snapshot::from).unwrap_or_default());
             }
             Op::Splice(splices) => {
-                self.u8(3);
+                self.u8(PlanOp::Splice as u8);
                 self.splices(splices);
             }
             Op::Insert(value) => {
-                self.u8(4);
+                self.u8(PlanOp::Insert as u8);
                 self.value(value);
             }
             Op::Put(step, value) | Op::Dropped(step, value) => {
-                self.u8(if matches!(op, Op::Put(..)) { 5 } else { 10 });
+                self.u8(if matches!(op, Op::Put(..)) { PlanOp::Put } else { PlanOp::Dropped } as u8);
                 write_step(step, self);
                 self.data(&value.into());
             }
             Op::Remove(step) => {
-                self.u8(6);
+                self.u8(PlanOp::Remove as u8);
                 write_step(step, self);
             }
             Op::Move(id, parent, index) => {
-                self.u8(8);
+                self.u8(PlanOp::Move as u8);
                 self.dot(*id);
                 write_parent(Some(*parent), self);
                 self.u32(*index);
             }
             Op::Foreign(base, next) => {
-                self.u8(9);
+                self.u8(PlanOp::Foreign as u8);
                 [base, next].into_iter().for_each(|number| self.index(*number));
             }
             _ => return Err(Code::Schema),

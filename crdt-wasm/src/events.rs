@@ -2,7 +2,7 @@
 
 use crdt_sync::crdt_core::small::Nested as _;
 use crdt_sync::crdt_core::{Causal, Delta, Document, DotRun, DotSet, Merge as _, Step};
-use crdt_sync::{Event, LinkKind, Outcome, PeerId, RepairTier};
+use crdt_sync::{Event, Outcome, PeerId, RepairTier};
 
 use crate::acks::without_gap;
 use crate::ask::write_answer;
@@ -10,14 +10,7 @@ use crate::change;
 use crate::code::Code;
 use crate::convert::Out;
 use crate::replica::Doc;
-
-const TRANSMIT: u8 = 1;
-const DELTA: u8 = 3;
-const CHANGED: u8 = 4;
-const EVENT: u8 = 5;
-
-/// A stream to a server that asks voters for this page.
-pub(crate) const SERVER: u32 = 2;
+use crate::tables::{Happened, Output};
 
 impl Doc {
     pub(crate) fn link_receive(&mut self, link: u32, frame: &[u8]) -> Result<(), Code> {
@@ -26,15 +19,6 @@ impl Doc {
         self.retry_waiting();
         self.settle();
         Ok(result?)
-    }
-
-    /// The kind of a link that JavaScript may open.
-    pub(crate) fn link_kind(kind: u32) -> Result<LinkKind, Code> {
-        match kind {
-            0 | SERVER => Ok(LinkKind::Stream),
-            1 => Ok(LinkKind::Datagram),
-            _ => Err(Code::Schema),
-        }
     }
 
     /// Does what is due, and writes all that has gathered.
@@ -46,14 +30,14 @@ impl Doc {
         }
         self.write_events();
         if self.replica.asks_for_readers() {
-            self.items.raw(&[EVENT, 25]);
+            start(&mut self.items, Happened::AsksForReaders);
         }
         self.move_window();
         while let Some(transmit) = self.replica.poll_transmit() {
             if Some(transmit.peer) == self.deltas {
-                self.items.u8(DELTA);
+                self.items.u8(Output::Delta as u8);
             } else {
-                self.items.u8(TRANSMIT);
+                self.items.u8(Output::Transmit as u8);
                 self.items.u32(transmit.peer.0 as usize);
             }
             self.items.bytes(&transmit.frame);
@@ -61,7 +45,7 @@ impl Doc {
         // A frame that its peer could not read ends the link.
         self.write_events();
         if self.deltas.is_some_and(|link| self.replica.take_left_out(link)) {
-            self.items.u8(DELTA);
+            self.items.u8(Output::Delta as u8);
             self.items.bytes(&[]);
         }
         out.f64(self.replica.poll_timeout().map_or(-1.0, |due| due.0 as f64));
@@ -77,101 +61,93 @@ impl Doc {
     pub(crate) fn write_event(&mut self, event: Event) {
         let me = self.replica.id();
         let out = &mut self.items;
-        let start = |out: &mut Out, kind: u8| {
-            out.u8(EVENT);
-            out.u8(kind);
-        };
-        let of_link = |out: &mut Out, kind: u8, link: PeerId| {
-            start(out, kind);
-            out.u32(link.0 as usize);
-        };
         match event {
             Event::Changed { changes, received } => {
                 self.has_grown |= !received.is_empty();
                 self.changes_made = self.changes_made.wrapping_add(1);
-                out.u8(CHANGED);
+                out.u8(Output::Changed as u8);
                 change::write(&changes, &self.handles, out);
             }
             Event::Durable(ticket) => {
-                start(out, 1);
+                start(out, Happened::Durable);
                 out.count(ticket.0);
             }
             Event::PeerOpened { peer, replica } => {
-                of_link(out, 2, peer);
+                of_link(out, Happened::PeerOpened, peer);
                 out.id(replica);
             }
             Event::PeerHas { replica, dots } => {
-                start(out, 3);
+                start(out, Happened::PeerHas);
                 out.id(replica);
                 let acked = without_gap(&dots, me);
                 out.count(acked);
                 self.acks.note(me, acked);
             }
             Event::Stable(dots) => {
-                start(out, 4);
+                start(out, Happened::Stable);
                 out.count(without_gap(&dots, me));
             }
             Event::Repaired { peer, by, .. } => {
-                of_link(out, 5, peer);
+                of_link(out, Happened::Repaired, peer);
                 out.u8(tier(by));
             }
-            Event::IdentityLost { .. } => start(out, 6),
+            Event::IdentityLost { .. } => start(out, Happened::IdentityLost),
             Event::Equivocation(dot) => {
-                start(out, 7);
+                start(out, Happened::Equivocation);
                 out.id(dot.replica());
                 out.count(dot.counter());
             }
-            Event::Diverged { peer } => of_link(out, 8, peer),
+            Event::Diverged { peer } => of_link(out, Happened::Diverged, peer),
             Event::Skewed { replica, by_ms } => {
-                start(out, 9);
+                start(out, Happened::Skewed);
                 out.id(replica);
                 out.count(by_ms);
             }
             Event::Incompatible { peer, reason } => {
-                of_link(out, 10, peer);
+                of_link(out, Happened::Incompatible, peer);
                 out.u8(reason as u8);
             }
             Event::BadFrame { peer, error } => {
-                of_link(out, 11, peer);
+                of_link(out, Happened::BadFrame, peer);
                 out.u8(Code::from(error) as u8);
             }
-            Event::Close { peer } => of_link(out, 12, peer),
+            Event::Close { peer } => of_link(out, Happened::Close, peer),
             Event::Dormant(replica) => {
-                start(out, 13);
+                start(out, Happened::Dormant);
                 out.id(replica);
             }
             Event::Retired(replica) => {
-                start(out, 14);
+                start(out, Happened::Retired);
                 out.id(replica);
             }
-            Event::IdsWanted => start(out, 15),
+            Event::IdsWanted => start(out, Happened::IdsWanted),
             Event::Lent { replica, next } => {
-                start(out, 16);
+                start(out, Happened::Lent);
                 out.id(replica);
                 out.count(next);
             }
-            Event::StoreFailed => start(out, 17),
+            Event::StoreFailed => start(out, Happened::StoreFailed),
             Event::Gossip { peer, bytes } => {
-                of_link(out, 18, peer);
+                of_link(out, Happened::Gossip, peer);
                 out.bytes(&bytes);
             }
-            Event::TooLarge { peer } => of_link(out, 19, peer),
+            Event::TooLarge { peer } => of_link(out, Happened::TooLarge, peer),
             Event::Progress(transfer) => {
-                of_link(out, 40, transfer.peer);
+                of_link(out, Happened::Progress, transfer.peer);
                 out.u8(u8::from(transfer.is_upload));
                 out.count(transfer.done);
                 out.count(transfer.total);
             }
             Event::OverQuota { peer, over, .. } => {
-                of_link(out, 41, peer);
+                of_link(out, Happened::OverQuota, peer);
                 out.count(over.bytes);
                 out.count(over.bytes_max);
             }
             Event::NotLent { peer, reason } => {
-                of_link(out, 20, peer);
+                of_link(out, Happened::NotLent, peer);
                 out.u8(reason as u8);
             }
-            Event::ReadOnly { peer } => of_link(out, 21, peer),
+            Event::ReadOnly { peer } => of_link(out, Happened::ReadOnly, peer),
             Event::Answered { call, outcome } => {
                 if self.window.as_mut().is_some_and(|window| window.takes(call, &outcome)) {
                     return;
@@ -181,14 +157,14 @@ impl Doc {
                 {
                     self.committed = Some(own);
                 }
-                start(out, 22);
+                start(out, Happened::Answered);
                 let age = self.replica.age(self.now);
                 let since = age.map_or(f64::NAN, |age| self.now.steady.0 as f64 - (age.as_secs_f64() * 1e3).ceil());
                 write_answer(call, outcome, since, out);
             }
             Event::Conflicts(conflicts) => {
                 let mut items = core::mem::take(out);
-                start(&mut items, 26);
+                start(&mut items, Happened::Conflicts);
                 self.write_conflicts(&conflicts, &mut items);
                 self.items = items;
             }
@@ -196,7 +172,7 @@ impl Doc {
             Event::Contested { dots, entries } => {
                 let mut state = Causal::<Document>::new();
                 state.merge(Delta::decode(&entries).unwrap_or_default());
-                start(out, 24);
+                start(out, Happened::Contested);
                 out.count(dots.len());
                 out.bytes(&state.encode());
             }
@@ -215,7 +191,7 @@ impl Doc {
         let moved = DotSet::from_iter([from, to]);
         let is_renamed = |step: &Step| matches!(step, Step::Item { id, .. } if moved.contains(*id));
         changes.retain(|change| change.path.iter().any(is_renamed));
-        self.items.raw(&[EVENT, 23]);
+        start(&mut self.items, Happened::Reissued);
         self.items.dot(from.first());
         self.items.id(to.first().replica());
         self.items.count(to.len());
@@ -237,6 +213,15 @@ impl Doc {
         out.u32(self.waiting.len() + stats.parked_records);
         out.count(self.replica.state().live_len() as u64);
     }
+}
+
+fn start(out: &mut Out, what: Happened) {
+    out.raw(&[Output::Event as u8, what as u8]);
+}
+
+fn of_link(out: &mut Out, what: Happened, link: PeerId) {
+    start(out, what);
+    out.u32(link.0 as usize);
 }
 
 fn write_runs(dots: &DotSet, out: &mut Out) {

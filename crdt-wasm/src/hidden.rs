@@ -7,15 +7,16 @@ use crate::code::Code;
 use crate::convert::Out;
 use crate::replica::Doc;
 use crate::seam::{bytes, with};
+use crate::tables::Watch;
 
-/// The conflicts that the document holds. With `watch` 1, later ones are told as events; 2 ends that.
+/// The conflicts that the document holds. `watch` says whether later ones are told as events.
 #[wasm_bindgen]
 pub fn conflicts(doc: u32, watch: u32) -> Vec<u8> {
     bytes(|out| {
         with(doc, |doc| {
-            let conflicts = match watch {
-                0 => ConflictWatch::new((*doc.shape).clone()).look(doc.replica.state()),
-                _ => doc.replica.watch_conflicts((watch == 1).then(|| (*doc.shape).clone())),
+            let conflicts = match Watch::of(watch) {
+                Some(Watch::AsBefore) => ConflictWatch::new((*doc.shape).clone()).look(doc.replica.state()),
+                watch => doc.replica.watch_conflicts((watch == Some(Watch::Begin)).then(|| (*doc.shape).clone())),
             };
             doc.write_conflicts(&conflicts, out);
             Ok(())

@@ -28,6 +28,7 @@ mod rich;
 mod rows;
 mod seam;
 mod table;
+mod tables;
 mod tree;
 mod unchecked;
 mod unsent;

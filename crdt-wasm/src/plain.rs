@@ -11,11 +11,7 @@ use crate::edit::Op;
 use crate::planned::Plan;
 use crate::replica::Doc;
 use crate::seam::{bytes, changed, done, with_draft};
-
-/// What [`plan`] is asked.
-const ASSIGN: u32 = 0;
-const NEW_ITEM: u32 = 1;
-const SET_IN: u32 = 2;
+use crate::tables::Wish;
 
 /// Tells a document its schema.
 #[wasm_bindgen]
@@ -50,19 +46,20 @@ pub fn read_items(doc: u32, handle: u32) -> Vec<u8> {
 /// The edits that lead to some data, or why there are none.
 #[wasm_bindgen]
 pub fn plan(doc: u32, handle: u32, wish: u32, base: &[u8], next: &[u8]) -> Vec<u8> {
-    bytes(|out| with_draft(doc, |doc| doc.plan(handle, wish, base, next, out)))
+    bytes(|out| with_draft(doc, |doc| doc.plan(handle, Wish::of(wish).ok_or(Code::BadBytes)?, base, next, out)))
 }
 
 impl Doc {
-    fn plan(&mut self, handle: u32, wish: u32, base: &[u8], next: &[u8], out: &mut Out) -> Result<(), Code> {
+    fn plan(&mut self, handle: u32, wish: Wish, base: &[u8], next: &[u8], out: &mut Out) -> Result<(), Code> {
         let now = self.view(handle)?;
         let base = if base.is_empty() { None } else { Some(In::new(base).data(0)?) };
         let (mut planner, next) = (Planner::new(self.trial.is_some()), In::new(next).data(0)?);
         planner.knows_absent = true;
-        let now = if wish == NEW_ITEM { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
+        let now =
+            if wish == Wish::NewItem { now.empty_below(&Step::Key(Value::Null)).ok_or(Code::Schema)? } else { now };
         let planned = match (wish, &base) {
-            (ASSIGN | NEW_ITEM, _) => planner.assign(now, base.as_ref(), &next),
-            (SET_IN, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
+            (Wish::Assign | Wish::NewItem, _) => planner.assign(now, base.as_ref(), &next),
+            (Wish::SetIn, Some(Snapshot::List(names, _))) => set_in(&mut planner, now, names, &next),
             _ => return Err(Code::BadBytes),
         };
         if let Err(error) = planned {
@@ -72,7 +69,7 @@ impl Doc {
             return Ok(());
         }
         out.u8(0);
-        let plan = Plan::new(now.shape, planner.finish(), wish == NEW_ITEM, self.plans.len(), out)?;
+        let plan = Plan::new(now.shape, planner.finish(), wish == Wish::NewItem, self.plans.len(), out)?;
         self.plans.extend(plan);
         Ok(())
     }

@@ -14,11 +14,8 @@ use crate::edit::Op;
 use crate::handle::Name;
 use crate::replica::Doc;
 use crate::seam::{bytes, with_draft};
+use crate::tables::PlanOp;
 use crate::tree::TreeOp;
-
-/// What JavaScript gets in place of such edits, with the number of the plan.
-const NEW_ITEMS: u8 = 7;
-const JSON: u8 = 11;
 
 /// The edits of one plan that are made here.
 pub(crate) struct Plan {
@@ -49,12 +46,12 @@ impl Plan {
                 Some([Step::Item { id, .. }, ..]) => id.replica() == Patch::NEW,
                 rest => is_new || creates && rest.is_some_and(<[Step]>::is_empty),
             };
-            let mut tell = |path: &[Step], run: Option<u8>| {
+            let mut tell = |path: &[Step], run: Option<PlanOp>| {
                 out.path(path);
                 let block = out.later();
                 match run {
                     Some(kind) => {
-                        out.u8(kind);
+                        out.u8(kind as u8);
                         out.u32(number);
                         // A run in JSON has one edit.
                         runs.push(Vec::with_capacity(1));
@@ -71,10 +68,10 @@ impl Plan {
             } else if let Some(field) = adding.as_ref().filter(goes_on) {
                 field.len()
             } else if is_new || creates {
-                tell(adding.insert(if is_new { Path::new() } else { path.clone() }), Some(NEW_ITEMS))?
+                tell(adding.insert(if is_new { Path::new() } else { path.clone() }), Some(PlanOp::NewItems))?
             } else if is_json {
                 adding = None;
-                tell(&path[..to_field], Some(JSON))?
+                tell(&path[..to_field], Some(PlanOp::Json))?
             } else {
                 adding = None;
                 tell(&path, None)?;

@@ -20,6 +20,7 @@ use crate::planned::Plan;
 use crate::read::{self, Place};
 use crate::rows::{self, Stored};
 use crate::table::{NEVER, Table};
+use crate::tables::{Output, Report};
 use crate::unsent::Ledger;
 use crate::window::Window;
 
@@ -34,14 +35,6 @@ const HEIR: u32 = 8;
 
 /// Added to the kind of a list or map whose items are whole.
 const WHOLE: u32 = 0x100;
-
-/// What `set_changes` may ask for. Any other number asks for places.
-const CHANGES: u32 = 1;
-const NOTHING: u32 = 2;
-/// Changes, but a new item is only one of them, whatever it holds.
-const ITEMS: u32 = 3;
-/// The same also for the value under a new key of a whole map.
-const ITEMS_AND_VALUES: u32 = 4;
 
 /// How far another clock may be ahead before it is not followed: browsers' clocks are set by people.
 const SKEW_MS_MAX: u64 = 60_000;
@@ -195,10 +188,10 @@ impl Doc {
         while let Some(persist) = self.replica.poll_persist() {
             if !persist.batch.withdrawn.is_empty() {
                 self.acks.note(self.replica.id(), 0);
-                self.items.u8(6);
+                self.items.u8(Output::Withdraw as u8);
                 rows::write_withdrawal(&persist, &mut self.items);
             }
-            self.items.u8(2);
+            self.items.u8(Output::Persist as u8);
             self.items.count(persist.ticket.0);
             rows::write(
                 &persist,
@@ -383,18 +376,18 @@ impl Doc {
     }
 
     /// Sets whether it is said what changed, just where, or neither; from now on, within a batch.
-    pub(crate) fn set_changes(&mut self, report: u32) {
+    pub(crate) fn set_changes(&mut self, report: Report) {
         self.outline = match report {
-            ITEMS => Outline::Items,
-            ITEMS_AND_VALUES => Outline::ItemsAndValues,
+            Report::Items => Outline::Items,
+            Report::ItemsAndValues => Outline::ItemsAndValues,
             _ => Outline::Nothing,
         };
-        self.replica.report_changes(report == CHANGES || self.outline != Outline::Nothing);
+        self.replica.report_changes(report == Report::Changes || self.outline != Outline::Nothing);
         self.replica.report_outline(self.outline);
-        self.replica.report_places(report != NOTHING);
+        self.replica.report_places(report != Report::Nothing);
         match report {
-            CHANGES => self.touched.get_or_insert_default().tell_all(),
-            ITEMS | ITEMS_AND_VALUES => _ = self.touched.get_or_insert_default(),
+            Report::Changes => self.touched.get_or_insert_default().tell_all(),
+            Report::Items | Report::ItemsAndValues => _ = self.touched.get_or_insert_default(),
             _ => self.touched = None,
         }
     }

@@ -12,13 +12,11 @@ use crate::convert::{self, Out};
 use crate::edit::{Op, index_at};
 use crate::read::Place;
 use crate::seam::{bytes, changed, with_draft};
+use crate::tables::{RichAction, RichQuestion};
 
-const REWRITES: [Rewrite; 5] =
-    [Rewrite::Changed, Rewrite::Renewed, Rewrite::FromNext, Rewrite::Original, Rewrite::FromFirst];
-
-/// An edit of the flow or table with this id. `ACTION` in `npm/src/fields/rich/stored.ts` names the actions.
+/// An edit of the flow or table with this id.
 pub(crate) struct RichOp<'v> {
-    action: u32,
+    action: RichAction,
     id: &'v str,
     at: usize,
     count: usize,
@@ -29,6 +27,7 @@ pub(crate) struct RichOp<'v> {
 #[wasm_bindgen]
 pub fn rich_edit(doc: u32, handle: u32, action: u32, id: &[u8], at: u32, count: u32, payload: &[u8]) -> f64 {
     changed(with_draft(doc, |doc| {
+        let action = RichAction::of(action).ok_or(Code::Schema)?;
         doc.edit(handle, &Op::Rich(&RichOp { action, id: text(id)?, at: at as usize, count: count as usize, payload }))
     }))
 }
@@ -44,20 +43,23 @@ pub fn rich_read(doc: u32, handle: u32, question: u32, id: &[u8], from: u32, to:
                 _ => &empty,
             };
             let flow = || Ok::<_, Code>(all.flow(&flow_id(text(id)?)?).unwrap_or(empty.main()));
-            match question {
-                0 => out.u32(flow()?.text().len_utf16()),
-                1 => write_passage(flow()?, from as usize, to as usize, doc.seed, out),
-                2 => write_changes(all, u64::from_le_bytes(convert::array(payload)?), out),
-                3 => write_table(all, text(id)?, out),
-                4 => all.filled_tables().into_iter().for_each(|table| out.bytes(table.as_bytes())),
-                5 => out.value(&flow()?.attributes().into()),
-                6 => {
+            match RichQuestion::of(question).ok_or(Code::Schema)? {
+                RichQuestion::Length => out.u32(flow()?.text().len_utf16()),
+                RichQuestion::Passage => write_passage(flow()?, from as usize, to as usize, doc.seed, out),
+                RichQuestion::Changes => write_changes(all, u64::from_le_bytes(convert::array(payload)?), out),
+                RichQuestion::Table => write_table(all, text(id)?, out),
+                RichQuestion::FilledTables => {
+                    all.filled_tables().into_iter().for_each(|table| out.bytes(table.as_bytes()))
+                }
+                RichQuestion::Attrs => out.value(&flow()?.attributes().into()),
+                RichQuestion::Anchor => {
                     let (text, side) = (flow()?.text(), if to == 0 { Side::Before } else { Side::After });
                     out.raw(&text.anchor(index_at(Some(text), from as usize)?, side).encode());
                 }
-                7 => out.u32(flow()?.text().utf16_at(flow()?.text().resolve(&Anchor::decode(payload)?))),
-                8 => flow()?.text().chunks().for_each(|piece| out.raw(piece.as_bytes())),
-                _ => return Err(Code::Schema),
+                RichQuestion::Resolve => {
+                    out.u32(flow()?.text().utf16_at(flow()?.text().resolve(&Anchor::decode(payload)?)))
+                }
+                RichQuestion::Text => flow()?.text().chunks().for_each(|piece| out.raw(piece.as_bytes())),
             }
             Ok(())
         })
@@ -75,15 +77,13 @@ fn flow_id(id: &str) -> Result<FlowId, Code> {
 pub(crate) fn edit(all: &mut Edit<'_, RichText>, op: &Op<'_>) -> Result<(), Code> {
     match *op {
         Op::Clear(_) => all.clear(),
-        Op::Rich(&RichOp { action: action @ 8..12, id, at, count, .. }) => {
-            let axis = if action % 2 == 0 { Axis::Rows } else { Axis::Columns };
-            if action < 10 {
-                all.insert_tracks(id, axis, at, count);
-            } else {
-                all.remove_tracks(id, axis, at..at.saturating_add(count));
-            }
-        }
-        Op::Rich(op) => return edit_flow(all, op),
+        Op::Rich(op @ &RichOp { action, id, at, count, .. }) => match action {
+            RichAction::InsertRows => all.insert_tracks(id, Axis::Rows, at, count),
+            RichAction::InsertColumns => all.insert_tracks(id, Axis::Columns, at, count),
+            RichAction::RemoveRows => all.remove_tracks(id, Axis::Rows, at..at.saturating_add(count)),
+            RichAction::RemoveColumns => all.remove_tracks(id, Axis::Columns, at..at.saturating_add(count)),
+            _ => return edit_flow(all, op),
+        },
         _ => return Err(Code::Schema),
     }
     Ok(())
@@ -94,8 +94,8 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
     let now = Some(flow.view().text());
     let (start, end) = (index_at(now, op.at)?, index_at(now, op.at.saturating_add(op.count))?);
     match op.action {
-        0 => flow.splice(start..end, text(op.payload)?),
-        6 => {
+        RichAction::Splice => flow.splice(start..end, text(op.payload)?),
+        RichAction::Table => {
             let mut size = convert::In::new(op.payload);
             flow.insert_table(start, size.u32()?, size.u32()?);
         }
@@ -105,16 +105,33 @@ fn edit_flow(all: &mut Edit<'_, RichText>, op: &RichOp<'_>) -> Result<(), Code> 
             let (key, value) = op.payload[8..].split_at_checked(key_bytes).ok_or(Code::BadValue)?;
             let (key, value) = (text(key)?, if is_text { text(value)?.into() } else { convert::value(value)? });
             match action {
-                1 | 2 => flow.mark(start..end, key, value, if action == 1 { Expand::None } else { Expand::After }),
-                3 => flow.set_block(start, key, value),
-                4 => flow.set_embed(start, key, value),
-                5 => flow.set_attribute(key, value),
-                12..17 => flow.rewrite_block(start, key, value, REWRITES[action as usize - 12]),
-                _ => return Err(Code::Schema),
+                RichAction::Mark | RichAction::ExpandingMark => {
+                    flow.mark(
+                        start..end,
+                        key,
+                        value,
+                        if action == RichAction::Mark { Expand::None } else { Expand::After },
+                    );
+                }
+                RichAction::Block => flow.set_block(start, key, value),
+                RichAction::Embed => flow.set_embed(start, key, value),
+                RichAction::Flow => flow.set_attribute(key, value),
+                _ => flow.rewrite_block(start, key, value, rewrite_of(action)?),
             }
         }
     }
     Ok(())
+}
+
+fn rewrite_of(action: RichAction) -> Result<Rewrite, Code> {
+    Ok(match action {
+        RichAction::Rewrite => Rewrite::Changed,
+        RichAction::Renewed => Rewrite::Renewed,
+        RichAction::FromNext => Rewrite::FromNext,
+        RichAction::Original => Rewrite::Original,
+        RichAction::FromFirst => Rewrite::FromFirst,
+        _ => return Err(Code::Schema),
+    })
 }
 
 fn write_passage(flow: &Flow, from: usize, to: usize, seed: u64, out: &mut Out) {

@@ -4,16 +4,16 @@
 use std::cell::RefCell;
 
 use crdt_sync::crdt_core::Kind;
-use crdt_sync::{Call, PeerId, ScopeId, Ticket};
+use crdt_sync::{Call, LinkKind, PeerId, ScopeId, Ticket};
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::code::Code;
 use crate::convert::{self, Out, SAFE_MAX};
 use crate::edit::Op;
-use crate::events::SERVER;
 use crate::replica::Doc;
 use crate::rows::{self, Stored};
 use crate::table::Table;
+use crate::tables::{LinkType, Report};
 use crate::window::Window;
 
 thread_local! {
@@ -352,7 +352,7 @@ pub fn commit(doc: u32, flush: u32) -> Vec<u8> {
 /// Sets how much `commit` and `poll` say of changes.
 #[wasm_bindgen]
 pub fn set_changes(doc: u32, report: u32) -> f64 {
-    done(with_draft(doc, |doc| Ok(doc.set_changes(report))))
+    done(with_draft(doc, |doc| Ok(doc.set_changes(Report::of(report).unwrap_or(Report::Places)))))
 }
 
 /// Counts the items with changes that `poll` has answered, and those that it will answer next.
@@ -478,8 +478,9 @@ pub fn merge(doc: u32, encoded: &[u8], steady: f64, wall: f64) -> Vec<u8> {
 #[wasm_bindgen]
 pub fn link_open(doc: u32, kind: u32, steady: f64, wall: f64) -> f64 {
     number(at(doc, (steady, wall), |doc| {
-        let link = doc.link_open(Doc::link_kind(kind)?);
-        if kind == SERVER {
+        let kind = LinkType::of(kind).ok_or(Code::Schema)?;
+        let link = doc.link_open(if kind == LinkType::Datagram { LinkKind::Datagram } else { LinkKind::Stream });
+        if kind == LinkType::Server {
             doc.set_home(link);
         }
         Ok(f64::from(link))

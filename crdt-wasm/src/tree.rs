@@ -10,6 +10,7 @@ use crate::edit::Op;
 use crate::read::Place;
 use crate::replica::Doc;
 use crate::seam::{bytes, number, with_draft};
+use crate::tables::{TreeAction, TreeQuestion};
 
 /// The parents that are no nodes, by their numbers.
 const TOPS: [Parent; 3] = [Parent::Root, Parent::Bin, Parent::Strays];
@@ -29,14 +30,13 @@ pub(crate) enum TreeOp {
 pub fn tree_edit(doc: u32, handle: u32, action: u32, node: &[u8], parent: &[u8], index: u32) -> f64 {
     number(with_draft(doc, |doc| {
         let (node, parent, index) = (convert::dot(node), parent_of(parent), index as usize);
-        let op = match action {
-            0 => TreeOp::Create(parent?, index),
-            1 => TreeOp::Move(node?, parent?, index),
-            2 => TreeOp::Trash(node?),
-            3 => TreeOp::Restore(node?),
-            4 => TreeOp::Remove(node?),
-            5 => TreeOp::EmptyBin,
-            _ => return Err(Code::Schema),
+        let op = match TreeAction::of(action).ok_or(Code::Schema)? {
+            TreeAction::Create => TreeOp::Create(parent?, index),
+            TreeAction::Move => TreeOp::Move(node?, parent?, index),
+            TreeAction::Trash => TreeOp::Trash(node?),
+            TreeAction::Restore => TreeOp::Restore(node?),
+            TreeAction::Remove => TreeOp::Remove(node?),
+            TreeAction::EmptyBin => TreeOp::EmptyBin,
         };
         let changed = doc.edit(handle, &Op::Tree(op))?;
         Ok(doc.created(handle, &Op::Tree(op))?.map_or(changed.into(), Dot::counter) as f64)
@@ -49,20 +49,20 @@ pub fn tree_read(doc: u32, handle: u32, question: u32, about: &[u8]) -> Vec<u8> 
     bytes(|out| {
         with_draft(doc, |doc| {
             let Some(tree) = doc.tree(handle)? else { return Ok(()) };
-            match (question, parent_of(about)?) {
-                (0, parent) => out.u32(tree.child_count(parent)),
-                (1, parent) => tree.children(parent).for_each(|node| out.dot(node)),
-                (2, parent) => {
+            match (TreeQuestion::of(question).ok_or(Code::Schema)?, parent_of(about)?) {
+                (TreeQuestion::Count, parent) => out.u32(tree.child_count(parent)),
+                (TreeQuestion::Children, parent) => tree.children(parent).for_each(|node| out.dot(node)),
+                (TreeQuestion::Descendants, parent) => {
                     for (node, depth) in tree.descendants(parent) {
                         out.dot(node);
                         out.u32(depth);
                     }
                 }
-                (3, Parent::Node(node)) => {
+                (TreeQuestion::Place, Parent::Node(node)) => {
                     write_parent(tree.parent(node), out);
                     tree.position(node).into_iter().for_each(|index| out.u32(index));
                 }
-                (4, Parent::Node(node)) => write_parent(tree.top(node), out),
+                (TreeQuestion::Top, Parent::Node(node)) => write_parent(tree.top(node), out),
                 _ => {}
             }
             Ok(())

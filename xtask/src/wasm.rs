@@ -133,7 +133,17 @@ pub(crate) fn build_default_entry(fast: bool) -> Outcome {
     } else {
         inline(&for_node(), "inline-node.js")?;
     }
+    run::write(&package().join("src/raw.d.ts"), &declarations(&run::read(&glue.join("raw.d.ts"))?))?;
     run::run(&mut node(&["node_modules/typescript/bin/tsc", "-p", "."]))
+}
+
+/// What TypeScript knows of the glue: the functions that wasm-bindgen declares, without the types of a browser.
+fn declarations(generated: &str) -> String {
+    const START: &str = "// The build writes this file from the functions in `crdt-wasm/src`.\n\
+        export function initSync(options: { module: unknown }): unknown;\n\
+        export default function init(options: { module: unknown }): Promise<unknown>;\n";
+    let is_ours = |line: &&str| line.starts_with("export function ") && !line.starts_with("export function initSync");
+    generated.lines().filter(is_ours).fold(START.into(), |all, line| all + &line.replace(" | number[]", "") + "\n")
 }
 
 /// Derives the wasm of the slim entry, and one that counts its instructions for `test/growth.test.mjs` and is not shipped.

@@ -1,7 +1,7 @@
 // What both entries give.
 export type { Batch, Change } from "./fields/change.js";
 export type { Bytes } from "./base/bytes.js";
-export { createDeltaCodec, type DeltaCodec } from "./seam/codec.js";
+export { createDeltaCodec, type DeltaCodec } from "./ffi/codec.js";
 export type { Hub, HubHost, HubStatus, Port } from "./document/port.js";
 export {
   createDoc,

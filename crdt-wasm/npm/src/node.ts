@@ -4,7 +4,7 @@
 export * from "./all.js";
 
 import packed from "./inline-node.js";
-import { unpack } from "./seam/unpack.js";
-import { startSync } from "./seam/wasm.js";
+import { unpack } from "./ffi/unpack.js";
+import { startSync } from "./ffi/wasm.js";
 
 startSync(() => unpack(...packed));

@@ -2,7 +2,7 @@
 // The entry without the bytes of the compiled part: the application brings them, and may load them when it likes.
 export * from "./all.js";
 
-import { start, startSync, type WasmSource } from "./seam/wasm.js";
+import { start, startSync, type WasmSource } from "./ffi/wasm.js";
 
 /**
  * Loads the wasm: from a URL, a response, bytes, a module, or a promise of one. Until it is loaded, every call throws

@@ -4,6 +4,6 @@
 export * from "./all.js";
 
 import module from "./crdt.wasm";
-import { startSync } from "./seam/wasm.js";
+import { startSync } from "./ffi/wasm.js";
 
 startSync(() => module);

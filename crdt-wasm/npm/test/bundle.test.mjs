@@ -10,7 +10,7 @@ import { build } from "esbuild";
 
 import packed from "../dist/inline.js";
 import forNode from "../dist/inline-node.js";
-import { unpack, unpacked } from "../dist/seam/unpack.js";
+import { unpack, unpacked } from "../dist/ffi/unpack.js";
 
 const here = new URL("..", import.meta.url).pathname;
 const out = mkdtempSync(join(tmpdir(), "crdt-bundle-"));

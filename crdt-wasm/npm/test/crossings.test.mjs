@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { createDoc, t } from "crdt-wasm";
 
 import { SEED } from "./chance.mjs";
-import { seam } from "../dist/seam/wasm.js";
+import { seam } from "../dist/ffi/wasm.js";
 
 /** The calls that a function makes, and the bytes in which changes are reported. */
 function counted(work) {

@@ -4,7 +4,7 @@ import { test } from "node:test";
 
 import { createDoc, t } from "crdt-wasm";
 import { SEED } from "./chance.mjs";
-import { seam } from "../dist/seam/wasm.js";
+import { seam } from "../dist/ffi/wasm.js";
 import { hex, make, meet, sleep } from "./help.mjs";
 
 /** Two replicas that had the same, edited without hearing each other, and met. */

@@ -70,7 +70,7 @@ test("who asked a server for an id and got none is told so, once for each link, 
 const PUSH = 2;
 
 test("frames that arrive in one turn are told at once together, and before what is done after them", async () => {
-  const { seam } = await import("../dist/seam/wasm.js");
+  const { seam } = await import("../dist/ffi/wasm.js");
   const [a, b] = [make(), make()];
   const [left, right] = portPair();
   // Holds frames back, to hand them on in one turn.

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from "node:util";
 
 import { createDoc, t } from "crdt-wasm";
 import { SEED } from "./chance.mjs";
-import { seam } from "../dist/seam/wasm.js";
+import { seam } from "../dist/ffi/wasm.js";
 import { hex, meet } from "./help.mjs";
 
 const schema = { todo: t.list(t.struct({ title: t.lwwRegister(), done: t.ewFlag(), tags: t.map(t.ewFlag()) })), lines: t.map(t.list(t.text())) };

@@ -10,7 +10,7 @@ import { connect, openDoc, openPresence, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
 import { fileStore } from "crdt-wasm/store/file";
 import { portPair } from "crdt-wasm/testing";
-import { seam } from "../dist/seam/wasm.js";
+import { seam } from "../dist/ffi/wasm.js";
 import { make, schema, sleep, until } from "./help.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "crdt-"));

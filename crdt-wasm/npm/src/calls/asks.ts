@@ -8,24 +8,8 @@ import { type Achieved, type Ack, type Acked, type Answer, type Level, meets, ms
 import type { Links } from "../document/link.js";
 import { Listeners } from "../base/listeners.js";
 import { Spans } from "./span.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
-
-/** How a call ended, by number; see `ask.rs`. */
-export const enum End {
-  Here,
-  NotYet,
-  TooOld,
-  NoMajority,
-  Acked,
-  Unknown,
-  Busy,
-  Closed,
-  Committed,
-  Passed,
-  Undecided,
-  Rights,
-  OverQuota,
-}
+import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { End, Quorum } from "../ffi/tables.js";
 
 interface Ended {
   readonly end: End;
@@ -229,7 +213,7 @@ export class Asks {
     const age = levels.includes("bounded") ? msOf("ms", options.ms) : -1;
     levels.forEach((one) => this.needsVoters(one));
     const by = steady() + within;
-    const quorum = levels.includes("linearizable") ? 2 : levels.includes("quorum") ? 1 : 0;
+    const quorum = levels.includes("linearizable") ? Quorum.Linearizable : levels.includes("quorum") ? Quorum.Majority : Quorum.None;
     return this.call(
       "reading at a level",
       (now) => seam.ask(this.core.doc, utf8(token), quorum, age, within, ...now),
@@ -264,7 +248,7 @@ export class Asks {
   after<R>(token: string, { within }: Within, f: () => R): Promise<R> {
     return this.call(
       "an edit of a session",
-      (now) => seam.ask(this.core.doc, utf8(token), 0, -1, msOf("within", within), ...now),
+      (now) => seam.ask(this.core.doc, utf8(token), Quorum.None, -1, msOf("within", within), ...now),
       (ended) => {
         if (ended.end !== End.Here) throw new CrdtError("NOT_YET", "edits that the client has seen have not arrived in time");
         return f();
@@ -286,7 +270,7 @@ export class Asks {
         if (isShutOut()) resolve(End.NoMajority);
       });
       // Without time to wait, no call stays behind.
-      const ask = (now: [number, number]) => seam.ask(this.core.doc, utf8(token), 2, -1, isShutOut() ? 0 : within, ...now);
+      const ask = (now: [number, number]) => seam.ask(this.core.doc, utf8(token), Quorum.Linearizable, -1, isShutOut() ? 0 : within, ...now);
       void this.call("commit", ask, ({ end }) => end).then(resolve, reject).finally(stop);
     });
   }

@@ -1,8 +1,9 @@
-import { type Asks, End, notAsync } from "./asks.js";
+import { type Asks, notAsync } from "./asks.js";
 import { CrdtError } from "../base/errors.js";
 import { later, steady } from "../base/host.js";
 import { msOf, type Within } from "./level.js";
-import { currentInstance, ok, seam } from "../seam/wasm.js";
+import { currentInstance, ok, seam } from "../ffi/wasm.js";
+import { End } from "../ffi/tables.js";
 
 const NO_MAJORITY = "most voters did not answer in time";
 const CONTENDED = "other commits came first until the time was over";

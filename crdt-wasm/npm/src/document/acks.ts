@@ -1,7 +1,7 @@
 import { unhex } from "../base/bytes.js";
 import type { Links } from "./link.js";
-import type { Machine } from "../seam/machine.js";
-import { bytesOf, ok, seam } from "../seam/wasm.js";
+import type { WasmDoc } from "../ffi/doc.js";
+import { bytesOf, ok, seam } from "../ffi/wasm.js";
 
 /** The first byte of a message to other tabs. No token and no presence begins with it. */
 const MARK = 0xff;
@@ -16,7 +16,7 @@ export class Acks {
   #links: Links | undefined;
 
   constructor(
-    readonly machine: Machine,
+    readonly machine: WasmDoc,
     /** Called when there may be something new to store. */
     readonly changed: () => void,
   ) {}

@@ -13,7 +13,8 @@ import type { ListField } from "../fields/list.js";
 import type { TreeField } from "../fields/movable/field.js";
 import { named, readData, readPath } from "../fields/plain/read.js";
 import type { WholeMap } from "../fields/wholemap.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
+import { Watch } from "../ffi/tables.js";
 
 const KINDS = ["overruled", "removed", "moved", "movedAgain", "styled"] as const;
 
@@ -42,12 +43,6 @@ export interface Conflict {
   readonly by: string | undefined;
   /** What `writeAgain` writes. It is empty for a form's change of an item that was removed since its `base`: that was never written. */
   readonly edit: Bytes;
-}
-
-const enum Watch {
-  AsBefore,
-  Begin,
-  End,
 }
 
 export class Conflicts {

@@ -26,7 +26,7 @@ import type { Status } from "./status.js";
 import type { Store } from "../store/store.js";
 import { UndoHistory, type UndoOptions } from "../fields/undo.js";
 import type { Value } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /** What {@link Doc.edit} returns. */
 export interface Receipt<R> {

@@ -4,7 +4,7 @@ import type { Deferred } from "../base/deferred.js";
 import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { Core } from "../fields/core.js";
-import { bytesOf, ok, seam } from "../seam/wasm.js";
+import { bytesOf, ok, seam } from "../ffi/wasm.js";
 import type { PendingWrites } from "./writes.js";
 
 export class DeltaExport {

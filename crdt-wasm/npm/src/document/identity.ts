@@ -1,9 +1,9 @@
 // The id under which a document writes: a random one, the one of its store, or one that a server has lent.
 import { hex, unhex } from "../base/bytes.js";
 import { attempt, randomBytes, steady } from "../base/host.js";
-import type { Machine } from "../seam/machine.js";
-import type { Move } from "../seam/moves.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import type { WasmDoc } from "../ffi/doc.js";
+import type { Move } from "../ffi/moves.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 import { Earlier } from "../store/earlier.js";
 import type { Kept } from "../store/store.js";
 import type { Notices } from "./notices.js";
@@ -23,7 +23,7 @@ export class WriterIdentity {
   made = 0;
   /** Rights were asked for under this id. They would be lost with it. */
   isPinned = false;
-  readonly #machine: Machine;
+  readonly #machine: WasmDoc;
   readonly #kept: Kept | undefined;
   readonly #notices: Notices;
   readonly #document: Surroundings;
@@ -36,7 +36,7 @@ export class WriterIdentity {
   /** The page has gone, and given its id back. */
   #isReturned = false;
 
-  constructor(machine: Machine, kept: Kept | undefined, notices: Notices, document: Surroundings) {
+  constructor(machine: WasmDoc, kept: Kept | undefined, notices: Notices, document: Surroundings) {
     [this.#machine, this.#kept, this.#notices, this.#document] = [machine, kept, notices, document];
     this.#takeStored(kept?.id);
     this.#guard();

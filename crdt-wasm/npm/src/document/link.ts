@@ -6,12 +6,13 @@ import { CrdtError } from "../base/errors.js";
 import { type Field, START_SNAPSHOT } from "../base/field.js";
 import { attempt, disposable, later, soon, steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
-import { Happened, Machine } from "../seam/machine.js";
+import { WasmDoc } from "../ffi/doc.js";
 import type { DocRuntime } from "./runtime.js";
-import { largeRoom } from "../seam/room.js";
+import { largeRoom } from "../ffi/room.js";
 import type { Schema } from "../fields/schema.js";
 import type { Status } from "./status.js";
-import { ok, seam } from "../seam/wasm.js";
+import { ok, seam } from "../ffi/wasm.js";
+import { Code, Happened, LinkType } from "../ffi/tables.js";
 
 /**
  * Syncs a document through a port, or with every replica that a hub finds, until the link is closed or the document is disposed.
@@ -96,9 +97,6 @@ const LOOK_MS = 20;
 const FRAME_BYTES_MAX = 1 << 20;
 const BROKEN = new Uint8Array();
 
-/** Its number in the seam. */
-const WRONG_DOCUMENT = 11;
-
 const REASONS = ["other version", "other schema", "other delivery mode", "replica id in use", "replica id retired"];
 
 /** All links of one document. */
@@ -112,11 +110,11 @@ export class Links {
   readonly #ends = new Listeners<[]>();
   readonly #gossip = new Listeners<[from: string, bytes: Uint8Array, end: End]>();
 
-  readonly machine: Machine;
+  readonly machine: WasmDoc;
 
   constructor(readonly inside: DocRuntime) {
     // Each copy numbers its documents, so this one would link another document.
-    if (!(inside.machine instanceof Machine)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
+    if (!(inside.machine instanceof WasmDoc)) throw new CrdtError("BAD_VALUE", "this document is from another copy of crdt-wasm");
     this.machine = inside.machine;
     inside.calls.asks.shareWithTabs(this);
     inside.calls.acks.shareWithTabs(this);
@@ -206,7 +204,7 @@ export class Links {
 
   #open(port: Port, link: LinkHandle): void {
     const { inside, machine } = this;
-    const number = ok(seam.link_open(machine.doc, !port.ordered ? 1 : port.server ? 2 : 0, steady(), Date.now()));
+    const number = ok(seam.link_open(machine.doc, !port.ordered ? LinkType.Datagram : port.server ? LinkType.Server : LinkType.Stream, steady(), Date.now()));
     const isLocal = port.tab || this.#sharesStore(link);
     link.isServer ||= port.server ?? false;
     const wire: Wire = { port, isLocal, link, close: () => {}, peer: undefined, synced: false, waiting: [], cancel: () => {}, backlog: 0 };
@@ -369,7 +367,7 @@ export class Links {
         const number = from.u32();
         const wire = this.#wires.get(number);
         // A stray frame may come on any medium; in order, it is what the other end speaks of.
-        if (from.byte() !== WRONG_DOCUMENT || !wire?.port.ordered) return false;
+        if (from.byte() !== Code.WrongDocument || !wire?.port.ordered) return false;
         this.#gone(number, new CrdtError("WRONG_DOCUMENT", "the other end has another document"));
         return true;
       }

@@ -2,7 +2,7 @@
 import { utf8 } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import type { Data, Schema, Snapshot } from "../fields/schema.js";
-import { bytesOf, ok, seam } from "../seam/wasm.js";
+import { bytesOf, ok, seam } from "../ffi/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 import { written } from "./seed.js";
 

@@ -9,9 +9,9 @@ import { msOf, type VoterOptions } from "../calls/level.js";
 import type { Base } from "../fields/base.js";
 import { type Committed, Core } from "../fields/core.js";
 import { checkSchema, type Schema } from "../fields/schema.js";
-import { Happened, Machine, type Outputs } from "../seam/machine.js";
-import { readMove } from "../seam/moves.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { WasmDoc, type Outputs } from "../ffi/doc.js";
+import { readMove } from "../ffi/moves.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 import type { Keeper } from "../store/keeper.js";
 import type { Loaded } from "../store/load.js";
 import type { Kept } from "../store/store.js";
@@ -25,6 +25,7 @@ import { page } from "./page.js";
 import { CrashRecovery } from "./recovery.js";
 import { type Status, StatusField } from "./status.js";
 import { PendingWrites } from "./writes.js";
+import { Happened } from "../ffi/tables.js";
 
 /** An open store. The class comes with it, so that a bundle without `openDoc` leaves the class out. */
 interface Stored {
@@ -50,7 +51,7 @@ interface Arrivals {
 
 export class DocRuntime implements Outputs {
   readonly definition: Definition;
-  readonly machine: Machine;
+  readonly machine: WasmDoc;
   readonly core: Core;
   readonly deferred = new Deferred(() => this.machine.telling !== 0 || this.core.isEditing);
   readonly notices = new Notices(this.deferred);
@@ -79,7 +80,7 @@ export class DocRuntime implements Outputs {
       voters: votersOf(voters),
       window: windowOf(voters),
     };
-    const machine = (this.machine = new Machine(definition.scope, opening));
+    const machine = (this.machine = new WasmDoc(definition.scope, opening));
     machine.outputs(this);
     const acks = new Acks(machine, () => this.keeper?.storeAcksSoon());
     for (const id of kept?.earlier ?? []) acks.include(id);

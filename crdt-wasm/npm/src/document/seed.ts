@@ -6,7 +6,7 @@ import { type Data, hasKind, type Schema } from "../fields/schema.js";
 import { Spot } from "../fields/spot.js";
 import type { Key } from "../fields/tree.js";
 import type { WholeMap } from "../fields/wholemap.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 import { createDoc, type Doc } from "./doc.js";
 
 /** `encode` puts one byte and the scope of the document before the state. */

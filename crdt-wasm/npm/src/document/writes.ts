@@ -3,8 +3,8 @@ import { CrdtError } from "../base/errors.js";
 import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
 import type { Core } from "../fields/core.js";
-import type { Machine } from "../seam/machine.js";
-import { ok, seam } from "../seam/wasm.js";
+import type { WasmDoc } from "../ffi/doc.js";
+import { ok, seam } from "../ffi/wasm.js";
 import type { Keeper } from "../store/keeper.js";
 import { page } from "./page.js";
 import type { Status } from "./status.js";
@@ -20,7 +20,7 @@ export class PendingWrites {
   /** A document in memory has none. */
   readonly keeper: Keeper | undefined;
   readonly #core: Core;
-  readonly #machine: Machine;
+  readonly #machine: WasmDoc;
   #batches: Batch[] = [];
   /** The ticket up to which all is stored. */
   #durable = 0;

@@ -1,5 +1,5 @@
 import type { TextField } from "../fields/text.js";
-import { answerOf, currentInstance, ok, seam } from "../seam/wasm.js";
+import { answerOf, currentInstance, ok, seam } from "../ffi/wasm.js";
 import type { Breaks } from "./breaks.js";
 import { type Piece, piecesOf, type Splices, splicesOf } from "./pieces.js";
 

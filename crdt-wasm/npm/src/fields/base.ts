@@ -6,11 +6,11 @@ import { type Field, type Path, START_SNAPSHOT } from "../base/field.js";
 import { CrdtError, type CrdtErrorCode } from "../base/errors.js";
 import { Listeners } from "../base/listeners.js";
 import { placed, spell } from "../base/path.js";
-import type { Move } from "../seam/moves.js";
+import type { Move } from "../ffi/moves.js";
 import { type AnyType, type AssignOptions, codeOf } from "./schema.js";
 import type { Splice } from "./splice.js";
 import { encodeValue, type Value } from "../base/values.js";
-import { ok, seam } from "../seam/wasm.js";
+import { ok, seam } from "../ffi/wasm.js";
 
 /** What is needed where a place is read or listened to: most that are written are neither. */
 class Reading<V> {

@@ -5,7 +5,7 @@ import type { Path } from "../base/field.js";
 import type { Base } from "./base.js";
 import { JsonRoot } from "./json/field.js";
 import { JsonMirror } from "./json/mirror.js";
-import { type RawStep, readPath, Step } from "./plain/read.js";
+import { type RawStep, readPath } from "./plain/read.js";
 import { ListField } from "./list.js";
 import { LwwMap } from "./lwwmap.js";
 import { GrowMap } from "./map.js";
@@ -15,6 +15,7 @@ import { StructField } from "./struct.js";
 import { type AnyType, hasKind, type Kind } from "./schema.js";
 import { readSplices, type Splice } from "./splice.js";
 import { encodeValue, readValue, type Value } from "../base/values.js";
+import { Observation, StepType } from "../ffi/tables.js";
 
 type AnyMap = GrowMap<unknown, unknown, string | number>;
 
@@ -27,22 +28,6 @@ interface Observed {
   readonly splices: readonly Splice[];
   /** Where an item of a list is. */
   readonly index: number | undefined;
-}
-
-const enum Seen {
-  Absent,
-  Present,
-  Off,
-  On,
-  Number,
-  Values,
-  Splices,
-  /** A register with too many concurrent writes to list them. */
-  Crowded,
-  /** Is read as `Present`, with an index. */
-  Index,
-  /** Of a rich text. */
-  Revision = 80,
 }
 
 type ListStep = NonNullable<Extract<Change, { kind: "list" }>["steps"]>[number];
@@ -74,11 +59,11 @@ export function readChanges(from: Reader): RawChange[] {
 function readObserved(from: Reader): Observed {
   const tag = from.byte();
   return {
-    tag: tag === Seen.Index ? Seen.Present : tag,
-    index: tag === Seen.Index ? from.u32() : undefined,
-    number: tag === Seen.Number ? from.i128() : 0,
-    values: tag === Seen.Values ? Array.from({ length: from.u32() }, () => readValue(from)) : [],
-    splices: tag === Seen.Splices ? readSplices(new Reader(from.block())) : [],
+    tag: tag === Observation.Index ? Observation.Present : tag,
+    index: tag === Observation.Index ? from.u32() : undefined,
+    number: tag === Observation.Number ? from.i128() : 0,
+    values: tag === Observation.Values ? Array.from({ length: from.u32() }, () => readValue(from)) : [],
+    splices: tag === Observation.Splices ? readSplices(new Reader(from.block())) : [],
   };
 }
 
@@ -91,10 +76,10 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
   }
   for (const [depth, { tag, value }] of steps.entries()) {
     if (at instanceof JsonRoot) return at.noteAt(steps.slice(depth));
-    if (at instanceof LwwMap || tag === Step.Element) {
+    if (at instanceof LwwMap || tag === StepType.Element) {
       // What is there now may not be said, or be said of a field of another kind under the same name.
-      if (at?.core.isMixed(at) || after.tag === Seen.Crowded || (before.tag === Seen.Absent && after.tag === Seen.Absent)) at?.drop();
-      else at?.note(value, tag === Step.Key ? after.values[0] : after.tag === Seen.Present ? value : undefined);
+      if (at?.core.isMixed(at) || after.tag === Observation.Crowded || (before.tag === Observation.Absent && after.tag === Observation.Absent)) at?.drop();
+      else at?.note(value, tag === StepType.Key ? after.values[0] : after.tag === Observation.Present ? value : undefined);
       return;
     }
     at?.note(value);
@@ -103,7 +88,7 @@ export function* touched(nodes: ReadonlyMap<number, Base<unknown>>, { handle, st
     yield at;
   }
   // All that is below it may be different. A text follows its splices instead.
-  if (after.tag !== Seen.Splices || at?.type.kind !== "text") at?.drop();
+  if (after.tag !== Observation.Splices || at?.type.kind !== "text") at?.drop();
 }
 
 /**
@@ -171,23 +156,23 @@ export class Telling {
       if (before.index !== undefined) pending.push([group, { action: "remove", index: before.index, id: item as string }]);
       if (after.index !== undefined) pending.push([group, { action: "insert", index: after.index, id: item as string }]);
       const key = hex(encodeValue(item));
-      group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Seen.Present, after.tag === Seen.Present]);
+      group.items.set(key, [item, group.items.get(key)?.[1] ?? before.tag === Observation.Present, after.tag === Observation.Present]);
     };
     const richTexts = new Set<string>();
     const maps = new Map<AnyMap, Set<string | number>>();
     for (const raw of raws) {
-      if (pending.length > 0 && (isStepwise || (raw.before.tag === Seen.Absent && raw.after.tag === Seen.Absent))) endMerge();
+      if (pending.length > 0 && (isStepwise || (raw.before.tag === Observation.Absent && raw.after.tag === Observation.Absent))) endMerge();
       const place = this.#find(raw, maps);
       if (!place) continue;
       const { at, element, entry } = place;
       const [was, is] = [raw.before.tag, raw.after.tag];
       // A tombstone: only the keys above it may be different.
-      if (was === Seen.Absent && is === Seen.Absent) continue;
-      if (hasItems(at.up) && element === undefined && was <= Seen.Present && is <= Seen.Present) {
+      if (was === Observation.Absent && is === Observation.Absent) continue;
+      if (hasItems(at.up) && element === undefined && was <= Observation.Present && is <= Observation.Present) {
         note(at.up, at.name, raw);
         continue;
       }
-      if (was === Seen.Revision || is === Seen.Revision) {
+      if (was === Observation.Revision || is === Observation.Revision) {
         // Each of its cells has a change of its own.
         if (at.type.kind === "richText" && !richTexts.has(idOf(at))) changes.push({ path: at.path, kind: "richText" });
         richTexts.add(idOf(at));
@@ -225,14 +210,14 @@ export class Telling {
     for (let below = at; below; below = below.up) if (below.up instanceof GrowMap) touch(below.up, below.name);
     for (const [depth, { tag, value }] of steps.entries()) {
       if (at instanceof JsonRoot) return this.#noteJson(at, steps.slice(depth));
-      if (tag === Step.Element) return at && { at, element: value };
+      if (tag === StepType.Element) return at && { at, element: value };
       if (at instanceof LwwMap) return typeof value === "string" ? { at, entry: value } : undefined;
-      if (tag === Step.Field && at instanceof StructField) at = at.byKey(value as string);
-      else if (tag === Step.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
+      if (tag === StepType.Field && at instanceof StructField) at = at.byKey(value as string);
+      else if (tag === StepType.Key && at instanceof GrowMap && (at as AnyMap).takes(value)) {
         touch(at, value);
         at = at.entry(value) as Base<unknown>;
       }
-      else if (tag === Step.Item && hasItems(at)) at = at.entry(value as string) as Base<unknown>;
+      else if (tag === StepType.Item && hasItems(at)) at = at.entry(value as string) as Base<unknown>;
       // What the schema does not name is kept and passed on, and not told.
       else return undefined;
     }
@@ -259,12 +244,12 @@ export class Telling {
 /** Whether a place shows this now. If not, it was a field of another kind with the same name that changed. */
 function shows(at: Base<unknown>, item: Value | undefined, { tag, number, values }: Observed): boolean {
   const { kind } = at.type;
-  if (kind === "text") return tag === Seen.Splices;
-  if (kind.endsWith("Set")) return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Seen.Present);
+  if (kind === "text") return tag === Observation.Splices;
+  if (kind.endsWith("Set")) return item === undefined || (at as GrowSet<Value>).has(item) === (tag === Observation.Present);
   const now = kind === "lwwMap" ? (at as LwwMap<Value>).get(item as string) : at.make(undefined);
-  if (tag === Seen.Number || tag === Seen.Off || tag === Seen.On) return now === (tag === Seen.Number ? number : tag === Seen.On);
+  if (tag === Observation.Number || tag === Observation.Off || tag === Observation.On) return now === (tag === Observation.Number ? number : tag === Observation.On);
   const all = kind === "mvRegister" ? (now as Value[]) : now === undefined ? [] : [now as Value];
-  return tag === Seen.Absent || tag === Seen.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
+  return tag === Observation.Absent || tag === Observation.Crowded || hex(encodeValue(all)) === hex(encodeValue(values));
 }
 
 /** Of one merge, removals come first, from the back. Insertions follow, from the front. */
@@ -284,35 +269,35 @@ function hasMap(type: AnyType | undefined): boolean {
   return hasKind(type, ["map", "growMap"]);
 }
 
-const SEEN_OF: Partial<Record<Kind, readonly Seen[]>> = {
-  ewFlag: [Seen.Off, Seen.On],
-  dwFlag: [Seen.Off, Seen.On],
-  lwwRegister: [Seen.Values, Seen.Crowded],
-  mvRegister: [Seen.Values, Seen.Crowded],
-  text: [Seen.Splices],
+const SEEN_OF: Partial<Record<Kind, readonly Observation[]>> = {
+  ewFlag: [Observation.Off, Observation.On],
+  dwFlag: [Observation.Off, Observation.On],
+  lwwRegister: [Observation.Values, Observation.Crowded],
+  mvRegister: [Observation.Values, Observation.Crowded],
+  text: [Observation.Splices],
 };
 
 function registerChange(path: Path, { before, after }: Pick<RawChange, "before" | "after">): Change {
-  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 || after.tag === Seen.Crowded };
+  return { path, kind: "register", before: before.values[0], after: after.values[0], conflict: after.values.length > 1 || after.tag === Observation.Crowded };
 }
 
 function changeOf({ path, type: { kind } }: Base<unknown>, { before, after }: RawChange): Change | undefined {
-  const seen = [before.tag, after.tag].filter((tag) => tag !== Seen.Absent);
-  const wanted = SEEN_OF[kind] ?? (kind.endsWith("ounter") ? [Seen.Number] : []);
+  const seen = [before.tag, after.tag].filter((tag) => tag !== Observation.Absent);
+  const wanted = SEEN_OF[kind] ?? (kind.endsWith("ounter") ? [Observation.Number] : []);
   // Another kind under the same name is another field.
   if (seen.length === 0 || !seen.every((tag) => wanted.includes(tag))) return undefined;
   switch (seen[0]) {
-    case Seen.Number: {
+    case Observation.Number: {
       const [from, to] = [before.number, after.number];
       const by = typeof from === "number" && typeof to === "number" ? to - from : BigInt(to) - BigInt(from);
       return { path, kind: "counter", by };
     }
-    case Seen.Values:
-    case Seen.Crowded:
+    case Observation.Values:
+    case Observation.Crowded:
       return registerChange(path, { before, after });
-    case Seen.Splices:
+    case Observation.Splices:
       return { path, kind: "text", splices: after.splices };
     default:
-      return { path, kind: "flag", value: after.tag === Seen.On };
+      return { path, kind: "flag", value: after.tag === Observation.On };
   }
 }

@@ -19,13 +19,14 @@ import { TextField } from "./text.js";
 import { StructField } from "./struct.js";
 import { steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
-import type { Machine } from "../seam/machine.js";
-import type { Move } from "../seam/moves.js";
+import type { WasmDoc } from "../ffi/doc.js";
+import type { Move } from "../ffi/moves.js";
 import { type AnyType, codeOf, type Kind, KINDS, type Schema } from "./schema.js";
 import { compose, type Splice } from "./splice.js";
 import type { UndoHistory } from "./undo.js";
 import type { Value } from "../base/values.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
+import { Report } from "../ffi/tables.js";
 
 const CLASSES = {
   gCounter: GCounter,
@@ -59,17 +60,6 @@ const NO_KEY = new Uint8Array();
 const LARGE = 1_000;
 /** Fewer items are quickly read again. */
 const FEW = 32;
-
-/** What Rust reports of edits; see `set_changes` in SEAM.md. */
-const enum Report {
-  Places,
-  Changes,
-  Nothing,
-  /** Changes, but a new item is only one. */
-  Items,
-  /** So is the value under a new key of a whole map. */
-  ItemsAndValues,
-}
 
 /** Places where something is different, and what was replaced there, if it is a text. */
 type Places = ReadonlyMap<Base<unknown>, readonly Splice[]>;
@@ -143,7 +133,7 @@ export class Core {
   #delivering = false;
 
   constructor(
-    readonly machine: Machine,
+    readonly machine: WasmDoc,
     schema: Schema,
     /** Told of each edit that wrote something. */
     readonly committed: (committed: Committed, origin: unknown) => void,

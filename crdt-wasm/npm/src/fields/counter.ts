@@ -1,6 +1,6 @@
 import { Base } from "./base.js";
 import { unhex } from "../base/bytes.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /** What all counters have. */
 abstract class Counting extends Base<number | bigint> {

@@ -1,5 +1,5 @@
 import { Base } from "./base.js";
-import { seam } from "../seam/wasm.js";
+import { seam } from "../ffi/wasm.js";
 
 /** A flag. If it is switched on and off at the same time, `t.ewFlag` is on and `t.dwFlag` is off, on all replicas. */
 export class Flag extends Base<boolean> {

@@ -7,8 +7,8 @@ import type { AssignOptions, Plain } from "./schema.js";
 import type { Value } from "../base/values.js";
 import { attempt } from "../base/host.js";
 import { brief } from "../base/path.js";
-import { type Move, movedId } from "../seam/moves.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { type Move, movedId } from "../ffi/moves.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /** An item of a list: a field with an id, which changes only with the notice `reissued`. Use the id as the `key` of a component. */
 export type Item<F> = F & { readonly id: string };

@@ -1,12 +1,13 @@
 import { Base } from "./base.js";
-import { readData, readIndex, Step } from "./plain/read.js";
+import { readData, readIndex } from "./plain/read.js";
 import { type MapData, type MapSnapshot, snapshotOf, TreeMap } from "./snapshot.js";
 import type { AssignOptions } from "./schema.js";
 import { Sorted } from "./sorted.js";
 import { keysOf } from "./tree.js";
 import { Writer } from "../base/bytes.js";
 import { decodeValue, readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
+import { StepType } from "../ffi/tables.js";
 
 /**
  * A map from strings to values. If a key is written several times at the same time, the value with the later clock wins on all
@@ -26,7 +27,7 @@ export class LwwMap<T extends Value, L extends boolean = false> extends Base<Map
     if (typeof key !== "string" || /\p{Cs}/u.test(key) || !this.has(key)) return undefined;
     const path = new Writer(Infinity);
     path.byte(1);
-    path.byte(Step.Key);
+    path.byte(StepType.Key);
     path.raw(this.encode(key, "key"));
     const from = this.reach((handle) => answerOf(seam.read_plain(this.core.doc, handle, path.done())));
     readIndex(from);

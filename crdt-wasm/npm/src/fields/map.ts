@@ -4,7 +4,7 @@ import { Sorted } from "./sorted.js";
 import { keysOf, type Tree } from "./tree.js";
 import { type AssignOptions, KINDS, type Plain } from "./schema.js";
 import { readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /**
  * A map with a field under each key, from which no key can be removed. Keys are strings, or numbers if the schema says so. `F` is

@@ -1,7 +1,7 @@
 import { Base } from "./base.js";
 import { hex } from "../base/bytes.js";
 import { readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /**
  * One value. If several are written at the same time, the one with the later clock wins on all replicas; if the clocks are equal,

@@ -3,7 +3,7 @@ import { Sorted } from "./sorted.js";
 import { type Key, keysOf } from "./tree.js";
 import type { Reader } from "../base/bytes.js";
 import { readValue, type Value } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /** Elements whose order among each other is known here. */
 const SORTABLE = [(element: Value) => typeof element === "string", Number.isSafeInteger];

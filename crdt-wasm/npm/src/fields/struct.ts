@@ -4,7 +4,7 @@ import type { Core } from "./core.js";
 import { type Path, START_SNAPSHOT } from "../base/field.js";
 import type { AnyType, Schema } from "./schema.js";
 import type { Value } from "../base/values.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 
 type Plain = { readonly [name: string]: unknown };
 

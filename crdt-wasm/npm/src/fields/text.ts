@@ -5,7 +5,7 @@ import type { AssignOptions } from "./schema.js";
 import { Listeners } from "../base/listeners.js";
 import { type Splice, spliced } from "./splice.js";
 import { writeText } from "../base/values.js";
-import { answerOf, bytesOf, seam } from "../seam/wasm.js";
+import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 
 /** What may be inserted at once. */
 const BYTES_MAX = 128 << 20;

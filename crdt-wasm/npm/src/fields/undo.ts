@@ -4,7 +4,7 @@ import type { Field, Path } from "../base/field.js";
 import type { Base } from "./base.js";
 import { disposable, steady } from "../base/host.js";
 import { Listeners } from "../base/listeners.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 
 /** What {@link Doc.undo} takes. */
 export interface UndoOptions {

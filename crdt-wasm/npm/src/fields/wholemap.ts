@@ -1,5 +1,5 @@
 import { readValue } from "../base/values.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 import { planItem } from "./plain/assign.js";
 import { MapField } from "./map.js";
 import type { Plain } from "./schema.js";

@@ -2,10 +2,10 @@ import { type Bytes, hex, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { attempt, later, steady } from "../base/host.js";
 import { type Amount, dropLoaded, fold, load, type Loaded, rewrite, type Step, tally } from "./load.js";
-import type { Machine } from "../seam/machine.js";
+import type { WasmDoc } from "../ffi/doc.js";
 import { Stall } from "./stall.js";
 import { countRows, joinRows, type Kept, packRows } from "./store.js";
-import { bytesOf, currentInstance, ok, seam } from "../seam/wasm.js";
+import { bytesOf, currentInstance, ok, seam } from "../ffi/wasm.js";
 
 /**
  * With this much appended, and a quarter of what is folded, what is kept is folded into fewer rows, when nothing else is to be done:
@@ -87,7 +87,7 @@ export class Keeper {
   #failure: CrdtError | undefined;
 
   constructor(
-    readonly machine: Machine,
+    readonly machine: WasmDoc,
     readonly kept: Kept,
     readonly changed: () => void,
   ) {}

@@ -2,8 +2,8 @@ import { type Bytes, Reader } from "../base/bytes.js";
 import { CrdtError } from "../base/errors.js";
 import { breathe, steady } from "../base/host.js";
 import { countRows, joinRows } from "./store.js";
-import { begin } from "../seam/machine.js";
-import { bytesOf, checkTotal, currentInstance, ok, seam } from "../seam/wasm.js";
+import { begin } from "../ffi/doc.js";
+import { bytesOf, checkTotal, currentInstance, ok, seam } from "../ffi/wasm.js";
 
 /** The progress of `openDoc`. */
 export interface Progress {

@@ -4,7 +4,7 @@ import type { Doc } from "../document/doc.js";
 import type { RichTextField } from "../fields/rich/field.js";
 import type { Schema } from "../fields/schema.js";
 import type { TextField } from "../fields/text.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 
 /**
  * Says whose the edits are that are made here from now on. Call it after each opening, in every client: ids are used again, so an

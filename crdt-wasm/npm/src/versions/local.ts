@@ -6,7 +6,7 @@ import type { Doc } from "../document/doc.js";
 import { copyOf } from "../document/seed.js";
 import type { Base } from "../fields/base.js";
 import type { Schema } from "../fields/schema.js";
-import { answerOf, bytesOf, seam } from "../seam/wasm.js";
+import { answerOf, bytesOf, seam } from "../ffi/wasm.js";
 import { changeArchive, inTurn, readArchive } from "../store/archive.js";
 import type { Store } from "../store/store.js";
 import { type Archive, saying, type Version, Versions } from "./versions.js";

@@ -3,7 +3,7 @@ import type { Path } from "../base/field.js";
 import { readChanges } from "../fields/changes.js";
 import type { Core } from "../fields/core.js";
 import type { AnyType, Kind } from "../fields/schema.js";
-import { answerOf, seam } from "../seam/wasm.js";
+import { answerOf, seam } from "../ffi/wasm.js";
 
 /** @internal Puts the entries back. That needs all edits of the version. */
 export function restoreEntries(core: Core, state: Uint8Array, origin: unknown): Path[] {

@@ -7,7 +7,7 @@ import type { Base } from "../fields/base.js";
 import type { Change } from "../fields/change.js";
 import { named, readPath } from "../fields/plain/read.js";
 import type { Schema } from "../fields/schema.js";
-import { answerOf, ok, seam } from "../seam/wasm.js";
+import { answerOf, ok, seam } from "../ffi/wasm.js";
 import { restoreEntries, restoreValues } from "./restore.js";
 
 /** A saved version of a document. */

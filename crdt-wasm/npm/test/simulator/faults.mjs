@@ -7,7 +7,7 @@ import { Base } from "../../dist/fields/base.js";
 import { Keeper } from "../../dist/store/keeper.js";
 import { Links } from "../../dist/document/link.js";
 import { Listeners } from "../../dist/base/listeners.js";
-import { Machine } from "../../dist/seam/machine.js";
+import { WasmDoc } from "../../dist/ffi/doc.js";
 import { DocRuntime } from "../../dist/document/runtime.js";
 import { PendingWrites } from "../../dist/document/writes.js";
 import { Stall } from "../../dist/store/stall.js";
@@ -31,7 +31,7 @@ const hasty = change(Stall, "during", (during, call) => void during(call));
 /** The first three documents get the same id. */
 function twins(mock) {
   let left = 3;
-  change(Machine, "adopt", (adopt, id, next) => adopt(left-- > 0 ? id.map(() => 1) : id, next))(mock);
+  change(WasmDoc, "adopt", (adopt, id, next) => adopt(left-- > 0 ? id.map(() => 1) : id, next))(mock);
 }
 
 export const FAULTS = {
@@ -59,7 +59,7 @@ export const FAULTS = {
   "offline shows at once": [fix(Links, "serverState", "synced"), [["announce", 3, "offline"]]],
   "saving comes to an end": [fix(Keeper, "idle", false), []],
   "trouble brings a notice": [skip(DocRuntime, "refused"), [["network", 3, { token: "wrong" }], ["act", 3, "relink"], ["pass", 40]]],
-  "nothing else is thrown": [change(Machine, "quietly", (_, f) => f()), [["act", 4, "add", "dispose"]]],
+  "nothing else is thrown": [change(WasmDoc, "quietly", (_, f) => f()), [["act", 4, "add", "dispose"]]],
   "every promise settles": [skip(Asks, "end"), [["act", 3, "unlink", "wait"]]],
   "dispose leaves nothing open": [skip(Keeper, "close"), []],
 };

@@ -8,7 +8,6 @@ import type { Offsets, Token } from "../../fields/rich/draft.js";
 import type { RichTextField } from "../../fields/rich/field.js";
 import { type Flow, GONE, type Line, RUNS_KIND } from "../../fields/rich/lines.js";
 import { cut, overlaps } from "../../fields/rich/spans.js";
-import { ACTION } from "../../fields/rich/stored.js";
 import { within } from "../../fields/rich/stretches.js";
 import { writeMarks } from "../../fields/rich/write.js";
 import { Spot } from "../../fields/spot.js";
@@ -17,6 +16,7 @@ import { childrenOf, inlineOf, leavesOf } from "./flatten.js";
 import { type Renderer, sources } from "./render.js";
 import { setMap, sizeOf } from "./steps.js";
 import { Structure } from "./structure.js";
+import { RichAction } from "../../ffi/tables.js";
 
 /** What the steps of an edit have done to one text block. Offsets count from the start of its content. */
 interface BlockEdit {
@@ -85,7 +85,7 @@ export class DirectEdits {
     for (const { marks } of wanted) if (marks !== NONE) Spot.of(field.stored.field).value(marks);
     const now = field.core.step(() => {
       if (count !== undefined)
-        field.stored.edit(ACTION.splice, "", start + at, count, utf8(wanted.map((part) => part.text).join("")));
+        field.stored.edit(RichAction.Splice, "", start + at, count, utf8(wanted.map((part) => part.text).join("")));
       const spliced = field.cache.now();
       return markLine(field, spliced.lines[index]!, start, edit, wanted) ? field.cache.now() : spliced;
     }, origin);

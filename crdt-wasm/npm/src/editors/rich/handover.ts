@@ -2,16 +2,13 @@
 import { utf8 } from "../../base/bytes.js";
 import { get } from "../../fields/rich/blocks.js";
 import type { Draft, Token } from "../../fields/rich/draft.js";
-import { ACTION } from "../../fields/rich/stored.js";
+import { RichAction } from "../../ffi/tables.js";
 
 /** A line that starts a flow or a wrapper stays, and holds another block. These attributes belong to the blocks, not to the line. */
 export type Handover = readonly [line: Token, block: Token, keys: readonly string[]];
 
 /** The attributes that belong to some blocks. */
 type Keys = Map<Token, readonly string[]>;
-
-/** The other actions by which editors set attributes of blocks; see `Rewrite` in crdt-core. */
-const REWRITE = { renewed: 13, fromNext: 14, original: 15, fromFirst: 16 } as const;
 
 export const handOverOf =
   (flow: string, news: readonly Token[], handovers: readonly Handover[]): NonNullable<Draft["handOver"]> =>
@@ -34,23 +31,23 @@ export const handOverOf =
       if (leaving && source === undefined && keys.length > 0) arrived.set(block, keys);
       if (leaving || block.old)
         rewrite(
-          source === undefined && !arrived.has(block) ? REWRITE.renewed : REWRITE.fromNext,
+          source === undefined && !arrived.has(block) ? RichAction.Renewed : RichAction.FromNext,
           places.get(line.id),
           block,
           keys,
         );
-      if (keys.length > 0) rewrite(REWRITE.original, source, block, ["", ...keys]);
+      if (keys.length > 0) rewrite(RichAction.Original, source, block, ["", ...keys]);
       if (leaving) moved.set(Object.assign(leaving, { old: undefined }), keys);
       block.old = line;
     }
     return (offsets) => {
-      for (const [token, keys] of moved) rewrite(REWRITE.fromFirst, offsets.get(token), token, keys);
+      for (const [token, keys] of moved) rewrite(RichAction.FromFirst, offsets.get(token), token, keys);
       // Another new block may come first once both are merged. So each keeps its attributes on a "\n" of its own, which is removed at once.
       for (const [block, keys] of arrived) {
         const at = offsets.get(block)! + 1;
-        stored.edit(ACTION.splice, flow, at, 0, utf8("\n"));
-        rewrite(REWRITE.original, at, block, ["", ...keys]);
-        stored.edit(ACTION.splice, flow, at, 1);
+        stored.edit(RichAction.Splice, flow, at, 0, utf8("\n"));
+        rewrite(RichAction.Original, at, block, ["", ...keys]);
+        stored.edit(RichAction.Splice, flow, at, 1);
       }
     };
   };

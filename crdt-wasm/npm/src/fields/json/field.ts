@@ -1,12 +1,13 @@
 import type { Field } from "../../base/field.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import { Base } from "../base.js";
-import { plan, Wish } from "../plain/assign.js";
+import { plan } from "../plain/assign.js";
 import { type RawStep, readPath } from "../plain/read.js";
 import { DataWriter } from "../plain/write.js";
 import type { AssignOptions } from "../schema.js";
 import { Spot } from "../spot.js";
 import { JsonMirror } from "./mirror.js";
+import { Wish } from "../../ffi/tables.js";
 
 /** What `JSON.parse` gives. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;

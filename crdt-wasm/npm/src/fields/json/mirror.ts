@@ -3,15 +3,16 @@
 import { Writer } from "../../base/bytes.js";
 import type { Path } from "../../base/field.js";
 import { byCodePoint, writeValue } from "../../base/values.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import type { Change } from "../change.js";
 import { bytesOfId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
 import { rising } from "../plain/compare.js";
-import { define, packedId, type RawStep, readData, readIndex, Step } from "../plain/read.js";
+import { define, packedId, type RawStep, readData, readIndex } from "../plain/read.js";
 import type { Json, JsonObject } from "./field.js";
 import { Order } from "./order.js";
+import { StepType } from "../../ffi/tables.js";
 
 /** The written places below one, by key or id. `true` stands for all of it. */
 type Written = true | Map<string, Written>;
@@ -161,7 +162,7 @@ export class JsonMirror {
   /** Something was written at a stored path, or below it. The empty path stands for all. */
   note(stored: readonly RawStep[]): void {
     // Bytes name containers, and numbers the items of packed arrays.
-    const names = stored.flatMap(({ tag, value }) => (typeof value === "number" ? `i${packedId(value)}` : typeof value !== "string" ? [] : (tag === Step.Item ? "i" : "k") + value));
+    const names = stored.flatMap(({ tag, value }) => (typeof value === "number" ? `i${packedId(value)}` : typeof value !== "string" ? [] : (tag === StepType.Item ? "i" : "k") + value));
     if (names.length === 0) this.#written = true;
     let at = this.#written;
     for (const [depth, name] of names.entries()) {
@@ -204,7 +205,7 @@ function read(field: Base<unknown>, way: readonly string[]): Update {
   const to = new Writer(Infinity);
   to.byte(way.length);
   for (const step of way) {
-    to.byte(step[0] === "i" ? Step.Item : Step.Key);
+    to.byte(step[0] === "i" ? StepType.Item : StepType.Key);
     if (step[0] === "i") to.raw(bytesOfId(step.slice(1)));
     else writeValue(step.slice(1), to, []);
   }

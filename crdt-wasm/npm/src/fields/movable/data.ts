@@ -1,5 +1,5 @@
 // The plain data of a tree, as crdt-core takes it. Nothing here calls itself, as a tree may be deeper than the stack.
-import { movedId } from "../../seam/moves.js";
+import { movedId } from "../../ffi/moves.js";
 import type { Spot } from "../spot.js";
 import { TOPS, type TreeTop } from "./outline.js";
 

@@ -2,8 +2,8 @@ import type { Reader } from "../../base/bytes.js";
 import { attempt } from "../../base/host.js";
 import { brief } from "../../base/path.js";
 import type { Value } from "../../base/values.js";
-import { type Move, movedId } from "../../seam/moves.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { type Move, movedId } from "../../ffi/moves.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import { planItem } from "../plain/assign.js";
 import type { Base } from "../base.js";
 import { Entries } from "../entries.js";
@@ -12,26 +12,10 @@ import type { Item } from "../list.js";
 import type { AssignOptions, Plain } from "../schema.js";
 import { Outline, TOPS, type TreeSnapshot, type TreeTop } from "./outline.js";
 import type { TreeData } from "./data.js";
+import { TreeAction, TreeQuestion } from "../../ffi/tables.js";
 
 /** The id of a node, or one of the parents that are none. */
 export type TreeParent = TreeTop | (string & {});
-
-const enum Action {
-  Create,
-  Move,
-  Trash,
-  Restore,
-  Remove,
-  EmptyBin,
-}
-
-const enum Question {
-  Count,
-  Children,
-  Descendants,
-  Place,
-  Top,
-}
 
 const isId = (id: string) => /^[0-9a-f]{32}:[1-9]\d*$/.test(id) && counterOf(id) <= 2 ** 48;
 const readParent = (from: Reader) => TOPS[from.byte()] ?? readId(from);
@@ -62,7 +46,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** The ids of the children, in order. */
   children(parent: TreeParent = "root"): readonly string[] {
-    const [from, ids] = [this.#read(Question.Children, parent), [] as string[]];
+    const [from, ids] = [this.#read(TreeQuestion.Children, parent), [] as string[]];
     while (!from.done) ids.push(readId(from));
     return ids;
   }
@@ -79,7 +63,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
 
   /** Where the ancestors of a node end, if it exists. */
   topOf(id: string): TreeTop | undefined {
-    return this.has(id) ? (readParent(this.#read(Question.Top, id)) as TreeTop) : undefined;
+    return this.has(id) ? (readParent(this.#read(TreeQuestion.Top, id)) as TreeTop) : undefined;
   }
 
   /**
@@ -99,7 +83,7 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     if (parent === "strays") throw this.refusal("OUT_OF_RANGE", '"strays" is no parent that takes nodes');
     return this.core.step(() => {
       const write = typeof fill === "function" || fill === undefined || fill === null ? undefined : planItem(this, index, fill);
-      const id = this.#change(Action.Create, "root", parent, index) as string;
+      const id = this.#change(TreeAction.Create, "root", parent, index) as string;
       const node = this.get(id);
       try {
         if (typeof fill === "function") fill(node);
@@ -125,12 +109,12 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
    */
   move(id: string, parent: TreeParent, index = this.#count(parent) - Number(this.parentOf(id) === parent)): boolean {
     this.bytesOf(id);
-    return this.#change(Action.Move, id, parent, index) !== undefined;
+    return this.#change(TreeAction.Move, id, parent, index) !== undefined;
   }
 
   /** Moves a node with all below it into the bin. @returns whether anything changed. */
   trash(id: string): boolean {
-    return this.has(id) && this.#change(Action.Trash, id) !== undefined;
+    return this.has(id) && this.#change(TreeAction.Trash, id) !== undefined;
   }
 
   /**
@@ -138,17 +122,17 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
    * @returns whether anything changed.
    */
   restore(id: string): boolean {
-    return this.has(id) && this.#change(Action.Restore, id) !== undefined;
+    return this.has(id) && this.#change(TreeAction.Restore, id) !== undefined;
   }
 
   /** Removes a node and all that this replica sees below it. That wins over concurrent edits and moves. @returns whether it was there. */
   remove(id: string): boolean {
-    return this.has(id) && this.#change(Action.Remove, id) !== undefined;
+    return this.has(id) && this.#change(TreeAction.Remove, id) !== undefined;
   }
 
   /** Removes all nodes that this replica sees in the bin. */
   emptyBin(): void {
-    this.#change(Action.EmptyBin, "bin");
+    this.#change(TreeAction.EmptyBin, "bin");
   }
 
   /** Removes all nodes that this replica sees, also those in the bin. */
@@ -169,24 +153,24 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
   }
 
   /** @returns the node, if anything changed. */
-  #change(action: Action, node: string, parent = "root", index = 0): string | undefined {
+  #change(action: TreeAction, node: string, parent = "root", index = 0): string | undefined {
     const why = () => {
-      if (action === Action.Move && !this.has(node)) return `the node ${node} is not in the tree`;
+      if (action === TreeAction.Move && !this.has(node)) return `the node ${node} is not in the tree`;
       if (parent !== "root" && parent !== "bin" && !this.has(parent)) return `${brief(parent)} is no parent that takes nodes: it may have been removed`;
-      if (action === Action.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
+      if (action === TreeAction.Move && !this.canMove(node, parent)) return "a node cannot be moved below itself";
       return `${brief(index)} is no index there: the parent has ${this.#count(parent)} children`;
     };
     if (typeof index !== "number" || index !== index >>> 0) throw this.refusal("OUT_OF_RANGE", why());
     return this.core.step(() => {
       this.core.admit(this);
-      const [gone] = action >= Action.Remove && this.core.remembers ? this.#descendants([node]) : [[] as string[]];
+      const [gone] = action >= TreeAction.Remove && this.core.remembers ? this.#descendants([node]) : [[] as string[]];
       const answer = this.ask((doc, handle) => seam.tree_edit(doc, handle, action, this.#bytes(node), this.#bytes(parent), index), why);
       if (answer === 0) return undefined;
-      const [id, known] = [action === Action.Create ? `${this.core.writer}:${answer}` : node, this.known()];
+      const [id, known] = [action === TreeAction.Create ? `${this.core.writer}:${answer}` : node, this.known()];
       this.touch();
-      for (const changed of action === Action.EmptyBin ? gone : [id, ...gone]) {
+      for (const changed of action === TreeAction.EmptyBin ? gone : [id, ...gone]) {
         known?.note(changed);
-        if (action >= Action.Remove) known?.below(changed)?.drop();
+        if (action >= TreeAction.Remove) known?.below(changed)?.drop();
       }
       return id;
     });
@@ -203,24 +187,24 @@ export class TreeField<F, S> extends Entries<TreeSnapshot<S>, S, string> {
     return top < 0 ? this.bytesOf(parent) : Uint8Array.of(top);
   }
 
-  #read(question: Question, about: string): Reader {
+  #read(question: TreeQuestion, about: string): Reader {
     return this.reach((handle) => answerOf(seam.tree_read(this.core.doc, handle, question, this.#bytes(about))));
   }
 
   #count(parent: string): number {
-    const from = this.#read(Question.Count, parent);
+    const from = this.#read(TreeQuestion.Count, parent);
     return from.done ? 0 : from.u32();
   }
 
   #placeOf(id: string): { parent: string; index: number } | undefined {
-    const from = this.#isId(id) ? this.#read(Question.Place, id) : undefined;
+    const from = this.#isId(id) ? this.#read(TreeQuestion.Place, id) : undefined;
     return from && !from.done ? { parent: readParent(from), index: from.u32() } : undefined;
   }
 
   #descendants(tops: readonly string[]): [ids: string[], parents: string[]] {
     const [ids, parents]: [string[], string[]] = [[], []];
     for (const top of tops) {
-      for (const from = this.#read(Question.Descendants, top), way = [top]; !from.done; ) {
+      for (const from = this.#read(TreeQuestion.Descendants, top), way = [top]; !from.done; ) {
         const [id, depth] = [readId(from), from.u32()];
         parents.push(way[depth] as string);
         ids.push((way[depth + 1] = id));

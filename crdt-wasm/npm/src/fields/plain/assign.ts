@@ -2,7 +2,7 @@
 // New items and the places in JSON have no such objects: Rust keeps those edits, and makes each run of them in one call.
 import { Reader } from "../../base/bytes.js";
 import { readValue, type Value } from "../../base/values.js";
-import { answerOf, refused, seam } from "../../seam/wasm.js";
+import { answerOf, refused, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import type { Counter } from "../counter.js";
 import type { Flag } from "../flag.js";
@@ -24,29 +24,9 @@ import type { TextField } from "../text.js";
 import type { Key } from "../tree.js";
 import type { WholeMap } from "../wholemap.js";
 import { pruned } from "./prune.js";
-import { assignable, named, type RawStep, readData, readIndex, readPath, readStep, Step } from "./read.js";
+import { assignable, named, type RawStep, readData, readIndex, readPath, readStep } from "./read.js";
 import { DataWriter } from "./write.js";
-
-export const enum Wish {
-  Assign,
-  NewItem,
-  SetIn,
-}
-
-const enum Op {
-  Add,
-  Flag,
-  Write,
-  Splice,
-  Insert,
-  Put,
-  Remove,
-  NewItems,
-  Move,
-  Foreign,
-  Dropped,
-  Json,
-}
+import { PlanOp, StepType, Wish } from "../../ffi/tables.js";
 
 /** The nth item that a plan creates has the id `NEW:n` in it. */
 const NEW = `${"f".repeat(31)}e`;
@@ -95,17 +75,17 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
   const created: string[] = [];
   const idOf = (id: string) => (id.startsWith(NEW) ? (created[counterOf(id) - 1] ?? id) : id);
   const below = (field: Base<unknown>, { tag, value }: RawStep) =>
-    tag === Step.Field ? ((field as StructField).byKey(value as string) as Base<unknown>) : field.child(tag === Step.Item ? idOf(value as string) : (value as Key));
+    tag === StepType.Field ? ((field as StructField).byKey(value as string) as Base<unknown>) : field.child(tag === StepType.Item ? idOf(value as string) : (value as Key));
   const writes: (readonly [RawStep[], Uint8Array | ((field: RichTextField) => void)])[] = [];
   while (!from.done) {
     const [path, bytes] = [readPath(from), from.block()];
-    if (bytes[0] === Op.Dropped) {
+    if (bytes[0] === PlanOp.Dropped) {
       const rest = new Reader(bytes, 1);
       const [names, type] = named(at.type, [...path, readStep(rest)].map(({ value }) => value));
       dropped?.push([[...at.path, ...names], assignable(type, readData(rest))]);
       continue;
     }
-    if (bytes[0] !== Op.Foreign) {
+    if (bytes[0] !== PlanOp.Foreign) {
       writes.push([path, bytes]);
       continue;
     }
@@ -119,7 +99,7 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
     for (const [path, write] of writes) {
       const field = path.reduce(below, root);
       if (typeof write === "function") write(field as RichTextField);
-      else if (write[0] === Op.Json) hasRemoved = (field as JsonRoot).write(new Reader(write, 1).u32());
+      else if (write[0] === PlanOp.Json) hasRemoved = (field as JsonRoot).write(new Reader(write, 1).u32());
       else edit(field, new Reader(write), idOf, created);
     }
     return hasRemoved;
@@ -129,7 +109,7 @@ export function plan(asked: Base<unknown>, at: Spot, wish: Wish, base: DataWrite
 function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, created: string[]): unknown {
   const [list, tree] = [field as ListField<unknown, unknown>, field.type.kind === "tree" ? (field as TreeField<unknown, unknown>) : undefined];
   switch (from.byte()) {
-    case Op.NewItems:
+    case PlanOp.NewItems:
       return field.edit((doc, handle) => {
         const [made, known] = [answerOf(seam.write_planned(doc, handle, from.u32(), 0)), field.known()];
         while (!made.done) {
@@ -138,23 +118,23 @@ function edit(field: Base<unknown>, from: Reader, idOf: (id: string) => string, 
         }
         return 1;
       });
-    case Op.Add:
+    case PlanOp.Add:
       return (field as Counter).by(from.float());
-    case Op.Flag:
+    case PlanOp.Flag:
       return (field as Flag).set(from.byte() === 1);
-    case Op.Write: {
+    case PlanOp.Write: {
       const [register, value] = [field as LwwRegister<Value>, readData(from) as Value | undefined];
       return value === undefined ? register.clear() : register.set(value);
     }
-    case Op.Splice:
+    case PlanOp.Splice:
       return (field as TextField).apply(readSplices(new Reader(from.block())));
-    case Op.Insert:
+    case PlanOp.Insert:
       return field.type.whole ? (field as WholeMap<unknown, unknown, Key>).set(readValue(from) as Key) : (field as ValueSet<Value>).add(readValue(from));
-    case Op.Put:
+    case PlanOp.Put:
       return (field as LwwMap<Value>).set(readStep(from).value as string, readData(from) as Value);
-    case Op.Remove: {
+    case PlanOp.Remove: {
       const { tag, value } = readStep(from);
-      return tag === Step.Item ? list.remove(value as string) : (field as ValueSet<Value>).delete(value);
+      return tag === StepType.Item ? list.remove(value as string) : (field as ValueSet<Value>).delete(value);
     }
     default: {
       const [moved, parent, index] = [readId(from), TOPS[from.byte()] ?? idOf(readId(from)), readIndex(from)];

@@ -1,6 +1,6 @@
 // The comparisons of crdt-core, for rich text and editors.
 import { Reader } from "../../base/bytes.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Splice } from "../splice.js";
 import { readIndex } from "./read.js";
 import { DataWriter } from "./write.js";

@@ -1,38 +1,21 @@
 // Plain data and paths, as crdt-core gives them.
 import type { Reader } from "../../base/bytes.js";
 import { byCodePoint, readValue, type Value } from "../../base/values.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { readId } from "../ids.js";
 import { idsOfSnapshots } from "../order.js";
 import type { AnyType, Kind, Schema } from "../schema.js";
-
-/** These follow the tags of values. */
-export const enum Form {
-  Absent = 10,
-  List,
-  Map,
-  Same,
-  Foreign,
-  Text,
-  Packed,
-}
-
-export const enum Step {
-  Field,
-  Key,
-  Element,
-  Item,
-}
+import { Form, StepType } from "../../ffi/tables.js";
 
 export interface RawStep {
-  readonly tag: Step;
+  readonly tag: StepType;
   readonly value: Value;
 }
 
 export function readStep(from: Reader): RawStep {
   const tag = from.byte();
-  return { tag, value: tag === Step.Field ? from.blockText() : tag === Step.Item ? readId(from) : readValue(from) };
+  return { tag, value: tag === StepType.Field ? from.blockText() : tag === StepType.Item ? readId(from) : readValue(from) };
 }
 
 export function readPath(from: Reader): RawStep[] {

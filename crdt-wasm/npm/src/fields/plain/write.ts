@@ -3,7 +3,7 @@ import { type Bytes, isBytes, utf8, Writer } from "../../base/bytes.js";
 import { CrdtError } from "../../base/errors.js";
 import { placed } from "../../base/path.js";
 import { checkText, encodeValue, type Value, writeValue } from "../../base/values.js";
-import { type Move, movedId } from "../../seam/moves.js";
+import { type Move, movedId } from "../../ffi/moves.js";
 import { bytesOfId } from "../ids.js";
 import { Outlines, outlinesOf } from "../movable/data.js";
 import { idsOfSnapshots } from "../order.js";
@@ -11,7 +11,8 @@ import { checkedBlocks, checkedText } from "../rich/assign.js";
 import { type AnyType, KINDS, type Schema } from "../schema.js";
 import { foundOf, isPlainObject, PLACES_MAX, type Spot } from "../spot.js";
 import type { Key } from "../tree.js";
-import { Form, packedIds } from "./read.js";
+import { packedIds } from "./read.js";
+import { Form } from "../../ffi/tables.js";
 
 const BYTES_MAX = 256 << 20;
 /** A longer string may not fit a value. */

@@ -3,7 +3,8 @@
 import { CELLS_MAX, EMBED, equal, NESTING_MAX, NONE, sharedEnds, withPart } from "./blocks.js";
 import { BLANK, extended, type Flow, flowId, type Line, lineOf, type Run, type Table, tableIdOf, trackId } from "./lines.js";
 import type { Ids } from "./spans.js";
-import { END, QUESTION, type Stored } from "./stored.js";
+import { END, type Stored } from "./stored.js";
+import { RichQuestion } from "../../ffi/tables.js";
 
 /** Arrays beside the lines spare a walk over all of them. */
 export interface IndexedFlow extends Flow {
@@ -68,7 +69,7 @@ export class Cache {
   now(): IndexedFlow {
     // Listeners run first. They may come here, too.
     this.#stored.field.core.machine.catchUp();
-    const from = this.#stored.ask(QUESTION.changes, "", 0, 0, this.#revision);
+    const from = this.#stored.ask(RichQuestion.Changes, "", 0, 0, this.#revision);
     const [revision, isKnown] = [from.raw(8), from.byte() > 0 && this.#root !== undefined];
     if (isKnown && from.done) return this.#root!;
     const changes = new Map<string, Range[]>(isKnown ? [] : Array.from(this.#flows.keys(), (id) => [id, [[0, END]]]));
@@ -149,7 +150,7 @@ export class Cache {
     };
     fill("", 0);
     const filled: string[] = [];
-    for (const from = this.#stored.ask(QUESTION.filledTables); !from.done; ) filled.push(from.blockText());
+    for (const from = this.#stored.ask(RichQuestion.FilledTables); !from.done; ) filled.push(from.blockText());
     for (const name of filled) {
       const table = place(name, 0);
       if (!table) continue;

@@ -1,6 +1,6 @@
 import { isBytes, utf8 } from "../../base/bytes.js";
 import type { Value } from "../../base/values.js";
-import { seam } from "../../seam/wasm.js";
+import { seam } from "../../ffi/wasm.js";
 import { Base } from "../base.js";
 import type { AssignOptions } from "../schema.js";
 import type { Splice } from "../splice.js";
@@ -10,8 +10,9 @@ import { type Attrs, type Block, EMBED, expandsByDefault, type RichData } from "
 import { Cache } from "./cache.js";
 import type { Dialect, Draft } from "./draft.js";
 import { type Flow, flowId, plainBlocks, splicesOfLines } from "./lines.js";
-import { ACTION, END, QUESTION, Stored } from "./stored.js";
+import { END, Stored } from "./stored.js";
 import { Writing } from "./write.js";
+import { RichAction, RichQuestion } from "../../ffi/tables.js";
 
 /** The text of a cell has the methods of the main text. */
 export type RichCell = Omit<RichTextField, "path" | "snapshot" | "toJSON" | "subscribe" | "assign" | "clear">;
@@ -30,12 +31,12 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** The length of the text. */
   get length(): number {
-    return this.#stored.ask(QUESTION.length, this.#flow).u32();
+    return this.#stored.ask(RichQuestion.Length, this.#flow).u32();
   }
 
   /** The text without its formats. */
   override toString(): string {
-    return this.#stored.ask(QUESTION.text, this.#flow).restText();
+    return this.#stored.ask(RichQuestion.Text, this.#flow).restText();
   }
 
   /** Inserts text. It gets the marks that typing would get there, and then these; `null` removes one. */
@@ -54,7 +55,7 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** Replaces so many characters by other text. Each `"\n"` in that starts a block without attributes. */
   splice(at: number, count: number, text: string): void {
-    this.#stored.edit(ACTION.splice, this.#flow, position(this, at), position(this, count), utf8(checkedText(this.#spot, text)));
+    this.#stored.edit(RichAction.Splice, this.#flow, position(this, at), position(this, count), utf8(checkedText(this.#spot, text)));
   }
 
   /**
@@ -66,7 +67,7 @@ export class RichTextField extends Base<readonly Block[]> {
     checkedText(this.#spot, key);
     if (position(this, to) < position(this, from)) throw this.refusal("OUT_OF_RANGE", `the range from ${from} to ${to} ends before it starts`);
     const { expand = value === null || expandsByDefault(key) } = options;
-    this.#set(expand ? ACTION.expandingMark : ACTION.mark, from, to - from, checkedMarks(this.#spot, { [key]: value }));
+    this.#set(expand ? RichAction.ExpandingMark : RichAction.Mark, from, to - from, checkedMarks(this.#spot, { [key]: value }));
   }
 
   /** Removes a mark from a range. */
@@ -76,7 +77,7 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** Sets attributes of the block in which a position lies; `null` removes one. The others stay. */
   setBlock(at: number, attrs: Attrs): void {
-    this.#set(ACTION.block, at, 0, attrs);
+    this.#set(RichAction.Block, at, 0, attrs);
   }
 
   /** Inserts an embed of a type, such as `image`. */
@@ -90,7 +91,7 @@ export class RichTextField extends Base<readonly Block[]> {
 
   /** Sets attributes of the embed at a position, as {@link setBlock} does. */
   setEmbed(at: number, attrs: Attrs): void {
-    this.#set(ACTION.embed, at, 0, attrs, "table");
+    this.#set(RichAction.Embed, at, 0, attrs, "table");
   }
 
   /** Inserts an embed that is a table with empty cells. @throws `TOO_LARGE` above 256 columns or 65,536 cells. */
@@ -110,14 +111,14 @@ export class RichTextField extends Base<readonly Block[]> {
   /** A position that stays in its place while people edit, as in a plain text. */
   anchor(at: number, side: "before" | "after"): Uint8Array {
     if (side !== "before" && side !== "after") throw this.refusal("BAD_VALUE", 'a side is "before" or "after"');
-    const from = this.#stored.ask(QUESTION.anchor, this.#flow, position(this, at), Number(side === "after"));
+    const from = this.#stored.ask(RichQuestion.Anchor, this.#flow, position(this, at), Number(side === "after"));
     return from.raw(from.left);
   }
 
   /** Where an {@link anchor} is now. @throws `BAD_BYTES` for no anchor. */
   resolve(anchor: Uint8Array): number {
     if (!isBytes(anchor) || anchor.length > ANCHOR_BYTES_MAX) throw this.refusal("BAD_BYTES", "not the Uint8Array of an anchor");
-    return this.#stored.ask(QUESTION.resolve, this.#flow, 0, 0, anchor).u32();
+    return this.#stored.ask(RichQuestion.Resolve, this.#flow, 0, 0, anchor).u32();
   }
 
   /**
@@ -223,22 +224,22 @@ export class RichTable {
 
   /** Inserts empty rows before the one at an index. */
   insertRows(at: number, count = 1): void {
-    this.#edit(ACTION.insertTracks, at, count);
+    this.#edit(RichAction.InsertRows, at, count);
   }
 
   /** Inserts empty columns before the one at an index. */
   insertColumns(at: number, count = 1): void {
-    this.#edit(ACTION.insertTracks + 1, at, count);
+    this.#edit(RichAction.InsertColumns, at, count);
   }
 
   /** Deletes rows. A row stays if somebody types in it at the same time, with that text alone. */
   deleteRows(at: number, count = 1): void {
-    this.#edit(ACTION.removeTracks, at, count);
+    this.#edit(RichAction.RemoveRows, at, count);
   }
 
   /** Deletes columns, in the same way. */
   deleteColumns(at: number, count = 1): void {
-    this.#edit(ACTION.removeTracks + 1, at, count);
+    this.#edit(RichAction.RemoveColumns, at, count);
   }
 
   get #tracks() {

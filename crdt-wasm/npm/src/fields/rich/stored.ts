@@ -2,15 +2,14 @@
 import { type Reader, utf8 } from "../../base/bytes.js";
 import { CrdtError } from "../../base/errors.js";
 import { readValue, type Value } from "../../base/values.js";
-import { answerOf, seam } from "../../seam/wasm.js";
+import { answerOf, seam } from "../../ffi/wasm.js";
 import type { Base } from "../base.js";
 import { type Attrs, NONE, TABLE_LIMITS } from "./blocks.js";
 import { type ByAxis, type Line, lineOf, type Run, RUNS_KIND } from "./lines.js";
 import { cut, type Ids } from "./spans.js";
 import { joined } from "./stretches.js";
+import { RichAction, RichQuestion } from "../../ffi/tables.js";
 
-export const ACTION = { splice: 0, mark: 1, expandingMark: 2, block: 3, embed: 4, flow: 5, table: 6, insertTracks: 8, removeTracks: 10, rewrite: 12 } as const;
-export const QUESTION = { length: 0, passage: 1, changes: 2, table: 3, filledTables: 4, attrs: 5, anchor: 6, resolve: 7, text: 8 } as const;
 
 /** The greatest position that the seam takes. */
 export const END = 2 ** 32 - 1;
@@ -47,7 +46,7 @@ export class Stored {
     try {
       return field.reach((handle) => answerOf(seam.rich_read(field.core.doc, handle, question, id ? utf8(id) : NO_BYTES, from, to, payload)));
     } catch (error) {
-      throw field.explained(error, () => this.#whyNot(ACTION.splice, id, from));
+      throw field.explained(error, () => this.#whyNot(RichAction.Splice, id, from));
     }
   }
 
@@ -55,7 +54,7 @@ export class Stored {
     try {
       this.field.edit((doc, handle) => seam.rich_edit(doc, handle, action, id ? utf8(id) : NO_BYTES, at, count, payload), () => this.#whyNot(action, id, at + count));
     } catch (error) {
-      throw action >= ACTION.table && action < ACTION.rewrite && CrdtError.is(error) && error.code === "TOO_LARGE" ? this.field.refusal(error.code, TABLE_LIMITS) : error;
+      throw action >= RichAction.Table && action < RichAction.Rewrite && CrdtError.is(error) && error.code === "TOO_LARGE" ? this.field.refusal(error.code, TABLE_LIMITS) : error;
     }
   }
 
@@ -69,23 +68,23 @@ export class Stored {
 
   /** @returns its id. */
   insertTable(id: string, at: number, rows: number, columns: number): string {
-    this.edit(ACTION.table, id, at, 0, payloadOf(rows, columns));
+    this.edit(RichAction.Table, id, at, 0, payloadOf(rows, columns));
     return this.passage(id, at, at + 1).lines[0]!.runs[0]!.embed!.table as string;
   }
 
   attrs(id: string): Attrs {
-    return readValue(this.ask(QUESTION.attrs, id)) as Attrs;
+    return readValue(this.ask(RichQuestion.Attrs, id)) as Attrs;
   }
 
   /** A cell that a merged one covers has the span 0. */
   grid(table: string): { tracks: ByAxis<string[]>; spans: ByAxis<number>[][] } {
-    const from = this.ask(QUESTION.table, table);
+    const from = this.ask(RichQuestion.Table, table);
     const tracks = [list(from, () => from.blockText()), list(from, () => from.blockText())] as const;
     return { tracks, spans: tracks[0].map(() => tracks[1].map(() => [from.u32(), from.u32()])) };
   }
 
   passage(id: string, first: number, last: number): Passage {
-    const from = this.ask(QUESTION.passage, id, first, last);
+    const from = this.ask(RichQuestion.Passage, id, first, last);
     const [top, start, end, expands, text] = [from.u32(), from.u32(), from.u32(), from.byte() > 0, from.blockText()];
     const placed = () => list(from, () => [Math.max(0, from.u32() - start), readValue(from) as Attrs] as const);
     const [blocks, embeds, cuts] = [placed(), new Map(placed()), readCuts(from, start)];
@@ -113,10 +112,10 @@ export class Stored {
   }
 
   #whyNot(action: number, id: string, at: number): string {
-    if (action >= ACTION.insertTracks) return `the table has fewer than ${at} ${action % 2 ? "columns" : "rows"}`;
-    const length = this.ask(QUESTION.length, id).u32();
+    if (action >= RichAction.InsertRows) return `the table has fewer than ${at} ${action % 2 ? "columns" : "rows"}`;
+    const length = this.ask(RichQuestion.Length, id).u32();
     if (at > length) return `position ${at} is beyond the end of the text: its length is ${length}`;
-    return action === ACTION.embed ? `no embed is at position ${at}` : "a position is in the middle of a character, between the halves of a surrogate pair";
+    return action === RichAction.Embed ? `no embed is at position ${at}` : "a position is in the middle of a character, between the halves of a surrogate pair";
   }
 }
 

@@ -9,7 +9,8 @@ import type { Cache } from "./cache.js";
 import { type Dialect, type Draft, gapsOf, type GridDraft, linesOf, type Offsets, type Token, tokensOf } from "./draft.js";
 import { BLANK, type Cell, type Flow, flowId, spansOf, type Table, trackId } from "./lines.js";
 import { idsOf, overlaps } from "./spans.js";
-import { ACTION, type Stored } from "./stored.js";
+import { type Stored } from "./stored.js";
+import { RichAction } from "../../ffi/tables.js";
 
 /** The sets have the offset of each "\n" behind a "\r", and of each behind a later line that is gone. */
 type Found = [places: Map<number | undefined, number>, returns: Set<number>, hidden: Set<number>, end: number];
@@ -37,11 +38,11 @@ export class Writing {
     for (const [token, at] of offsets) {
       const had = token.old?.attrs ?? NONE;
       const changes = changesOf(had, strays.has(token) ? { ...token.attrs, table: token.table!.id } : token.attrs);
-      if (token.char === "\n") this.stored.set(draft.handOver ? ACTION.rewrite : ACTION.block, base.id, at + 1, 0, changes);
-      else this.stored.set(ACTION.embed, base.id, at, 0, changes);
+      if (token.char === "\n") this.stored.set(draft.handOver ? RichAction.Rewrite : RichAction.Block, base.id, at + 1, 0, changes);
+      else this.stored.set(RichAction.Embed, base.id, at, 0, changes);
     }
     const changes = changesOf(...attrs);
-    this.stored.set(ACTION.flow, base.id, 0, 0, changes);
+    this.stored.set(RichAction.Flow, base.id, 0, 0, changes);
     const tables = news.filter(({ grid }) => grid).map((token) => [token, this.#table(token.table!, strays.get(token) ?? token.grid!())] as const);
     return () => {
       for (const [token, table] of tables) token.table = table();
@@ -149,7 +150,7 @@ export class Writing {
       at += token.char.length;
       if (!token.grid || token.table) text += token.char;
     }
-    this.stored.edit(ACTION.splice, id, start, count, utf8(text));
+    this.stored.edit(RichAction.Splice, id, start, count, utf8(text));
     for (const token of tables) token.table = { id: this.stored.insertTable(id, offsets.get(token)!, 0, 0), tracks: [[], []], attrs: [[], []], cells: [] };
     return at - start;
   }
@@ -178,7 +179,7 @@ export class Writing {
     this.#checkSize(draft);
     // A row or column may be there only for text that goes now.
     for (const axis of [0, 1] as const) {
-      base.tracks[axis].forEach((track, at) => base.attrs[axis][at]!.here ?? this.stored.set(ACTION.flow, trackId(base.id, axis, track), 0, 0, [["here", true]]));
+      base.tracks[axis].forEach((track, at) => base.attrs[axis][at]!.here ?? this.stored.set(RichAction.Flow, trackId(base.id, axis, track), 0, 0, [["here", true]]));
     }
     // Columns that go make room for rows.
     const fewer = draft.sources[1].length < base.tracks[1].length ? this.#tracks(base, 1, draft.sources[1]) : undefined;
@@ -187,7 +188,7 @@ export class Writing {
     const oldRows = new Map(base.tracks[0].map((track, at) => [track, without(base.attrs[0][at]!, "here")]));
     const rowAttrs = tracks[0].map((track, row) => {
       const attrs = draft.rowAttrs(row, oldRows.get(track) ?? NONE);
-      this.stored.set(ACTION.flow, flowId(base.id, track), 0, 0, changesOf(...attrs));
+      this.stored.set(RichAction.Flow, flowId(base.id, track), 0, 0, changesOf(...attrs));
       return { ...attrs[1], here: true };
     });
     const cellAt = (row: number, column: number): (() => Cell | null) => {
@@ -198,7 +199,7 @@ export class Writing {
       }
       const [flow, [rowspan, colspan]] = [olds.get(id) ?? this.cache.flow(id), span];
       const last = rowspan * colspan > 1 ? [tracks[0][row + rowspan - 1]!, tracks[1][column + colspan - 1]!] : null;
-      if (!equal(flow.attrs.span ?? null, last)) this.stored.set(ACTION.flow, id, 0, 0, [["span", last]]);
+      if (!equal(flow.attrs.span ?? null, last)) this.stored.set(RichAction.Flow, id, 0, 0, [["span", last]]);
       const inner = draft.cell(row, column, flow);
       const written = inner && this.flow(inner);
       return () => ({ flow: written?.() ?? flow, rowspan, colspan });
@@ -217,13 +218,13 @@ export class Writing {
     const read = () => this.stored.grid(base.id).tracks[axis];
     for (let now = gone.size > 0 ? read() : [], end = now.length, start = end; end > 0; end = --start) {
       while (gone.has(now[start - 1]!)) start--;
-      if (start < end) this.stored.edit(ACTION.removeTracks + axis, base.id, start, end - start);
+      if (start < end) this.stored.edit(RichAction.RemoveRows + axis, base.id, start, end - start);
     }
     for (let start = 0, end = 0; start < ids.length; start = ++end) {
       while (end < ids.length && !ids[end]) end++;
       if (start === end) continue;
       const at = read().filter((track) => track <= (ids[start - 1] ?? "")).length;
-      this.stored.edit(ACTION.insertTracks + axis, base.id, at, end - start);
+      this.stored.edit(RichAction.InsertRows + axis, base.id, at, end - start);
       read().slice(at, at + end - start).forEach((track, nth) => (ids[start + nth] = track));
     }
     return ids as string[];
@@ -247,7 +248,7 @@ export function writeMarks(stored: Stored, dialect: Dialect, id: string, offsets
     previous = token;
   }
   for (const { key, value, from, to } of strokes) {
-    stored.set(value === null || dialect.expands(key) ? ACTION.expandingMark : ACTION.mark, id, from, to - from, [[key, value]]);
+    stored.set(value === null || dialect.expands(key) ? RichAction.ExpandingMark : RichAction.Mark, id, from, to - from, [[key, value]]);
   }
   return strokes.length > 0;
 }

@@ -4,38 +4,7 @@ import { CrdtError } from "../base/errors.js";
 import { randomBytes, soon, steady, type Weak, weak } from "../base/host.js";
 import type { Loaded } from "../store/load.js";
 import { answerOf, currentInstance, ok, onBroken, seam } from "./wasm.js";
-
-/** What a document says of itself, by number; see `events.rs`. */
-export const enum Happened {
-  Durable = 1,
-  PeerOpened,
-  PeerHas,
-  Stable,
-  Repaired,
-  IdentityLost,
-  Equivocation,
-  Diverged,
-  Skewed,
-  Incompatible,
-  BadFrame,
-  Close,
-  Dormant,
-  Retired,
-  IdsWanted,
-  Lent,
-  StoreFailed,
-  Gossip,
-  TooLarge,
-  NotLent,
-  ReadOnly,
-  Answered,
-  Reissued,
-  Contested,
-  AsksForReaders,
-  Conflicts,
-  Progress = 40,
-  OverQuota,
-}
+import { type Happened, Output } from "./tables.js";
 
 /** Who takes what a document puts out. */
 export interface Outputs {
@@ -78,7 +47,7 @@ export function begin(): [instance: number, number: number] {
 }
 
 /** All that were not disposed of: told when the compiled part breaks. */
-const living = new Set<Weak<Machine>>();
+const living = new Set<Weak<WasmDoc>>();
 onBroken((cause) => {
   for (const machine of [...living]) machine.deref()?.broke(cause);
 });
@@ -87,7 +56,7 @@ onBroken((cause) => {
 interface Rest {
   doc: number;
   instance: number;
-  self: Weak<Machine>;
+  self: Weak<WasmDoc>;
 }
 
 const free = ({ doc, instance, self }: Rest) => {
@@ -100,7 +69,7 @@ const dropped = typeof FinalizationRegistry === "undefined" ? undefined : new Fi
 /**
  * One document of the compiled part: calls go in, what comes out is handed on, and one timer wakes it when it asked for that.
  */
-export class Machine {
+export class WasmDoc {
   #outputs: Outputs | undefined;
   readonly #alarm: Alarm;
   /** When the last poll asked to be woken; -1 for never. */
@@ -275,17 +244,17 @@ export class Machine {
 
   #item(from: Reader, outputs: Outputs): void {
     switch (from.byte()) {
-      case 1:
+      case Output.Transmit:
         return outputs.transmit(from.u32(), from.ownBlock());
-      case 2:
+      case Output.Persist:
         return outputs.persist(from.float(), readRows(from));
-      case 3:
+      case Output.Delta:
         return outputs.delta(from.ownBlock());
-      case 4:
+      case Output.Changed:
         return outputs.changed(from);
-      case 5:
+      case Output.Event:
         return outputs.happened(from.byte(), from);
-      case 6:
+      case Output.Withdraw:
         return outputs.withdraw(from.ownBlock());
       default:
         throw from.broken("an output of unknown type");

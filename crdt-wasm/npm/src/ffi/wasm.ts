@@ -6,21 +6,22 @@ import * as raw from "../raw.js";
 import { compile, compileSync } from "./compile.js";
 import { largeRoom, room } from "./room.js";
 import { unpacked } from "./unpack.js";
+import { Code } from "./tables.js";
 
 /** The codes with which Rust refuses. Those that only TypeScript gives are not among them. */
 const CODES: Readonly<Record<number, CrdtErrorCode>> = {
-  2: "DISPOSED",
-  5: "BAD_BYTES",
-  6: "UNSUPPORTED_FORMAT",
-  7: "TOO_LARGE",
-  8: "BAD_VALUE",
-  9: "OUT_OF_RANGE",
-  10: "SCHEMA",
-  11: "WRONG_DOCUMENT",
-  12: "ASYNC_EDIT",
-  14: "UNAVAILABLE",
-  16: "STORAGE",
-  17: "UNAUTHORIZED",
+  [Code.Disposed]: "DISPOSED",
+  [Code.BadBytes]: "BAD_BYTES",
+  [Code.UnsupportedFormat]: "UNSUPPORTED_FORMAT",
+  [Code.TooLarge]: "TOO_LARGE",
+  [Code.BadValue]: "BAD_VALUE",
+  [Code.OutOfRange]: "OUT_OF_RANGE",
+  [Code.Schema]: "SCHEMA",
+  [Code.WrongDocument]: "WRONG_DOCUMENT",
+  [Code.AsyncEdit]: "ASYNC_EDIT",
+  [Code.Unavailable]: "UNAVAILABLE",
+  [Code.Storage]: "STORAGE",
+  [Code.Unauthorized]: "UNAUTHORIZED",
 };
 
 const MESSAGES: Partial<Record<CrdtErrorCode, string>> = {

@@ -1,0 +1,274 @@
+//! The numbers that cross the interface. The test below writes `npm/src/ffi/tables.ts` from them.
+
+/// Declares enums whose numbers TypeScript knows under the same names.
+macro_rules! tables {
+    ($(#[doc = $doc:literal] $name:ident { $($(#[doc = $note:literal])? $variant:ident = $number:literal,)+ })+) => {
+        $(
+            #[doc = $doc]
+            #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+            #[repr(u8)]
+            pub(crate) enum $name {
+                $($(#[doc = $note])? $variant = $number,)+
+            }
+
+            impl $name {
+                #[allow(dead_code, reason = "some tables only leave the wasm")]
+                pub(crate) fn of(number: u32) -> Option<Self> {
+                    match number {
+                        $($number => Some(Self::$variant),)+
+                        _ => None,
+                    }
+                }
+            }
+        )+
+
+        #[cfg(test)]
+        const TYPESCRIPT: &str = concat!(
+            "// Generated from `crdt-wasm/src/tables.rs`: `WRITE_TABLES=1 cargo test -p crdt-wasm tables`.\n",
+            $(
+                "\n/**", $doc, " */\nexport const enum ", stringify!($name), " {\n",
+                $($("  /**", $note, " */\n",)? "  ", stringify!($variant), " = ", $number, ",\n",)+
+                "}\n",
+            )+
+        );
+    };
+}
+
+tables! {
+    /// Why a call was refused. `npm/src/base/errors.ts` adds the codes that only JavaScript gives.
+    Code {
+        Disposed = 2,
+        BadBytes = 5,
+        UnsupportedFormat = 6,
+        TooLarge = 7,
+        BadValue = 8,
+        OutOfRange = 9,
+        Schema = 10,
+        WrongDocument = 11,
+        AsyncEdit = 12,
+        Unavailable = 14,
+        Storage = 16,
+        Unauthorized = 17,
+    }
+
+    /// An item in the answer of `poll`.
+    Output {
+        Transmit = 1,
+        Persist = 2,
+        Delta = 3,
+        Changed = 4,
+        Event = 5,
+        Withdraw = 6,
+    }
+
+    /// An event of a document.
+    Happened {
+        Durable = 1,
+        PeerOpened = 2,
+        PeerHas = 3,
+        Stable = 4,
+        Repaired = 5,
+        IdentityLost = 6,
+        Equivocation = 7,
+        Diverged = 8,
+        Skewed = 9,
+        Incompatible = 10,
+        BadFrame = 11,
+        Close = 12,
+        Dormant = 13,
+        Retired = 14,
+        IdsWanted = 15,
+        Lent = 16,
+        StoreFailed = 17,
+        Gossip = 18,
+        TooLarge = 19,
+        NotLent = 20,
+        ReadOnly = 21,
+        Answered = 22,
+        Reissued = 23,
+        Contested = 24,
+        AsksForReaders = 25,
+        Conflicts = 26,
+        Progress = 40,
+        OverQuota = 41,
+    }
+
+    /// What `link_open` opens.
+    LinkType {
+        Stream = 0,
+        Datagram = 1,
+        /// A stream to a server that asks the voters for this page.
+        Server = 2,
+    }
+
+    /// Whom `ask` asks.
+    Quorum {
+        None = 0,
+        Majority = 1,
+        Linearizable = 2,
+    }
+
+    /// How a call has ended.
+    End {
+        Here = 0,
+        NotYet = 1,
+        TooOld = 2,
+        NoMajority = 3,
+        Acked = 4,
+        Unknown = 5,
+        Busy = 6,
+        Closed = 7,
+        Committed = 8,
+        Passed = 9,
+        Undecided = 10,
+        Rights = 11,
+        OverQuota = 12,
+    }
+
+    /// What `commit` and `poll` report of edits.
+    Report {
+        Places = 0,
+        Changes = 1,
+        Nothing = 2,
+        /// Changes, but a new item is only one.
+        Items = 3,
+        /// So is the value under a new key of a whole map.
+        ItemsAndValues = 4,
+    }
+
+    /// What a reader sees at a place, before or after a change.
+    Observation {
+        Absent = 0,
+        Present = 1,
+        Off = 2,
+        On = 3,
+        Number = 4,
+        Values = 5,
+        Splices = 6,
+        /// A register with too many concurrent writes to list them.
+        Crowded = 7,
+        /// An item of a list, with its index.
+        Index = 8,
+        /// Of a rich text.
+        Revision = 80,
+    }
+
+    /// A step in a path.
+    StepType {
+        Field = 0,
+        Key = 1,
+        Element = 2,
+        Item = 3,
+    }
+
+    /// Whether later conflicts come as events.
+    Watch {
+        AsBefore = 0,
+        Begin = 1,
+        End = 2,
+    }
+
+    /// A form of plain data. These follow the tags of values.
+    Form {
+        Absent = 10,
+        List = 11,
+        Map = 12,
+        Same = 13,
+        Foreign = 14,
+        Text = 15,
+        /// A list with the first ids of a packed array.
+        Packed = 16,
+    }
+
+    /// What `plan` is asked for.
+    Wish {
+        Assign = 0,
+        NewItem = 1,
+        SetIn = 2,
+    }
+
+    /// An edit in a plan.
+    PlanOp {
+        Add = 0,
+        Flag = 1,
+        Write = 2,
+        Splice = 3,
+        Insert = 4,
+        Put = 5,
+        Remove = 6,
+        /// Stands for edits that stay in the wasm, with the number of their plan.
+        NewItems = 7,
+        Move = 8,
+        Foreign = 9,
+        Dropped = 10,
+        /// The same for an edit of JSON.
+        Json = 11,
+    }
+
+    /// What `tree_edit` does.
+    TreeAction {
+        Create = 0,
+        Move = 1,
+        Trash = 2,
+        Restore = 3,
+        Remove = 4,
+        EmptyBin = 5,
+    }
+
+    /// What `tree_read` answers.
+    TreeQuestion {
+        Count = 0,
+        Children = 1,
+        Descendants = 2,
+        Place = 3,
+        Top = 4,
+    }
+
+    /// What `rich_edit` does. Each action on columns follows that on rows.
+    RichAction {
+        Splice = 0,
+        Mark = 1,
+        ExpandingMark = 2,
+        Block = 3,
+        Embed = 4,
+        Flow = 5,
+        Table = 6,
+        InsertRows = 8,
+        InsertColumns = 9,
+        RemoveRows = 10,
+        RemoveColumns = 11,
+        Rewrite = 12,
+        Renewed = 13,
+        FromNext = 14,
+        Original = 15,
+        FromFirst = 16,
+    }
+
+    /// What `rich_read` answers.
+    RichQuestion {
+        Length = 0,
+        Passage = 1,
+        Changes = 2,
+        Table = 3,
+        FilledTables = 4,
+        Attrs = 5,
+        Anchor = 6,
+        Resolve = 7,
+        Text = 8,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::TYPESCRIPT;
+
+    #[test]
+    fn typescript_has_the_same_tables() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/npm/src/ffi/tables.ts");
+        if std::env::var_os("WRITE_TABLES").is_some() {
+            std::fs::write(path, TYPESCRIPT).unwrap();
+        }
+        let written = std::fs::read_to_string(path).unwrap().replace("\r\n", "\n");
+        assert!(written == TYPESCRIPT, "{path} is stale: run this test with WRITE_TABLES=1");
+    }
+}
