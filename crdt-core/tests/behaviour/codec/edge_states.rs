@@ -39,6 +39,10 @@ fn edge_state<S: Sample>(random: &mut Random) -> (Causal<S>, Delta<S>) {
     let mut group = Delta::new();
     for _ in 0..random.below(12) {
         let who = random.below(2);
+        // A writer panics when it runs out of dots, and a sample edit of a text takes up to 13.
+        if writers[who].last() + 16 > 1 << 48 {
+            continue;
+        }
         let (delta, ()) = states[who].edit(&mut writers[who], |at| S::edit(at, random.next() as u8));
         match random.below(4) {
             0 => {
