@@ -41,8 +41,9 @@ function selecting<V>(read: () => V, select: (snapshot: V) => unknown): () => un
   };
 }
 
+/** Objects do not count: an item of a list is the same object after an edit, and the component may read it. */
 const hasSameItems = (one: unknown, other: unknown): boolean =>
-  Array.isArray(one) && Array.isArray(other) && one.length === other.length && one.every((item, at) => Object.is(item, other[at]));
+  Array.isArray(one) && Array.isArray(other) && one.length === other.length && one.every((item, at) => Object(item) !== item && Object.is(item, other[at]));
 
 const same = <V>(value: V): V => value;
 
@@ -55,7 +56,7 @@ const same = <V>(value: V): V => value;
  * ```
  *
  * @param select picks a part, or computes something from it. It is called once for each state of the field, so it may return new
- * objects. An array with the same items as before causes no render. If the function is expensive, define it outside of the component,
+ * objects. An array with the same strings or numbers as before causes no render. If the function is expensive, define it outside of the component,
  * or with `useCallback`.
  */
 export function useField<V>(field: Watched<V>): V;

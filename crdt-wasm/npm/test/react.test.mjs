@@ -55,5 +55,9 @@ test("an edit of one item of a list draws that item alone, and a move draws the 
   assert.deepEqual([drawn, element.textContent], [["x"], "axc"]);
   await act(async () => cards.move(2, 0));
   assert.equal(element.textContent, "cax");
+  const Titles = () => useField(cards, () => [...cards]).map(({ title }) => title.value).join("");
+  await act(async () => root.render(createElement(Titles)));
+  await act(async () => cards.at(0).title.set("y"));
+  assert.equal(element.textContent, "yax", "a component that selects the item objects reads them again");
   await act(async () => root.unmount());
 });
