@@ -1,8 +1,8 @@
 //! `cargo xtask bench [filter]`: measures beside the peers, prints the table with
 //! its ratios and stores it under `benches/results`.
 //!
-//! `cargo xtask bench journeys [TRACE]`: what users of the package wait for, in Node and Chromium, beside its peers. It also
-//! brings the README's figures up to date; `--readme` does that alone.
+//! `cargo xtask bench journeys [TRACE] [OPTIONS]`: what users of the package wait for, in Node and Chromium, beside its peers.
+//! It also brings the README's figures up to date; `--readme` does that alone. `benches/README.md` has the options.
 //!
 //! `cargo xtask bench rich`: random commands, hard pairs of edits, and keystrokes, in ProseMirror with each library's binding.
 //!
@@ -50,8 +50,10 @@ fn parallel() -> Outcome {
     run::run(command.args(["--example", "parallel"]))
 }
 
-fn journeys(trace: &[String]) -> Outcome {
-    run::run(bundle("journeys", &absolute(trace))?.env("CHROME", crate::web::chromium()?))?;
+fn journeys(arguments: &[String]) -> Outcome {
+    let (options, trace): (Vec<String>, Vec<String>) =
+        arguments.iter().cloned().partition(|argument| argument.starts_with("--"));
+    run::run(bundle("journeys", &absolute(&trace))?.args(options).env("CHROME", crate::web::chromium()?))?;
     figures::write()
 }
 

@@ -68,6 +68,7 @@ usage: cargo xtask COMMAND
   bench parallel                 what threads gain in merge_all
   bench server [OPTIONS]         what the relay costs, beside Hocuspocus
   bench journeys [TRACE]         what users of the package wait for, beside its peers; writes the README's figures
+  bench journeys --quick         a tenth of that work, only printed; benches/README.md has more options
   bench rich                     hard pairs of edits, and keystrokes, in ProseMirror beside its other bindings
   bench web [TRACE]              the public workloads B1 to B4 in Node, beside Yjs, Loro and Automerge
   bench json [file]              writing and loading a file of JSON in Node, beside Yjs

@@ -1,29 +1,43 @@
-// The journeys that run both in Node and in a page. Each checks what arrives.
+// The journeys that run both in Node and in a page. Each checks the result of all that it times.
 import { jumpingClock } from "./clock.ts";
-import { applied, type Card, cardsOf, check, pastesOf, type Patch, timed } from "./data.ts";
-import { LIBRARIES, type Library, type Name } from "./libraries.ts";
+import {
+  applied,
+  cardsOf,
+  check,
+  checkCards,
+  checkShapes,
+  part,
+  pastesOf,
+  type Patch,
+  shapesOf,
+  timed,
+} from "./data.ts";
+import { LIBRARIES, type Library, type Name, type Replica } from "./libraries.ts";
 
 /** Milliseconds or bytes. `share` is the part of the work that was done, if the whole would take minutes. */
 export type Figure = { value: number; share?: number };
-export type Figures = Record<string, Record<Name, Figure>>;
+/** By row and library. A library that was not measured has no entry. */
+export type Figures = Record<string, Record<string, Figure>>;
+/** Who is measured, how often, and on which share of the work. */
+export type Plan = { names: Name[]; rounds: number; share: number };
 
-type Journey = (library: Library, share: number, trace: Patch[]) => Promise<Record<string, number>>;
+type Rows = Record<string, number>;
+type Journey = (library: Library, share: number, trace: Patch[]) => Promise<Rows>;
 
-export const ROUNDS = 3;
 /** How much Automerge does of each journey. */
 export const SHARES = { keys: 0.02, cards: 0.1, text: 0.01 };
-export const [PACED_KEYS, PAUSE_MS] = [3_000, 150];
+export const [FIRST_KEYS, PACED_KEYS, PAUSE_MS] = [1_000, 3_000, 150];
+export const [FRAMES, MOVED] = [60, 200];
 
-const keystrokes: Journey = async (library, share, trace) => {
-  const patches = trace.slice(0, share * trace.length);
+/** The time and the bytes of one edit, whose delta a second replica merges. */
+async function typed(library: Library, patches: Patch[], codec?: Library["codec"]) {
   const here = library.open();
   const there = library.open(here.encode());
-  const [sender, receiver] = [library.codec?.(), library.codec?.()];
-  let [bytes, packed] = [0, 0];
+  const [sender, receiver] = [codec?.(), codec?.()];
+  let bytes = 0;
   here.onDelta((delta) => {
     const message = sender?.pack(delta) ?? delta;
-    bytes += delta.length;
-    packed += message.length;
+    bytes += message.length;
     there.merge(receiver?.unpack(message) ?? message);
   });
   const [ms] = await timed(async () => {
@@ -31,85 +45,201 @@ const keystrokes: Journey = async (library, share, trace) => {
   });
   check(there.text() === applied(patches));
   for (const replica of [here, there]) await replica.dispose();
-  return { keystroke: ms / patches.length, bytes: bytes / patches.length, packed: packed / patches.length };
+  return { ms: ms / patches.length, bytes: bytes / patches.length };
+}
+
+const keystrokes: Journey = async (library, share, trace) => {
+  const patches = trace.slice(0, part(trace.length, share));
+  const bare = await typed(library, patches);
+  const packed = library.codec ? await typed(library, patches, library.codec) : bare;
+  return { keystroke: bare.ms, bytes: bare.bytes, "packed keystroke": packed.ms, "packed bytes": packed.bytes };
 };
+
+/** For a page or a process in which the library has not run yet. */
+export const firstKeys = async (name: Name, patches: Patch[]) => (await typed(LIBRARIES[name], patches)).ms;
 
 /** The end of the trace, typed with pauses into one of two stored and linked replicas. The other one has a listener. */
 const pacedKeystrokes: Journey = async (library, share, trace) => {
-  const all = trace.slice(0, share * trace.length);
-  const [first, patches] = [library.open(), all.slice(-share * PACED_KEYS)];
+  const all = trace.slice(0, part(trace.length, share));
+  const [first, patches] = [library.open(), all.slice(-part(PACED_KEYS, share))];
   for (const patch of all.slice(0, -patches.length)) first.splice(...patch);
   using clock = jumpingClock();
-  const [here, there] = [await library.stored(first.encode()), await library.stored(first.encode())];
-  const deliver = library.link(here, there);
-  const pause = async () => {
+  async function pause(deliver: () => void): Promise<void> {
     for (let third = 0; third < 3; third++) await clock.pass(PAUSE_MS / 3).then(deliver);
-  };
+  }
+  async function msPerKey(type: (patch: Patch) => void, deliver: () => void): Promise<number> {
+    for (let turn = 0; turn < 20; turn++) await pause(deliver);
+    globalThis.gc?.();
+    const start = clock.steady();
+    for (const patch of patches) {
+      type(patch);
+      await pause(deliver);
+    }
+    const ms = clock.steady() - start;
+    for (let turn = 0; turn < 20; turn++) await pause(deliver);
+    return ms / patches.length;
+  }
+  // No replica has a timer on this clock yet.
+  const idle = () => {};
+  const harness = await msPerKey(idle, idle);
+  const [here, there] = [await library.stored(first.encode()), await library.stored(first.encode())];
   let heard = 0;
   there.watch(() => heard++);
-  for (let turn = 0; turn < 20; turn++) await pause();
-  const start = clock.steady();
-  for (const patch of patches) {
-    here.splice(...patch);
-    await pause();
-  }
-  const ms = clock.steady() - start;
-  for (let turn = 0; turn < 20; turn++) await pause();
+  const paced = await msPerKey((patch) => here.splice(...patch), library.link(here, there));
   check(there.text() === applied(all) && heard >= patches.length / 2);
   for (const replica of [first, here, there]) await replica.dispose();
-  return { paced: ms / patches.length };
+  return { paced, harness };
 };
 
 const cards: Journey = async (library, share) => {
   const all = cardsOf(share);
-  const [here, fromData, live] = [library.open(), library.open(), await library.stored()];
-  const [fill] = await timed(() => here.fill(all));
-  const [data] = await timed(() => fromData.setCards(all));
-  let heard = 0;
-  live.watch(() => heard++);
-  const [stored] = await timed(() => (live.fill(all), live.flush?.()));
+  /** Each way fills a replica of its own. Nothing comes back if the library lacks that way. */
+  async function filled(way: "fill" | "setCards", isStored: boolean): Promise<number | undefined> {
+    const replica = isStored ? await library.stored() : library.open();
+    const fill = replica[way];
+    if (!fill) return void (await replica.dispose());
+    let heard = 0;
+    if (isStored) replica.watch(() => heard++);
+    const [ms] = await timed(() => (fill(all), isStored && replica.flush?.()));
+    check(heard > 0 || !isStored);
+    checkCards(replica.cards(), all);
+    await replica.dispose();
+    return ms;
+  }
+  const rows: Rows = {};
+  for (const [row, isStored] of [
+    ["fill", false],
+    ["stored fill", true],
+  ] as const) {
+    rows[row] = (await filled("fill", isStored))!;
+    rows[`${row} at once`] = (await filled("setCards", isStored)) ?? rows[row];
+  }
+  const here = library.open();
+  (here.setCards ?? here.fill)(all);
   const bytes = here.encode();
+  await here.dispose();
   const [read, [there, shown]] = await timed(() => {
     const loaded = library.open(bytes);
-    return [loaded, loaded.cards() as Card[]] as const;
+    return [loaded, loaded.cards()] as const;
   });
-  check(all.every(({ title, done, rank }, at) => String(shown[at].title) === title && shown[at].done === done && shown[at].rank === rank));
-  check(heard > 0 && [fromData, live].every((replica) => replica.cards().length === all.length));
-  for (const replica of [here, fromData, live, there]) await replica.dispose();
-  return { fill, data, stored, read };
+  checkCards(shown, all);
+  await there.dispose();
+  return { ...rows, read };
 };
 
+/** Fills a board, drags some of its shapes, and takes the drag back. */
+const shapes: Journey = async (library, share): Promise<Rows> => {
+  const board = library.board?.();
+  if (!board) return {};
+  const [all, count] = [shapesOf(share), part(MOVED, share)];
+  let heard = 0;
+  board.watch(() => heard++);
+  /** The listener must have run before the clock stops. */
+  async function told(edit: () => void): Promise<void> {
+    const before = heard;
+    await Promise.resolve(edit());
+    check(heard > before);
+  }
+  const [nested] = await timed(() => told(() => board.fill(all)));
+  checkShapes(board.shapes(), all);
+  board.beginStep();
+  const [drag, undo] = await timed(async () => {
+    for (let frame = 1; frame <= FRAMES; frame++) {
+      await told(() => board.move(count, frame));
+      check(board.xOf(count - 1) === frame);
+    }
+    const start = performance.now();
+    await told(board.undo);
+    return performance.now() - start;
+  });
+  checkShapes(board.shapes(), all);
+  // This shows what the frames had written.
+  board.redo();
+  checkShapes(
+    board.shapes(),
+    all.map((shape, at) => (at < count ? { ...shape, x: FRAMES, y: FRAMES } : shape)),
+  );
+  board.dispose();
+  return { nested, drag, undo };
+};
+
+/** A client that begins with an empty document gets the text of a server. Only the client is timed. */
+async function synced(library: Library, empty: Uint8Array, server: Replica): Promise<[ms: number, text: string]> {
+  const [far, length] = [server.connect(), server.textLength()];
+  const [opening, [client, near]] = await timed(() => {
+    const opened = library.open(empty);
+    return [opened, opened.connect()] as const;
+  });
+  let [ms, text] = [opening, ""];
+  for (const end = performance.now() + 60_000; !text;) {
+    if (performance.now() > end) throw new Error("the client did not get the text in a minute");
+    for (const message of near.sent.splice(0)) far.receive(message);
+    await new Promise((resolve) => setTimeout(resolve));
+    const start = performance.now();
+    for (const message of far.sent.splice(0)) near.receive(message);
+    // What the messages have put off to a microtask counts, too.
+    await Promise.resolve();
+    if (client.textLength() === length) text = client.text();
+    ms += performance.now() - start;
+  }
+  await client.dispose();
+  return [ms, text];
+}
+
 const largeText: Journey = async (library, share) => {
-  const [here, pastes] = [library.open(), pastesOf(share)];
+  const pastes = pastesOf(share);
+  const whole = pastes[0][2].repeat(pastes.length);
+  const here = library.open();
+  // Replicas of Automerge share their fields only if they begin with the same change.
+  const empty = here.encode();
   for (const patch of pastes) here.splice(...patch);
   const bytes = here.encode();
+  await here.dispose();
   const [load, [there, text]] = await timed(() => {
     const loaded = library.open(bytes);
     return [loaded, loaded.text()] as const;
   });
-  for (const replica of [here, there]) await replica.dispose();
-  const synced = (await library.sync?.(bytes)) ?? { clientMs: load, text };
-  check(text === pastes[0][2].repeat(pastes.length) && synced.text === text);
-  return { load, sync: synced.clientMs };
+  const [sync, arrived] = await synced(library, empty, there);
+  await there.dispose();
+  check(text === whole && arrived === whole);
+  return { load, sync };
+};
+
+export const JOURNEYS: Record<string, [Journey, ofAutomerge: number]> = {
+  keys: [keystrokes, SHARES.keys],
+  paced: [pacedKeystrokes, SHARES.keys],
+  cards: [cards, SHARES.cards],
+  shapes: [shapes, 1],
+  text: [largeText, SHARES.text],
 };
 
 /** The best of some rounds, in which the libraries take turns. */
-export async function best(measure: (library: Library, share: number) => Promise<Record<string, number>>, ofAutomerge: number, rounds = ROUNDS): Promise<Figures> {
+export async function best(
+  measure: (name: Name, share: number) => Promise<Rows>,
+  ofAutomerge: number,
+  plan: Plan,
+): Promise<Figures> {
   const figures: Figures = {};
-  for (let round = 0; round < rounds; round++) {
-    for (const [name, library] of Object.entries(LIBRARIES) as [Name, Library][]) {
-      const share = name === "automerge" ? ofAutomerge : undefined;
-      for (const [row, value] of Object.entries(await measure(library, share ?? 1))) {
-        figures[row] = { ...figures[row], [name]: { value: Math.min(value, figures[row]?.[name]?.value ?? Infinity), share } };
+  for (let round = 0; round < plan.rounds; round++) {
+    for (const name of plan.names) {
+      const share = name === "automerge" && ofAutomerge < 1 ? ofAutomerge : undefined;
+      for (const [row, value] of Object.entries(await measure(name, plan.share * (share ?? 1)))) {
+        figures[row] ??= {};
+        figures[row][name] = { value: Math.min(value, figures[row][name]?.value ?? Infinity), share };
       }
     }
   }
   return figures;
 }
 
-export async function travel(trace: Patch[]): Promise<Figures> {
-  const journeys: [Journey, number][] = [[keystrokes, SHARES.keys], [pacedKeystrokes, SHARES.keys], [cards, SHARES.cards], [largeText, SHARES.text]];
-  const figures: Figures = {};
-  for (const [journey, ofAutomerge] of journeys) Object.assign(figures, await best((library, share) => journey(library, share, trace), ofAutomerge));
+export async function travel(journey: string, plan: Plan, trace: Patch[]): Promise<Figures> {
+  const [run, ofAutomerge] = JOURNEYS[journey];
+  const figures = await best((name, share) => run(LIBRARIES[name], share, trace), ofAutomerge, plan);
+  if (figures.harness) {
+    // All libraries lose the same time, from the runs that did all keys: the others are too short for the clock of a page.
+    const value = Math.min(...Object.values(figures.harness).flatMap(({ value, share }) => (share ? [] : value)));
+    for (const figure of Object.values(figures.paced)) figure.value -= value;
+    figures.harness = { all: { value } };
+  }
   return figures;
 }

@@ -2,13 +2,21 @@
 import * as A from "@automerge/automerge";
 import { type Bytes, createDeltaCodec, createDoc, type DeltaCodec, type MemoryDoc, openDoc, type StoredDoc, t } from "crdt-wasm";
 import { memoryStore } from "crdt-wasm/store";
-import { LoroDoc, LoroMap } from "loro-crdt";
+import { LoroDoc, LoroMap, VersionVector } from "loro-crdt";
 import * as Y from "yjs";
+import * as Y14 from "yjs14";
 
+import { type Board, loroBoard, nodeOf, ourBoard, yjs14Board, yjsBoard } from "./boards.ts";
 import type { Card, Patch } from "./data.ts";
 
 /** It is replaced as a whole. */
 export type Scalar = number | string | Record<string, string>;
+
+/** One end of a connection. The journey carries the messages to the other end. */
+export interface End {
+  sent: Uint8Array[];
+  receive(message: Uint8Array): void;
+}
 
 export interface Replica {
   splice(...patch: Patch): void;
@@ -18,16 +26,17 @@ export interface Replica {
   mergeAll?(all: Uint8Array[]): void;
   /** Makes several edits as one, and returns what to send for that. */
   update(edit: () => void): Uint8Array;
-  /** In one edit. Each field of a card merges by itself. */
+  /** In one edit, with a call for each card. Each field of a card merges by itself. */
   fill(cards: Card[]): void;
-  /** The same, in one call if the library has one. */
-  setCards(cards: Card[]): void;
+  /** The same in one call, if the library has one. */
+  setCards?(cards: Card[]): void;
   insert(at: number, item: Scalar): void;
   /** Fills the empty list of items in one call. */
   setItems(items: Scalar[]): void;
   /** Writes the one key of a map. */
   setValue(value: Scalar): void;
   text(): string;
+  textLength(): number;
   cards(): readonly unknown[];
   items(): readonly unknown[];
   value(): unknown;
@@ -35,6 +44,8 @@ export interface Replica {
   watch(listener: (change?: unknown) => void): void;
   /** Hands the store all edits so far. */
   flush?(): unknown;
+  /** Starts the library's protocol, by which two replicas find and send what the other lacks. */
+  connect(): End;
   encode(): Uint8Array;
   dispose(): unknown;
 }
@@ -47,8 +58,8 @@ export interface Library {
   link(from: Replica, to: Replica): () => void;
   /** One end of a connection, if the library can shorten deltas there. */
   codec?(): DeltaCodec;
-  /** A new client gets a text from a replica with these bytes. Without this, the library's sync sends just those bytes. */
-  sync?(bytes: Uint8Array): Promise<{ clientMs: number; text: string }>;
+  /** An empty board, if the library has undo. */
+  board?(): Board;
 }
 
 const schema = {
@@ -57,10 +68,9 @@ const schema = {
   items: t.list(t.lwwRegister<Scalar>()),
   map: t.lwwMap<Scalar>(),
 };
-type Ours = Replica & { doc: MemoryDoc<typeof schema> | StoredDoc<typeof schema> };
 const openOurs = (initial?: Uint8Array) => createDoc({ schema, documentId: "journey", initial });
 
-function oursOf(doc: Ours["doc"]): Ours {
+function oursOf(doc: MemoryDoc<typeof schema> | StoredDoc<typeof schema>): Replica {
   const { body, cards, items, map } = doc.root;
   // A stored document answers with promises. No journey asks it for bytes.
   const inMemory = doc as MemoryDoc<typeof schema>;
@@ -71,7 +81,6 @@ function oursOf(doc: Ours["doc"]): Ours {
       card.rank.set(rank);
     });
   return {
-    doc,
     splice: (at, count, text) => body.splice(at, count, text),
     onDelta: (send) => doc.onDelta(send),
     merge: (delta) => doc.merge(delta),
@@ -86,52 +95,38 @@ function oursOf(doc: Ours["doc"]): Ours {
     setItems: (all) => items.assign(all),
     setValue: (value) => map.set("v", value),
     text: () => body.toString(),
+    textLength: () => body.length,
     cards: () => cards.snapshot(),
     items: () => items.snapshot(),
     value: () => map.get("v"),
     watch: (listener) => (body.onSplice(listener), cards.subscribe(listener)),
     flush: () => doc.version(),
+    connect() {
+      const end = { sent: [] as Bytes[], receive(_frame: Bytes) {} };
+      doc.connect({ ordered: true, send: (frame) => end.sent.push(frame), open: (receive) => ((end.receive = receive), () => {}) });
+      return end;
+    },
     encode: () => inMemory.encode(),
     dispose: () => doc.dispose(),
   };
-}
-
-function endOf(doc: Ours["doc"]) {
-  const end = { sent: [] as Bytes[], receive(_frame: Bytes) {} };
-  doc.connect({ ordered: true, send: (frame) => end.sent.push(frame), open: (receive) => ((end.receive = receive), () => {}) });
-  return end;
 }
 
 const ours: Library = {
   open: (bytes) => oursOf(openOurs(bytes)),
   stored: async (initial) => oursOf(await openDoc({ schema, documentId: "journey", store: memoryStore(), initial })),
   link(from, to) {
-    const ends = [from, to].map((replica) => endOf((replica as Ours).doc));
+    const ends = [from.connect(), to.connect()];
     return () => ends.forEach(({ sent }, nth) => sent.splice(0).forEach((frame) => ends[1 - nth].receive(frame)));
   },
   codec: createDeltaCodec,
-  async sync(bytes) {
-    using server = openOurs(bytes);
-    const opened = performance.now();
-    using client = openOurs();
-    const ends = [server, client].map(endOf);
-    for (let clientMs = performance.now() - opened; performance.now() - opened < 60_000; ) {
-      for (const frame of ends[1].sent.splice(0)) ends[0].receive(frame);
-      await new Promise((resolve) => setTimeout(resolve));
-      const start = performance.now();
-      for (const frame of ends[0].sent.splice(0)) ends[1].receive(frame);
-      const text = client.root.body.length === server.root.body.length && client.root.body.toString();
-      clientMs += performance.now() - start;
-      if (text !== false) return { clientMs, text };
-    }
-    throw new Error("the client did not get the text in a minute");
-  },
+  board: ourBoard,
 };
 
 /** A library whose store is a log of deltas that the state replaces after 500, as with y-indexeddb, and whose link sends those. */
-function withLog(open: Library["open"]): Library {
+function withLog(open: Library["open"], board?: Library["board"]): Library {
   return {
     open,
+    board,
     async stored(bytes) {
       const replica = open(bytes);
       let log: Uint8Array[] = [];
@@ -147,11 +142,18 @@ function withLog(open: Library["open"]): Library {
   };
 }
 
+/** The sync of Yjs and Loro: each end sends its version, answers that of the other with what it lacks, and merges the answer. */
+function handshake(version: Uint8Array, since: (version: Uint8Array) => Uint8Array, merge: (delta: Uint8Array) => unknown): End {
+  const sent = [version];
+  let received = 0;
+  return { sent, receive: (message) => (received++ === 0 ? sent.push(since(message)) : merge(message)) };
+}
+
 const yjs = withLog((bytes) => {
   const doc = new Y.Doc();
   const [body, cards, items, map] = [doc.getText("body"), doc.getArray("cards"), doc.getArray("items"), doc.getMap("map")];
   if (bytes) Y.applyUpdate(doc, bytes);
-  const fill = (all: Card[]) => cards.push(all.map((card) => new Y.Map(Object.entries(card))));
+  const mapOf = (card: Card) => new Y.Map(Object.entries(card));
   return {
     splice: (at, count, text) => doc.transact(() => (body.delete(at, count), body.insert(at, text))),
     onDelta: (send) => doc.on("update", (delta, _origin, _doc, { local }) => local && send(delta)),
@@ -162,20 +164,54 @@ const yjs = withLog((bytes) => {
       doc.transact(edit);
       return Y.encodeStateAsUpdate(doc, before);
     },
-    fill,
-    setCards: fill,
+    // `push` would walk the whole list for each card.
+    fill: (all) => doc.transact(() => all.forEach((card) => cards.insert(cards.length, [mapOf(card)]))),
+    setCards: (all) => cards.push(all.map(mapOf)),
     insert: (at, item) => items.insert(at, [item]),
     setItems: (all) => items.insert(0, all),
     setValue: (value) => map.set("v", value),
     text: () => body.toString(),
+    textLength: () => body.length,
     cards: () => cards.toJSON(),
     items: () => items.toArray(),
     value: () => map.get("v"),
     watch: (listener) => (body.observe(({ delta }) => listener(delta)), cards.observeDeep(() => listener())),
+    connect: () => handshake(Y.encodeStateVector(doc), (version) => Y.encodeStateAsUpdate(doc, version), (delta) => Y.applyUpdate(doc, delta)),
     encode: () => Y.encodeStateAsUpdate(doc),
     dispose: () => doc.destroy(),
   };
-});
+}, yjsBoard);
+
+const yjs14 = withLog((bytes) => {
+  const doc = new Y14.Doc();
+  const [body, cards, items, map] = ["body", "cards", "items", "map"].map((name) => doc.get(name));
+  if (bytes) Y14.applyUpdate(doc, bytes);
+  return {
+    splice: (at, count, text) => body.applyDelta(body.change.retain(at).delete(count).insert(text)),
+    onDelta: (send) => doc.on("update", (delta, _origin, _doc, { local }) => local && send(delta)),
+    merge: (delta) => Y14.applyUpdate(doc, delta),
+    mergeAll: (all) => doc.transact(() => all.forEach((delta) => Y14.applyUpdate(doc, delta))),
+    update(edit) {
+      const before = Y14.encodeStateVector(doc);
+      doc.transact(edit);
+      return Y14.encodeStateAsUpdate(doc, before);
+    },
+    fill: (all) => doc.transact(() => all.forEach((card) => cards.push([nodeOf(card)]))),
+    setCards: (all) => cards.push(all.map(nodeOf)),
+    insert: (at, item) => items.insert(at, [item]),
+    setItems: (all) => items.insert(0, all),
+    setValue: (value) => map.setAttr("v", value),
+    text: () => body.toString(),
+    textLength: () => body.length,
+    cards: () => cards.slice().map((card) => (card as Y14.Node).getAttrs()),
+    items: () => items.slice(),
+    value: () => map.getAttr("v"),
+    watch: (listener) => (body.observe(({ delta }) => listener(delta)), cards.observeDeep(() => listener())),
+    connect: () => handshake(Y14.encodeStateVector(doc), (version) => Y14.encodeStateAsUpdate(doc, version), (delta) => Y14.applyUpdate(doc, delta)),
+    encode: () => Y14.encodeStateAsUpdate(doc),
+    dispose: () => doc.destroy(),
+  };
+}, yjs14Board);
 
 const loro = withLog((bytes) => {
   const doc = bytes ? LoroDoc.fromSnapshot(bytes) : new LoroDoc();
@@ -188,7 +224,6 @@ const loro = withLog((bytes) => {
     const fields = cards.pushContainer(new LoroMap());
     for (const [name, value] of Object.entries(card)) fields.set(name, value);
   };
-  const fill = (all: Card[]) => commit(all.forEach(push));
   return {
     splice: (at, count, text) => commit(body.splice(at, count, text)),
     onDelta: (send) => subscriptions.push(doc.subscribeLocalUpdates(send)),
@@ -201,20 +236,21 @@ const loro = withLog((bytes) => {
       isInUpdate = false;
       return doc.export({ mode: "update", from });
     },
-    fill,
-    setCards: fill,
+    fill: (all) => commit(all.forEach(push)),
     insert: (at, item) => commit(items.insert(at, item)),
     setItems: (all) => commit(all.forEach((item) => items.push(item))),
     setValue: (value) => commit(map.set("v", value)),
     text: () => body.toString(),
+    textLength: () => body.length,
     cards: () => cards.toJSON(),
     items: () => items.toArray(),
     value: () => map.get("v"),
     watch: (listener) => subscriptions.push(doc.subscribe(listener)),
+    connect: () => handshake(doc.oplogVersion().encode(), (version) => doc.export({ mode: "update", from: VersionVector.decode(version) }), (delta) => doc.import(delta)),
     encode: () => doc.export({ mode: "snapshot" }),
     dispose: () => (subscriptions.forEach((end) => end()), doc.free()),
   };
-});
+}, loroBoard);
 
 const automerge = withLog((bytes) => {
   // A plain string would be a text that merges letter by letter.
@@ -229,26 +265,39 @@ const automerge = withLog((bytes) => {
     draft = undefined;
     for (const send of senders) send(A.getLastLocalChange(doc) as Uint8Array);
   }
-  const fill = (all: Card[]) => change((data) => (data.cards = all.map((card) => ({ ...card, title: whole(card.title) }))));
+  const mapOf = (card: Card) => ({ ...card, title: whole(card.title) });
   return {
     splice: (at, count, text) => change((data) => A.splice(data, ["body"], at, count, text)),
     onDelta: (send) => senders.push(send),
     merge: (delta) => ([doc] = A.applyChanges(doc, [delta], { patchCallback })),
     update: (edit) => (change(edit), A.getLastLocalChange(doc) as Uint8Array),
-    fill,
-    setCards: fill,
+    fill: (all) => change(({ cards }) => all.forEach((card) => cards.push(mapOf(card)))),
+    setCards: (all) => change((data) => (data.cards = all.map(mapOf))),
     insert: (at, item) => change((data) => data.items.splice(at, 0, whole(item))),
     setItems: (all) => change((data) => (data.items = all.map(whole))),
     setValue: (value) => change((data) => (data.map.v = whole(value))),
     text: () => doc.body,
+    textLength: () => doc.body.length,
     cards: () => doc.cards,
     items: () => doc.items,
     value: () => doc.map.v,
     watch: (listener) => (patchCallback = listener),
+    connect() {
+      let state = A.initSyncState();
+      const sent: Uint8Array[] = [];
+      function answer(): void {
+        const [next, message] = A.generateSyncMessage(doc, state);
+        state = next;
+        if (message) sent.push(message);
+      }
+      answer();
+      return { sent, receive: (message) => (([doc, state] = A.receiveSyncMessage(doc, state, message)), answer()) };
+    },
     encode: () => A.save(doc),
     dispose: () => A.free(doc),
   };
 });
 
-export const LIBRARIES = { ours, yjs, loro, automerge };
+export const LIBRARIES = { ours, yjs, yjs14, loro, automerge };
 export type Name = keyof typeof LIBRARIES;
+export const NAMES = Object.keys(LIBRARIES) as Name[];

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 
 import { cardsOf, pastesOf } from "./data.ts";
-import { type Figures, SHARES } from "./journeys.ts";
+import { best, type Figures, type Plan, SHARES } from "./journeys.ts";
 import { LIBRARIES, type Name, type Replica } from "./libraries.ts";
 
 const WRITES: Record<string, [write: (replica: Replica, share: number) => unknown, ofAutomerge: number]> = {
@@ -21,25 +21,24 @@ async function used(): Promise<number> {
 }
 
 /** Runs in the process for one figure. */
-export async function printMemory(row: string, name: Name): Promise<void> {
-  const [write, ofAutomerge] = WRITES[row];
+export async function printMemory(row: string, name: Name, share: number): Promise<void> {
+  const [write] = WRITES[row];
   const replica = await LIBRARIES[name].stored();
   const before = await used();
-  write(replica, name === "automerge" ? ofAutomerge : 1);
+  write(replica, share);
   await new Promise((resolve) => setTimeout(resolve, name === "ours" ? SETTLE_MS : 0));
   console.log((await used()) - before);
   await replica.dispose();
 }
 
-export function memory(): Figures {
-  const figureOf = (row: string, name: string) => ({
-    value: Number(execFileSync(process.execPath, ["--expose-gc", process.argv[1], "--memory", row, name])),
-    share: name === "automerge" ? WRITES[row][1] : undefined,
-  });
-  return Object.fromEntries(
-    Object.keys(WRITES).map((row) => [
-      row,
-      Object.fromEntries(Object.keys(LIBRARIES).map((name) => [name, figureOf(row, name)])),
-    ]),
-  ) as Figures;
+export async function memory(plan: Plan): Promise<Figures> {
+  const figures: Figures = {};
+  for (const [row, [, ofAutomerge]] of Object.entries(WRITES)) {
+    const measure = async (name: Name, share: number) => {
+      const words = ["--expose-gc", process.argv[1], "--memory", row, name, String(share)];
+      return { [row]: Number(execFileSync(process.execPath, words)) };
+    };
+    Object.assign(figures, await best(measure, ofAutomerge, { ...plan, rounds: 1 }));
+  }
+  return figures;
 }

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname } from "node:path";
 import { promisify } from "node:util";
-import { brotliCompress } from "node:zlib";
+import { brotliCompress, constants } from "node:zlib";
 import { build } from "esbuild";
 
 /** A program, and the wasm that it fetches: by name, the path of each file. The page preloads them. */
@@ -36,9 +36,11 @@ async function filesOf([name, { code, wasm = {} }]: [string, Page]): Promise<[st
   ];
 }
 
-export async function startSite(pages: Record<string, Page>) {
+/** The highest quality of brotli takes many seconds, so it is only for pages whose download is measured. */
+export async function startSite(pages: Record<string, Page>, quality = constants.BROTLI_MAX_QUALITY) {
+  const params = { [constants.BROTLI_PARAM_QUALITY]: quality };
   const plain = new Map((await Promise.all(Object.entries(pages).map(filesOf))).flat());
-  const files = new Map<string, Buffer>(await Promise.all(Array.from(plain, async ([name, bytes]) => [`/${name}`, await promisify(brotliCompress)(bytes)] as const)));
+  const files = new Map<string, Buffer>(await Promise.all(Array.from(plain, async ([name, bytes]) => [`/${name}`, await promisify(brotliCompress)(bytes, { params })] as const)));
   const server = createServer(({ url = "" }, response) => {
     if (files.has(url)) response.writeHead(200, { "content-type": TYPES[extname(url)], "content-encoding": "br" }).end(files.get(url));
     else response.writeHead(404).end();

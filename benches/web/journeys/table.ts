@@ -1,15 +1,31 @@
 // The figures as a table of Markdown.
 import type { Figure, Figures } from "./journeys.ts";
+import type { Name } from "./libraries.ts";
 
+const TITLES: Record<Name, string> = {
+  ours: "crdt-wasm",
+  yjs: "Yjs 13",
+  yjs14: "Yjs 14",
+  loro: "Loro",
+  automerge: "Automerge",
+};
+
+/** `xtask/src/figures.rs` finds the README's rows by their first words. */
 const ROWS: Record<string, [words: string, isBytes?: true]> = {
-  keystroke: ["a keystroke: edit, delta, merge elsewhere"],
-  packed: ["its bytes, ours through `createDeltaCodec`", true],
+  "packed keystroke": ["a keystroke: edit, delta, merge elsewhere, ours through `createDeltaCodec`"],
+  "packed bytes": ["its bytes, ours through `createDeltaCodec`", true],
+  keystroke: ["a keystroke without our codec"],
   bytes: ["its bytes, if each delta must stand alone", true],
+  first: ["a keystroke among the first 1,000 after the start, without our codec"],
   paced: ["a keystroke with stores, a link and a listener"],
-  fill: ["fill a list with 16,000 cards"],
-  data: ["the same from plain data"],
-  stored: ["fill it with a store and a listener"],
+  fill: ["fill a list with 16,000 cards, one by one"],
+  "fill at once": ["fill it in one call"],
+  "stored fill": ["fill it one by one, with a store and a listener"],
+  "stored fill at once": ["fill it in one call, with a store and a listener"],
   read: ["load and read the cards"],
+  nested: ["fill a board with 5,000 nested shapes, with undo and a listener"],
+  drag: ["drag 200 of the shapes for 60 frames, and undo that"],
+  undo: ["the undo alone"],
   load: ["load and read 10 MB of text"],
   sync: ["the same for a client that syncs"],
   "memory of cards": ["memory after storing the cards", true],
@@ -26,12 +42,24 @@ export function cell({ value }: Figure, isBytes = false): string {
   return `${Number((amount / 1e3 ** power).toPrecision(3))} ${units[power]}`;
 }
 
-export function table(figures: Figures): string {
-  const lines = ["| journey | crdt-wasm | Yjs | Loro | Automerge | × Yjs |", "|---|---:|---:|---:|---:|---:|"];
+export function table(figures: Figures, names: Name[]): string {
+  const line = (cells: string[]) => `| ${cells.join(" | ")} |`;
+  const lines = [
+    line(["journey", ...names.map((name) => TITLES[name]), "× Yjs 13"]),
+    `|---|${"---:|".repeat(names.length + 1)}`,
+  ];
   for (const [row, [words, isBytes]] of Object.entries(ROWS).filter(([name]) => name in figures)) {
-    const { ours, yjs, loro, automerge } = figures[row];
-    const cells = [ours, yjs, loro, automerge].map((figure) => cell(figure, isBytes) + (figure.share ? ` (${100 * figure.share} % of it)` : ""));
-    lines.push(`| ${[words, ...cells, (ours.value / yjs.value).toFixed(2)].join(" | ")} |`);
+    const cells = names.map((name) => {
+      const figure = figures[row][name];
+      return figure ? cell(figure, isBytes) + (figure.share ? ` (${100 * figure.share} % of it)` : "") : "–";
+    });
+    lines.push(line([words, ...cells, (figures[row].ours.value / figures[row].yjs.value).toFixed(2)]));
+  }
+  if (figures.harness) {
+    lines.push(
+      "",
+      `The keystroke with stores is shown without the ${cell(figures.harness.all)} that its harness takes alone.`,
+    );
   }
   return lines.join("\n");
 }

@@ -4,6 +4,7 @@ import { cpus, loadavg } from "node:os";
 
 import { check, timed } from "../journeys/data.ts";
 import { best } from "../journeys/journeys.ts";
+import { LIBRARIES, NAMES } from "../journeys/libraries.ts";
 import { cell } from "../journeys/table.ts";
 import { traceOf } from "../journeys/traces.ts";
 import { N, WORKLOADS } from "./workloads.ts";
@@ -15,7 +16,8 @@ const rows: string[] = [];
 for (const [words, workload] of Object.entries(WORKLOADS)) {
   console.error(words);
   const { time, load, saved } = await best(
-    async (library, share) => {
+    async (name, share) => {
+      const library = LIBRARIES[name];
       const [ms, result] = await workload(library, N * share, trace);
       const bytes = result.encode();
       const [loadMs, [copy, text]] = await timed(() => {
@@ -27,10 +29,10 @@ for (const [words, workload] of Object.entries(WORKLOADS)) {
       return { time: ms, load: loadMs, saved: bytes.length };
     },
     OF_AUTOMERGE,
-    ROUNDS,
+    { names: NAMES, rounds: ROUNDS, share: 1 },
   );
   const cells = [time, load, saved].map(({ ours, ...peers }) => {
-    const ratios = [peers.yjs, peers.loro].map((peer) => Number((ours.value / peer.value).toPrecision(2)));
+    const ratios = [peers.yjs, peers.yjs14, peers.loro].map((peer) => Number((ours.value / peer.value).toPrecision(2)));
     return `${cell(ours, ours === saved.ours)} (${ratios.join("; ")})`;
   });
   rows.push(`| ${words} | ${cells.join(" | ")} | ${cell({ value: time.automerge.value })} |`);
@@ -39,7 +41,7 @@ for (const [words, workload] of Object.entries(WORKLOADS)) {
 const page = `# The public workloads
 
 Written by \`cargo xtask bench web\` on ${new Date().toISOString().slice(0, 10)}. ${cpus()[0].model.trim()}, load ${loadavg()[0].toFixed(1)}, Node ${process.versions.node}.
-The peers are those of [the journeys](journeys.md). In brackets: × Yjs, and × Loro.
+The peers are those of [the journeys](journeys.md). In brackets: × Yjs 13, × Yjs 14, and × Loro.
 
 | workload | time | load and read | saved | Automerge's time at N ÷ ${1 / OF_AUTOMERGE} |
 |---|---:|---:|---:|---:|
